@@ -156,8 +156,8 @@ type bareStatements struct {
 	poll            time.Duration
 }
 
-// bareLoop repeatedly claims a batch, runs its handlers concurrently and completes it. When the queue is empty, it waits for a
-// notification.
+// bareLoop repeatedly claims up to limit tasks, runs their handlers concurrently and completes them, until ctx ends. When the queue is
+// empty, it waits for a notification, but no longer than sql.poll.
 func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig, limit int, sql bareStatements, scan pgx.RowToFunc[bareTask[K]]) error {
 	uncancelled := context.WithoutCancel(ctx)
 	conn, err := pool.Acquire(uncancelled)

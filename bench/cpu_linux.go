@@ -39,7 +39,8 @@ func cpuOfParent(backend int) (serverCPU, error) {
 	return cpuOf(stat.parent)
 }
 
-// used returns the total CPU time. It reads again if a child was reaped meanwhile, which would be counted neither as running nor as exited.
+// used returns the server's total CPU time, or 0 if its processes are not known. It starts over if the postmaster reaped a child during the
+// reading, because that child's time could be missed or counted twice.
 func (s serverCPU) used() (time.Duration, error) {
 	if !s.known() {
 		return 0, nil
@@ -160,7 +161,8 @@ func memoryOf(pid int) (now, peak int64, err error) {
 	return now, peak, nil
 }
 
-// workerMemory is the memory of a worker process, or of its child if it only relays for one, as it does for Node.
+// workerMemory returns the resident memory and its peak, in bytes, of the worker process with the given PID. If that process has a child,
+// it returns the child's instead: for graphile-worker, a Node child does the work, and its parent only relays events.
 func workerMemory(worker int) (now, peak int64, err error) {
 	found, err := children(worker)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// dbosSystem starts workflows through a queue, or directly in the caller's process.
+// dbosSystem returns a system that runs each task as a DBOS workflow. With queued, workflows go through a DBOS queue. Otherwise the caller
+// starts them directly.
 func dbosSystem(queued bool) stepSystem {
 	s := system{
 		name: "DBOS, without a queue", module: "github.com/dbos-inc/dbos-transact-golang",

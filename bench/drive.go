@@ -16,7 +16,8 @@ type tally struct{ sent, created int }
 // call makes one enqueue call, for one task or many.
 type call func(ctx context.Context, random *rand.Rand) (tally, error)
 
-// drive calls f in a loop from several goroutines for the given time. It returns when the last call has finished.
+// drive calls f in a loop from callers goroutines for the duration length. When the last call has finished, it returns the sum of the
+// calls' tallies and the elapsed time.
 func drive(ctx context.Context, callers int, length time.Duration, seed uint64, f call) (tally, time.Duration, error) {
 	var sent, created atomic.Int64
 	start := time.Now()
@@ -40,7 +41,7 @@ func drive(ctx context.Context, callers int, length time.Duration, seed uint64, 
 	return tally{int(sent.Load()), int(created.Load())}, time.Since(start), err
 }
 
-// enqueueCell measures enqueues for a fixed time, and checks that the database holds the created tasks.
+// enqueueCell configures env.enqueue, which measures enqueues for a fixed time and checks that the database holds the created tasks.
 type enqueueCell struct {
 	system system
 	label  string // selects the database; see env.instance

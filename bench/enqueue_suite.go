@@ -18,7 +18,8 @@ func (o *options) selectEnqueues() error {
 	)
 }
 
-// enqueueScale fits --enqueues into 8 minutes. With quick, it only checks that every cell works.
+// enqueueScale returns s with sizes and a time budget that fit an --enqueues run into 8 minutes. With quick, the sizes are only large
+// enough to check that every cell works.
 func enqueueScale(s scale, quick bool) scale {
 	s.rounds, s.cell, s.warm = 3, time.Second, 300*time.Millisecond
 	s.sustained, s.retention = 600_000, 20*time.Second

@@ -25,7 +25,7 @@ var localSettings = map[string]string{
 	"max_connections": "200", "log_min_messages": "error",
 }
 
-// env is the server and its databases. Each system has its own, so that none sees another's tables.
+// env is the server and its databases. Each system has its own database, so that none sees another's tables.
 type env struct {
 	scale
 	selection
@@ -35,7 +35,7 @@ type env struct {
 	cpu       serverCPU
 	prefix    string
 	instances map[string]*instance
-	clusters  map[int][]*devserver.Server // W20, by number of worker nodes
+	clusters  map[int][]*devserver.Server // the servers of each W20 cluster, by its number of worker nodes
 	node      func() bool                 // reports whether graphile-worker can run; the first call may download it
 }
 
@@ -133,12 +133,12 @@ func (e *env) checkpoint(ctx context.Context) error {
 type instance struct {
 	system
 	database, url string
-	filled        bool         // W9: its history has been loaded
-	next          atomic.Int64 // W9: the number of the last new task
+	filled        bool         // env.fill has loaded its history
+	next          atomic.Int64 // W9, W10: the highest task number used so far, so that later rounds send new keys
 }
 
-// instance returns a system's database, and creates it on first use. Workloads that keep their tables between rounds pass a label to get a
-// separate one.
+// instance returns a system's database, and creates it on first use. Workloads share the database with the empty label. Those that keep
+// their tables between rounds pass another label, and so get a separate database.
 func (e *env) instance(ctx context.Context, s system, label string) (*instance, error) {
 	name := s.name + label
 	if i := e.instances[name]; i != nil {

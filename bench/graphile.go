@@ -74,7 +74,8 @@ func installGraphile(ctx context.Context) error {
 	if err := os.WriteFile(filepath.Join(folder, "graphile.mjs"), graphileProgram, 0o644); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err == nil { // npm writes it last
+	// Npm writes this file last, so the installation is complete.
+	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err == nil {
 		return nil
 	}
 	out, err := exec.CommandContext(ctx, "npm", "install", "--prefix", folder, "--no-audit", "--no-fund", graphileModule+"@"+graphileVersion).CombinedOutput()
@@ -130,7 +131,7 @@ type graphileJob struct {
 	RunAt      *time.Time `json:"run_at,omitempty"`
 }
 
-// graphileAdd is the query that graphile-worker's client sends. Like that client, it reads all result columns.
+// graphileAdd is the query that graphile-worker's client sends for a batch. Like that client's query, it returns all columns.
 const graphileAdd = `select * from graphile_worker.add_jobs(array(select json_populate_recordset(null::graphile_worker.job_spec, $1::json)), false)`
 
 func (q *graphileQueue) add(ctx context.Context, jobs []graphileJob) (created int, err error) {
@@ -211,7 +212,8 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 	return c, err
 }
 
-// work runs the library's own worker, which prints how many handlers have started.
+// work runs graphile-worker's own worker in a Node process, and relays its output to config. A line "N" means that N more handlers have
+// started, and a line "#N" that the sampled task with the number N has started.
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
 	if config.sample != nil {

@@ -22,7 +22,7 @@ type graphileClient struct {
 
 var (
 	graphileClientsMu sync.Mutex
-	graphileClients   = make(map[string]*graphileClient) // cells of the same kind share one
+	graphileClients   = make(map[string]*graphileClient) // by database URL and client options
 )
 
 // graphileClientOf returns the shared client for a database and pool size, and starts it on first use.

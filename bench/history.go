@@ -32,7 +32,8 @@ func (e *env) fill(ctx context.Context, h history) error {
 	return i.vacuum(ctx)
 }
 
-// fillPgqueue completes one task that has both keys, and then copies its rows.
+// fillPgqueue loads a history of the given number of finished tasks, each with an active key and a window key. It runs one real task, and
+// then copies that task's rows.
 func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	pool, q, err := i.connect(ctx, workerConnections)
 	if err != nil {
@@ -56,7 +57,7 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 		return errors.Join(
 			multiply(ctx, conn, "task", rows, "n", map[string]string{
 				"id": id, "lock_key": key, "active_key": "'history:' || n", "lease_id": "md5((n / 1000)::text)::uuid",
-				"claimable": "null", // puts them in task_history
+				"claimable": "null", // a null puts the copies in the partition task_history
 			}),
 			execute(ctx, conn, "select pgqueue.recount_tasks()"),
 			multiply(ctx, conn, "unique_window", rows, key, map[string]string{

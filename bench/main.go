@@ -163,7 +163,7 @@ func (r report) write(o options) error {
 	return err
 }
 
-// choose returns the workloads in a comma-separated list, in their standard order.
+// choose returns the workloads whose IDs are in the comma-separated list only, in their standard order. An empty list selects all.
 func choose(only string) ([]workload, error) {
 	all := workloads()
 	if only == "" {

@@ -43,7 +43,8 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since returns a sample of the resources used since an earlier reading.
+// since returns a sample for tasks that were processed in the time took: their rate, and the WAL and CPU time per task since the reading
+// before.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

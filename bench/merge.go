@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// mergeReports joins the JSON files of separate runs, such as those of systems that ran concurrently. The first file describes the server.
+// mergeReports joins the JSON files of separate runs, such as those of systems that ran concurrently, and evaluates the targets again. The
+// description of the server is taken from the first file.
 func mergeReports(names []string) (merged report, err error) {
 	for n, name := range names {
 		text, err := os.ReadFile(name)

@@ -17,7 +17,8 @@ type order struct {
 // orderNote determines the payload size. It changes only between groups, when no producer is running.
 var orderNote = noteFor(0)
 
-// noteFor returns a note that makes an order this long as JSON, and about 100 bytes at least. The padding does not compress.
+// noteFor returns a note that pads an order's JSON to the given number of bytes, or to about 100 if that is more. The padding is random, so
+// that it does not compress.
 func noteFor(bytes int) string {
 	const rest = len(`{"number":1000000,"customer":"customer-01000000","note":""}`)
 	note := []byte("deliver to the back door, ring twice, then wait")

@@ -35,11 +35,11 @@ type pgqueueQueue struct {
 	pool   *pgxpool.Pool
 	client *pgqueue.Client
 	kind   requestKind
-	// resourceKey returns a key for each task that load enqueues. It is nil for none.
+	// resourceKey returns the resource key for each task that load enqueues. If it is nil, the tasks have no resource key.
 	resourceKey func() string
-	// sequenceKey returns the sequence key of the nth task that load enqueues. It is nil for none.
+	// sequenceKey returns the sequence key of the nth task that load enqueues. If it is nil, the tasks have no sequence key.
 	sequenceKey func(n int) string
-	// grouped makes load enqueue a group, with all tasks but one as its members.
+	// grouped makes load enqueue a group: one task waits for all the others, which are its members.
 	grouped bool
 }
 

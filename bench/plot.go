@@ -13,12 +13,12 @@ const (
 	legendHeight            = 40
 )
 
-// strokes differ in their dashes too, for readers who cannot tell the colors apart.
+// strokes are the SVG line styles of a plot's variants. They differ in their dashes too, for readers who cannot tell the colors apart.
 var strokes = []string{
 	`stroke="#0072b2"`, `stroke="#cc79a7" stroke-dasharray="10 2 2 2"`, `stroke="#d55e00" stroke-dasharray="7 3"`, `stroke="#009e73" stroke-dasharray="2 2"`,
 }
 
-// panel is one chart of a plot. value is NaN for a point to leave out.
+// panel is one chart of a plot. value returns a point's y value, or NaN to leave the point out.
 type panel struct {
 	title       string
 	value       func(point) float64

@@ -105,8 +105,9 @@ func (g group) table(b *strings.Builder) {
 	}
 }
 
-// counterpart returns the name of the variant to compare the named one with, or "" if the group has none of the listed systems. It takes
-// the last listed system that the group has, and prefers its variant with the same suffix as name, such as ", window keys".
+// counterpart returns the name of the variant that the variant name is compared with. Of the given systems, it picks the last that the
+// group has, or returns "" if there is none. If name ends in a suffix such as ", window keys", and the group has the picked system with
+// that suffix too, it returns that variant.
 func (g group) counterpart(name string, systems ...string) (found string) {
 	for _, system := range systems {
 		if g.samples(system) != nil {

@@ -14,7 +14,7 @@ const (
 	orderTimeout = time.Minute
 	orderWindow  = 24 * time.Hour
 
-	// Suffixes of system names. The report compares systems that have the same one.
+	// Suffixes of system names. The report compares systems that have the same suffix.
 	windowKeys = ", window keys"
 	noOptions  = ", no options"
 )
@@ -23,7 +23,8 @@ var (
 	plainOrder  = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{})
 	uniqueOrder = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{UniqueWhileActive: order.key})
 
-	// A registered type rejects tasks without its key, so these types cannot share taskName with the tasks that are loaded without one.
+	// Once a type with a key is registered, enqueues of its name without a key are rejected. Workloads load tasks named taskName without a
+	// key, so these types need other names.
 	headlineOrder = pgqueue.Define("ship", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key})
 	windowOrder   = pgqueue.Define("charge", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueRequest: order.key, Window: orderWindow})
 	latestOrder   = pgqueue.Define("index", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key, Latest: true})
@@ -42,7 +43,7 @@ var (
 	// headline is an ordinary application's request: a registered type with a timeout, an active key and trace metadata.
 	headline       = registered(headlineOrder)
 	withoutOptions = requestKind{task: uniqueOrder}
-	// keyFromPayload has the server derive the active key, which only SQL can declare.
+	// keyFromPayload has the server derive the active key from the payload. Only SQL can declare its selector, $.number.
 	keyFromPayload = requestKind{task: selectedOrder, traced: true, declare: func(ctx context.Context, q *pgqueueQueue) error {
 		_, err := q.pool.Exec(ctx, "select pgqueue.declare_task($1, timeout => $2, active_key_selector => '$.number')", selectedOrder.Name(), orderTimeout)
 		return err

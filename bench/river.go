@@ -24,8 +24,8 @@ type riverOptions struct {
 
 func riverSystem() system { return riverWith(riverName, riverOptions{}) }
 
-// riverTunedSystem fetches as often as River allows. Its default cooldown of 100 ms limits a worker of concurrency 100 to 1,000 jobs/s, and
-// leaves jobs for the next poll.
+// riverTunedSystem fetches as often as River allows. River's default cooldown of 100 ms limits a worker of concurrency 100 to 1,000 jobs/s.
+// It also suppresses insert notifications, so that some jobs wait for the next poll.
 func riverTunedSystem() system {
 	return riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown})
 }
@@ -75,8 +75,8 @@ type riverQueue struct {
 	client *river.Client[pgx.Tx]
 }
 
-// uniqueOpts is River's form of the headline request. It has no types to register, and its timeout, a minute by default, is set in the
-// worker.
+// uniqueOpts returns the options that make a River job equivalent to the headline request. They set no type or timeout: River has no types
+// to register, and its worker applies the timeout, a minute by default.
 func (q *riverQueue) uniqueOpts() *river.InsertOpts {
 	opts := &river.InsertOpts{UniqueOpts: riverUnique}
 	if q.window > 0 {

@@ -11,7 +11,7 @@ type scale struct {
 	rounds        int
 	slowRounds    int                // rounds of the workloads that need long preparation
 	latencyRounds int                // rounds of the latency workloads, such as W6
-	budget        time.Duration      // time for the whole run, kept by dropping rounds; 0 for no limit
+	budget        time.Duration      // time limit of the whole run, met by skipping rounds; 0 for no limit
 	weights       map[string]float64 // shares of the budget, by workload
 	cell, warm    time.Duration      // measured time and warm-up of the timed workloads
 	tasks         int                // W5: tasks in the backlog
@@ -21,7 +21,7 @@ type scale struct {
 	snapshot      int                // W8, W27: tasks to run
 	history       []int              // W9: the sizes of the history to compare, in tasks
 	pruned        int                // W10: finished tasks to prune
-	sustained     int                // W11: tasks to run; 0 leaves it out
+	sustained     int                // W11: tasks to run; 0 skips the workload
 	retention     time.Duration      // W11: how long finished tasks are kept
 	waiting       int                // W12: tasks that wait for a resource key
 	passes        int                // W12: tasks that take turns holding one key
@@ -35,8 +35,8 @@ type scale struct {
 
 // longScale is the size of the workloads that run for minutes, W17 and W24.
 type longScale struct {
-	length     time.Duration // per system; 0 skips them
-	peerLength time.Duration // run length for the other queues, and for retention 0
+	length     time.Duration // run length per system; 0 skips both workloads
+	peerLength time.Duration // replaces length for the other queues, and for pgqueue with a retention of 0
 	history    int           // W17: finished tasks to preload
 	baseline   time.Duration // W24: how long to measure before the snapshot is taken
 	rate       int           // W24, tasks per second
@@ -70,7 +70,8 @@ func newScale(o options) scale {
 // quickWeights divide the time budget. Each is roughly the seconds that its workload takes.
 var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W3": 14, "W4": 40, "W5": 28, "W6": 15, "W7": 20, "W8": 26, "W9": 28, "W10": 12, "W12": 35}
 
-// budgetOf returns the next workload's share of the remaining time.
+// budgetOf returns the share of the remaining time budget that goes to left[0], where left lists the workloads that have yet to run. It
+// returns 0 if there is no budget.
 func (s scale) budgetOf(left []workload, elapsed time.Duration) time.Duration {
 	if s.budget == 0 {
 		return 0

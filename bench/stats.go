@@ -48,7 +48,7 @@ func extra(name string) measure {
 	}
 }
 
-// lastWindow returns the rate in the last window of a run.
+// lastWindow returns the rate in the last of the measurement windows that a run was divided into, or NaN if it has none.
 func lastWindow(s sample) float64 {
 	if len(s.Windows) == 0 {
 		return math.NaN()
@@ -73,7 +73,8 @@ func pick(samples []sample, m measure) []float64 {
 	return values
 }
 
-// ratio returns the median of the per-round ratios, so that drift between rounds cancels out.
+// ratio divides the figure m of each sample in a by that of the same round in b, and returns the median, or NaN if no round has both.
+// Dividing within a round cancels out changes in the machine's speed between rounds.
 func ratio(a, b []sample, m measure) float64 {
 	var ratios []float64
 	for i := range min(len(a), len(b)) {

@@ -41,7 +41,7 @@ type queue interface {
 type workConfig struct {
 	concurrency int
 	handle      func()
-	// These are only for the systems of W17 and W24.
+	// Only the systems that W17 and W24 run support the following fields.
 	sample      func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
 	sampleEvery int
 	retention   time.Duration // how long finished tasks are kept; 0 for the default
@@ -65,7 +65,7 @@ const (
 	taskName  = "order"
 )
 
-// batches calls f for consecutive ranges of loadBatch numbers, up to n.
+// batches splits the numbers 0 to n-1 into ranges of at most loadBatch, and calls f for each. A range includes from and excludes to.
 func batches(n int, f func(from, to int) error) error {
 	for from := 0; from < n; from += loadBatch {
 		if err := f(from, min(from+loadBatch, n)); err != nil {

@@ -83,7 +83,7 @@ func (t *targetList) aheadOfPeers(target float64, river, graphile string) {
 func singleTargets(g group, t *targetList) {
 	t.rateAtLeast(0.75, bareName)
 	target := 2.0
-	if strings.HasSuffix(g.Name, ", 1 connection") { // a single caller cannot share a commit in either system
+	if strings.HasSuffix(g.Name, ", 1 connection") { // with one caller, neither pgqueue nor River can commit several enqueues together
 		target = 1.3
 	}
 	t.rateAtLeast(target, riverName)
@@ -261,7 +261,7 @@ const (
 	bareName       = "bare"
 )
 
-// growth returns the samples of a system with the fewest and with the most rows.
+// growth returns a system's samples in a W9 group: low for the smallest history, and high for the largest.
 func growth(g group, system string) (low, high []sample) {
 	for _, v := range g.Variants {
 		if !strings.HasPrefix(v.Name, system+", ") {

@@ -25,7 +25,7 @@ type traffic struct {
 	mu      sync.Mutex
 	sentAt  []time.Time // when each batch was sent
 	started int
-	waits   []float64 // waits of the sampled tasks since the last point, in ms
+	waits   []float64 // ms from enqueue to start of each task that was sampled since the last call of read
 }
 
 // point is one interval of a long run. Sizes are those at its end.
@@ -40,8 +40,8 @@ type point struct {
 	WorkerPeakMB float64  `json:"worker_peak_megabytes"`
 }
 
-// runTraffic runs load while a worker process is running, checks that every task ran once, and empties the tables.
-// load must enqueue spec.Mark tasks per call.
+// runTraffic calls load while a worker process is running, checks that as many tasks ran as were sent, and empties the tables. It returns
+// load's sample, with the worker's CPU time added. Each enqueue call that load makes must send spec.Mark tasks.
 func (i *instance) runTraffic(ctx context.Context, connections int, spec workerSpec, load func(context.Context, *traffic) (sample, error)) (s sample, err error) {
 	pool, q, err := i.connect(ctx, connections)
 	if err != nil {
@@ -87,7 +87,8 @@ func (i *instance) runTraffic(ctx context.Context, connections int, spec workerS
 	return s, i.cleanUp(ctx, false)
 }
 
-// send records that an enqueue call begins, and returns the number of its first task. It fails if the call would exceed the backlog limit.
+// send records that an enqueue call begins, and returns the number of its first task. If the call would leave more than maxBacklog tasks
+// sent but not started, send records nothing and returns false.
 func (r *traffic) send(maxBacklog int) (first int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -211,7 +212,7 @@ func (r *traffic) readSizes(ctx context.Context, p *point) error {
 		where relkind = 'r' and relnamespace not in ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)`).Scan(&p.TableMB)
 }
 
-// These return NaN if the point lacks the figure.
+// pagesOf, p50Of and p99Of return a figure of a point, or NaN if it was not measured in that interval.
 func pagesOf(p point) float64 { return orNaN(p.Pages) }
 func p50Of(p point) float64   { return orNaN(p.P50) }
 func p99Of(p point) float64   { return orNaN(p.P99) }

@@ -16,8 +16,8 @@ const (
 	sustainedPending = 1000 // backlog limit, so that the tables grow only by retained tasks
 )
 
-// W11: a single-process service as in the README, run until its tables should have stopped growing. The retention is short, and only its
-// own worker prunes.
+// W11: a service that enqueues and works in one process, run until its tables should have stopped growing. The retention is short, and only
+// the service's own worker prunes.
 func workload11() workload {
 	return workload{"W11", "a service that goes on and on", func(e *env) []group {
 		if e.sustained == 0 {

@@ -21,7 +21,7 @@ const (
 
 	oneKey     = "tenant:42"
 	keyRate    = 20                   // starts per second
-	keyWorkers = 2                    // each with its own pool, like separate processes
+	keyWorkers = 2                    // workers that run concurrently, each with its own pool, like separate processes
 	keyHold    = 5 * time.Millisecond // how long a handler runs, and so holds the key
 )
 
@@ -70,7 +70,8 @@ func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// holdOneKey starts one task under a lease of a day, and claims until all the others wait for its key.
+// holdOneKey claims under a lease of a day until no task is claimable. The tasks must share one resource key or sequence, so that one of
+// them stays RUNNING and all the others are blocked behind it.
 func holdOneKey(ctx context.Context, pool *pgxpool.Pool) error {
 	var lease string
 	if err := pool.QueryRow(ctx, "select pgqueue.open_lease('holder', '1 day')::text").Scan(&lease); err != nil {
@@ -130,7 +131,8 @@ func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	})
 }
 
-// workOneKey runs workers on tasks that share one resource key. collect gathers extra figures before the tables are emptied.
+// workOneKey measures workers on tasks that share one resource key. limits is as in prepareOneKey, and handle is the tasks' handler.
+// collect returns the sample's extra figures, and runs before the tables are emptied.
 func (e *env) workOneKey(
 	ctx context.Context, limits string, tasks int, handle func(), collect func(context.Context, *pgxpool.Pool) (map[string]float64, error),
 ) (s sample, err error) {
@@ -155,7 +157,8 @@ func (e *env) workOneKey(
 	return s, i.cleanUpOneKey(ctx, q, counts{0, tasks})
 }
 
-// prepareOneKey fills empty tables with tasks that all have one resource key with the given limits. The caller closes the pool.
+// prepareOneKey empties the tables and loads tasks that all have one resource key. limits has the key's limits as SQL arguments of
+// declare_scope, such as "capacity => 1". The caller closes the pool.
 func (e *env) prepareOneKey(ctx context.Context, limits string, tasks int) (*instance, *pgxpool.Pool, queue, error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {

@@ -37,8 +37,8 @@ func workload13() workload {
 	}}
 }
 
-// runDue makes many schedules due at the same time, and measures how late their tasks are created. Each must be created exactly once, even
-// if workers are killed.
+// runDue makes many schedules due at the same time, and measures how late their tasks are created. With killing, it kills and replaces one
+// worker process every half second. It fails unless each schedule creates exactly one task.
 func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) (s sample, err error) {
 	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 1)
 	if err != nil {
@@ -99,7 +99,8 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 	return s, i.cleanUp(ctx, false)
 }
 
-// awaitSchedules polls until every schedule has run, and calls between after each poll that finds one that has not.
+// awaitSchedules polls until every schedule has run. After each poll that finds a schedule still waiting, it calls between with the number
+// of the poll, counted from 0.
 func awaitSchedules(ctx context.Context, pool *pgxpool.Pool, between func(turn int) error) error {
 	for turn := 0; ; turn++ {
 		if err := pause(ctx, 500*time.Millisecond); err != nil {
@@ -118,7 +119,8 @@ func awaitSchedules(ctx context.Context, pool *pgxpool.Pool, between func(turn i
 	}
 }
 
-// lateness returns how many seconds after their scheduled time the tasks were created.
+// lateness returns how many seconds after their scheduled time the tasks were created, as the 99th percentile and the maximum. It fails
+// unless there is exactly one task per schedule.
 func lateness(ctx context.Context, pool *pgxpool.Pool, schedules int) (map[string]float64, error) {
 	var tasks, different int
 	var p99, limit float64
@@ -166,6 +168,6 @@ func (e *env) nextTicks(ctx context.Context, cron string) (s sample, err error) 
 // kill simulates a crash of the process.
 func (w *workerProcess) kill() {
 	defer w.cancel()
-	// Kill fails only if the process has already exited, and Wait reports the kill.
+	// Neither error matters: Kill fails only if the process has already exited, and Wait's error only says that it was killed.
 	_ = errors.Join(w.cmd.Process.Kill(), w.cmd.Wait())
 }

@@ -35,7 +35,7 @@ func workload15() workload {
 	}}
 }
 
-// completeSingly claims all tasks and then completes each in its own call, while another session works on a different queue.
+// completeSingly claims all tasks, and then measures completing each in its own call, while another session works on a different queue.
 func (e *env) completeSingly(ctx context.Context, system system) (s sample, err error) {
 	i, pool, q, err := e.emptyQueue(ctx, system, completers+1)
 	if err != nil {

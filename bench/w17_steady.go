@@ -11,7 +11,7 @@ import (
 
 const (
 	steadyPayload = 1000
-	// trialRetention makes the trial run prune too.
+	// trialRetention is the retention in steadyState's trial run. It is short, so that the trial includes the cost of pruning.
 	trialRetention = 5 * time.Second
 	trialLength    = 20 * time.Second
 )
@@ -33,7 +33,8 @@ func workload17() workload {
 }
 
 // steadyState measures one system's throughput while it prunes a preloaded history. The history keeps its size only if old tasks are pruned
-// as fast as new ones finish, so a trial run first measures the throughput, from which the retention follows.
+// as fast as new ones finish. So a trial run first measures the throughput, and the retention is set to about the time that the system
+// needs to run as many tasks as the history has.
 func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, err error) {
 	i, err := e.instance(ctx, system.system, " W17")
 	if err != nil {
@@ -76,7 +77,8 @@ func summarize(timeline []point) map[string]float64 {
 		sizes[i], rates[i] = p.TableMB, p.Rate
 	}
 	slices.Sort(rates)
-	// Peaks, because sizes rise and fall with vacuum. The first quarter is skipped: a freshly loaded table has no dead rows yet.
+	// table_growth compares the peak sizes of the last and the second quarter, because sizes rise and fall with vacuum. The first quarter
+	// is skipped: a freshly loaded table has no dead rows yet.
 	figures := map[string]float64{"table_growth": slices.Max(sizes[n-n/4:]) / slices.Max(sizes[n/4:n/2]), "table_mb": last.TableMB}
 	figures["upper_quartile_rate"] = percentile(rates, 75)
 	if first > 0 {

@@ -12,12 +12,13 @@ import (
 const (
 	steadyProducers = 4
 	steadyBatch     = 100
-	steadyBacklog   = 5000 // tasks sent and not yet started
-	steadySampling  = 101  // prime, so that samples fall on every position of a batch
+	steadyBacklog   = 5000 // limit on the tasks that are sent and not yet started
+	steadySampling  = 101  // one task in this many is sampled; a prime, so that samples fall on every position of a batch
 	scrapeInterval  = 15 * time.Second
 )
 
-// sustain runs producers, a worker process and scrapes together at full load.
+// sustain measures a system at full load for the duration length. Producers and a worker process run together with the periodic query of a
+// metrics exporter. retention is how long finished tasks are kept, or 0 for the system's default.
 func (e *env) sustain(ctx context.Context, system steadySystem, i *instance, length, retention time.Duration) (sample, error) {
 	spec := workerSpec{Mark: steadyBatch, SampleEvery: steadySampling, Retention: retention, Length: length}
 	return i.runTraffic(ctx, steadyProducers+2, spec, func(ctx context.Context, r *traffic) (s sample, err error) {
@@ -83,7 +84,8 @@ func (r *traffic) scrape(ctx context.Context, query string, done <-chan struct{}
 	}
 }
 
-// readLags records how far background work is behind. Postponing it would inflate the throughput.
+// readLags adds to figures the retention, and how many seconds pruning and archiving are behind. A system that postponed that work would
+// show an inflated throughput. It adds nothing for a system that keeps no finished tasks.
 func (r *traffic) readLags(ctx context.Context, system steadySystem, retention time.Duration, figures map[string]float64) error {
 	if system.ages == "" {
 		return nil

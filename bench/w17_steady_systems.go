@@ -14,22 +14,25 @@ type steadySystem struct {
 	// preload inserts the rows of pastTasks as finished tasks, and recount runs once after the last insert. Each is empty for a system that
 	// does not need it.
 	preload, recount string
-	// scrape is what a metrics exporter runs.
+	// scrape is the query that a metrics exporter runs.
 	scrape string
-	// ages returns the age of the oldest finished task, and of the oldest that is still to be archived (null without archiving).
+	// ages is a query for the age of the oldest finished task, and of the oldest that is still to be archived (null without archiving). It
+	// is empty for a system that keeps no finished tasks.
 	ages string
 }
 
-// pastTasks yields the tasks numbered $1 to $2, finished evenly between $3 and $4.
+// pastTasks is a FROM clause that yields the tasks numbered $1 to $2, with finish times spread evenly from $3 to $4. $5 is the note in
+// their payloads.
 const pastTasks = ` from (
 	select 'history:' || n as key, $3::timestamptz + ($4::timestamptz - $3) * ((n - $1 + 1)::float8 / ($2 - $1 + 1)) as at,
 		jsonb_build_object('number', -n, 'customer', 'customer-' || n, 'note', $5::text) as payload
 	from generate_series($1::integer, $2::integer) n) p`
 
-// steadySystems send requests without options or metadata, like the tasks of the preloaded history.
+// steadySystems returns the systems of W17. They send requests without options or metadata, like the tasks of the preloaded history.
 func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
-	// Enqueue through SQL, which is faster. The worker process still finds the tuned system by name.
+	// Enqueue through SQL, which is faster than the Node client. This affects only the producers: the worker process looks its system up by
+	// name, and so still gets the tuned configuration.
 	graphile.open = graphileSQLSystem().open
 	own, river := pgqueueSystem(), riverTunedSystem()
 	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown, untraced: true}).open

@@ -17,8 +17,9 @@ const (
 	behindBacklog = "one task behind another key's backlog"
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
-	// tasksPerKey is the number of tasks per key in the variant with the most keys, and so sets the total for all variants. It makes a run
-	// last several archiving intervals. In a shorter run, a faster variant would gain by leaving more archiving undone.
+	// tasksPerKey is the number of tasks per key in the variant with the most keys. All variants run the same total number of tasks as that
+	// one. The value makes a run last several archiving intervals. In a shorter run, a faster variant would gain by leaving more archiving
+	// undone.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000
@@ -45,8 +46,8 @@ func workload18() workload {
 	}}
 }
 
-// loadKeys enqueues tasks for the fairness keys prefix0, prefix1 and so on in rotation, or without a key if keys is 0.
-// fields is a JSON object with further members of the items.
+// loadKeys enqueues tasks for the fairness keys prefix0, prefix1 and so on in rotation, or without a key if keys is 0. fields is a JSON
+// object that is merged into each item of enqueue_many, such as {"delay": "1 day"}.
 func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys int, fields string) error {
 	return i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		return batches(tasks, func(from, to int) error {
@@ -145,7 +146,8 @@ func (e *env) shares(claimSize int) variant {
 }
 
 // newKeyDelay enqueues tasks for new fairness keys behind another key's backlog, one at a time, and measures the largest number of
-// single-task claims that it takes to start one. capacity is that of the backlog's resource key, and state describes it in the report.
+// single-task claims that it takes to start one of them. The backlog's tasks share a resource key with the given capacity, and the
+// measurement first claims 5 of them. state says in the variant's name whether that reaches the capacity.
 func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

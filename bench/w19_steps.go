@@ -31,7 +31,7 @@ type stepSystem struct {
 	table string // has one row per step
 }
 
-// W19: what steps cost, and what tasks that wait for a signal cost the others.
+// W19: what steps cost, and how much tasks that wait for a signal slow down other tasks.
 func workload19() workload {
 	return workload{"W19", "steps and signals", func(e *env) []group {
 		steps := group{Name: fiveSteps, rounds: e.slowRounds}
@@ -127,7 +127,7 @@ func (e *env) runSteps(ctx context.Context, system stepSystem) (s sample, err er
 	return s, err
 }
 
-// startEach calls f for each of n tasks, as many at a time as a worker runs.
+// startEach calls f with the numbers 0 to n-1, at most workerConcurrency at a time, and waits for all calls.
 func startEach(n int, f func(number int) error) error {
 	var all errgroup.Group
 	all.SetLimit(workerConcurrency)

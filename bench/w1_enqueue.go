@@ -73,8 +73,8 @@ func (p producers) String() string {
 	return fmt.Sprintf("%d callers on %d connections", p.callers, p.connections)
 }
 
-// systems returns the systems to compare. It omits rest if there are more callers than connections, because the callers of those systems
-// would only wait for a connection, which shows nothing new.
+// systems returns the systems to compare: first, second, third and rest. It omits rest if there are more callers than connections. The
+// extra callers would only wait for a connection there, so the result would repeat that with one caller per connection.
 func (p producers) systems(first, second, third system, rest ...system) []system {
 	compared := []system{first, second, third}
 	if p.callers > p.connections {

@@ -59,10 +59,11 @@ func citusTargets(g group, t *targetList) {
 	}
 }
 
-// citusStep does some work and returns the number of tasks.
+// citusStep does one unit of the measured work, such as an enqueue or a batch, and returns how many tasks that covered.
 type citusStep func() (int, error)
 
-// citusWork prepares the work of one namespace. What it starts in background ends with ctx.
+// citusWork sets up the work of one namespace, and returns the step to repeat. Goroutines that it starts in the errgroup background must
+// exit when ctx ends.
 type citusWork func(ctx context.Context, at citusTarget, background *errgroup.Group) (citusStep, error)
 
 type citusSession struct {
@@ -184,7 +185,7 @@ func inGo(ctx context.Context, at citusTarget, background *errgroup.Group) (citu
 	}, nil
 }
 
-// repeatSteps runs the steps concurrently, each in a loop, and returns the number of tasks.
+// repeatSteps runs the steps concurrently, each in a loop for the duration length, and returns the sum of their task counts.
 func repeatSteps(steps []citusStep, length time.Duration) (total int, err error) {
 	var all errgroup.Group
 	var mu sync.Mutex

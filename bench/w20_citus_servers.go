@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// citusShards is also the number of namespaces: each has its own shard, so the nodes are evenly loaded.
+// citusShards is the number of shards, and also of namespaces. Each namespace has its own shard, so the nodes are evenly loaded.
 const citusShards = 4
 
 type topology struct {
@@ -33,7 +33,8 @@ type citusTarget struct {
 	router    *pgqueue.Router
 }
 
-// servers returns the servers of a topology, starting with the coordinator, and starts them on first use.
+// servers returns the coordinator and then the worker nodes of a cluster with the given number of nodes, or one server without Citus if
+// nodes is 0. On first use, it starts the servers and installs the schema.
 func (e *env) servers(ctx context.Context, nodes int) ([]*devserver.Server, error) {
 	if e.clusters[nodes] != nil {
 		return e.clusters[nodes], nil
@@ -61,7 +62,7 @@ func (e *env) servers(ctx context.Context, nodes int) ([]*devserver.Server, erro
 	})
 }
 
-// resetTopology empties the tables and picks the namespaces.
+// resetTopology empties the tables, and returns citusShards namespaces. On Citus, each of them is in a different shard.
 func resetTopology(ctx context.Context, t topology, url string) (namespaces []string, err error) {
 	err = (&instance{url: url}).admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, "truncate pgqueue.task, pgqueue.unique_lock, pgqueue.lease, pgqueue.task_count, pgqueue.count_log"); err != nil {
@@ -115,7 +116,8 @@ func (e *env) onTopology(ctx context.Context, t topology, work citusWork) (_ sam
 	return measureServers(ctx, servers, func() (int, error) { return repeatSteps(steps, e.cell) })
 }
 
-// measureServers adds up the CPU time and WAL of all servers while work runs.
+// measureServers runs work, which returns its number of tasks, and returns a sample with the CPU time and WAL of all servers added up. With
+// several servers, the sample also has the coordinator's share of the CPU time.
 func measureServers(ctx context.Context, servers []*devserver.Server, work func() (int, error)) (sum sample, err error) {
 	meters, before := make([]env, len(servers)), make([]meter, len(servers))
 	for i, s := range servers {

@@ -1,6 +1,6 @@
 package main
 
-// W21: other kinds of request, next to the headline one.
+// W21: enqueues of other kinds of request, compared with the headline request (see requests.go).
 func workload21() workload {
 	return workload{"W21", "kinds of request", func(e *env) []group {
 		var groups []group

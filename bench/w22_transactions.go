@@ -28,7 +28,8 @@ type txQueue interface {
 	enqueueTx(ctx context.Context, tx pgx.Tx, number int) (created bool, err error)
 }
 
-// withApplicationWrite makes each single enqueue of a system commit together with a row of the application.
+// withApplicationWrite returns s changed so that each single enqueue runs in a transaction that also inserts a row into an application's
+// table.
 func withApplicationWrite(s system) system {
 	open := s.open
 	s.open = func(ctx context.Context, pool *pgxpool.Pool) (queue, error) {

@@ -14,7 +14,7 @@ import (
 
 const (
 	liveProducers = 8
-	liveSampling  = 3 // coprime with the number of tenants, so that samples include all of them
+	liveSampling  = 3 // one task in this many is sampled; coprime with the number of tenants, so that samples include every tenant
 	liveInterval  = 30 * time.Second
 	liveWarmUp    = 5 * time.Second
 )
@@ -80,7 +80,8 @@ func (r *traffic) enqueueAt(ctx context.Context, next func() time.Time, done <-c
 	}
 }
 
-// recordSnapshot returns the sample of the time with the snapshot. The first point of its timeline is the baseline without it.
+// recordSnapshot measures the traffic without an old snapshot, and then holds one for the duration length. It returns the sample of the
+// second period, with the first period prepended to the timeline as a single point.
 func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, length time.Duration) (s sample, err error) {
 	if err := pause(ctx, min(liveWarmUp, e.long.baseline)); err != nil {
 		return s, err
@@ -110,8 +111,8 @@ var liveFigures = []struct {
 	limit float64
 }{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
 
-// extremes returns three values of the figure that of extracts from a W24 sample: before the snapshot, in the last interval with the
-// snapshot, and in the worst such interval. worst is NaN if one of those intervals lacks the figure.
+// extremes applies the function of to the points of a W24 sample. It returns the value before the snapshot, the value in the last interval
+// with the snapshot, and the highest value in any such interval. worst is NaN if the function returns NaN for one of those intervals.
 func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
 	values := make([]float64, len(s.Timeline))
 	for n, p := range s.Timeline {

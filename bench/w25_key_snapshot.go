@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// keyBacklog is the number of tasks loaded per second of the run. One key starts fewer, because each start waits for two commits.
+// keyBacklog is the number of tasks loaded per second of the run. The backlog does not run out: one key cannot start tasks this fast,
+// because each start waits for two commits, the previous task's outcome and the claim.
 const keyBacklog = 1500
 
 // W25: the rate of one resource key of capacity 1 that has a backlog, with an old snapshot and without.
@@ -24,7 +25,8 @@ func workload25() workload {
 	}}
 }
 
-// drainKey measures the rate of the whole run, and of each quarter of it.
+// drainKey runs workers on the backlog of one resource key, and measures the rate of the whole run and of each quarter of it. With
+// snapshot, another session holds a snapshot throughout.
 func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error) {
 	tasks := int(keyBacklog*e.keyLength.Seconds()) + 1
 	i, pool, q, err := e.prepareOneKey(ctx, "capacity => 1", tasks+1)

@@ -18,7 +18,7 @@ const (
 	oneSequence      = "one sequence"
 )
 
-// W27: what sequences cost their own tasks and the others.
+// W27: how much sequences slow down their own tasks, and tasks outside any sequence.
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
 		// Enough tasks that both cells include archiving, which starts after a second.
@@ -101,7 +101,8 @@ func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// workSequence appends tasks to a sequence of the given length, and runs as many from its front.
+// workSequence appends e.passes tasks to a sequence that already has length tasks, and measures running the first e.passes tasks. The
+// sequence thus has the same length again for the next round.
 func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
 	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
 	if err := e.fill(ctx, h); err != nil {

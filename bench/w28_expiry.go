@@ -16,7 +16,8 @@ import (
 // arrivalInterval is the time between the tasks that W28 enqueues behind the expired ones.
 const arrivalInterval = 20 * time.Millisecond
 
-// liveTask's payload is the time of its enqueue. The expired tasks have the same type, but no such time.
+// liveTask's payload is the time of its enqueue. The expired tasks have the same type, but their payload has no Sent field, which is how
+// the handler recognizes them.
 var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
 
 // W28: workers come back to a queue whose whole backlog has expired, and new tasks arrive behind it.
@@ -96,7 +97,8 @@ func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
 	return s, i.empty(ctx)
 }
 
-// produce enqueues live tasks until the whole backlog is discarded or has started, and then waits for them to start.
+// produce enqueues a live task every arrivalInterval until each of the backlog's expired tasks has been discarded or has wrongly started.
+// It then waits until all live tasks have started.
 func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *pgxpool.Pool, backlog int) error {
 	ticker := time.NewTicker(arrivalInterval)
 	defer ticker.Stop()

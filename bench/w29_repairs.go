@@ -30,7 +30,8 @@ func workload29() workload {
 	}}
 }
 
-// moveBacklog measures the rate of the move. Workers serve both queues until all tasks have run, which each must do once.
+// moveBacklog measures how fast a backlog is moved to another queue. Workers serve both queues meanwhile, and until all tasks have run. The
+// sample also counts the tasks that never ran or ran again.
 func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {
@@ -116,7 +117,8 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 	return moved, nil
 }
 
-// drainWithPausedTenant measures a worker on the tasks of 100 tenants. They are queued behind the older tasks of a paused tenant.
+// drainWithPausedTenant measures a worker on the tasks of 100 tenants. They are queued behind the older tasks of a paused tenant, of which
+// there are paused. If that is 0, nothing is paused.
 func (e *env) drainWithPausedTenant(name string, paused int) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

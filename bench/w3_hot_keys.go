@@ -39,7 +39,8 @@ func workload3() workload {
 	}}
 }
 
-// withWorker measures enqueues while a worker process runs handlers that take the time hold.
+// withWorker measures enqueues while a worker process runs the tasks. calls builds the enqueue call that the producers repeat, and hold is
+// how long each handler takes.
 func (e *env) withWorker(ctx context.Context, system system, p producers, hold time.Duration, calls func(queue) call, round int) (s sample, err error) {
 	i, err := e.instance(ctx, system, "")
 	if err != nil {
@@ -65,14 +66,14 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if err != nil {
 		return s, err
 	}
-	if err := i.vacuum(ctx); err != nil { // analyze with the warm-up's tasks, because statistics of empty tables are unrealistic
+	if err := i.vacuum(ctx); err != nil { // analyze while the warm-up tasks are there: statistics of empty tables are unrealistic
 		return s, w.killWithError(err)
 	}
 	f := calls(q)
 	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
 		return s, w.killWithError(err)
 	}
-	if _, err := w.await(eventMark, 1); err != nil { // a worker can take longer to start than the cell lasts
+	if _, err := w.await(eventMark, 1); err != nil { // wait for the first task, because the worker's startup can outlast the cell
 		return s, err
 	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)

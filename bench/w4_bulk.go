@@ -40,7 +40,7 @@ func (e *env) bulkGroup(connections int, half bool, more ...system) group {
 	return g
 }
 
-// bulkVariant sends batches in which the given number of keys are held by pending tasks.
+// bulkVariant measures batch enqueues. In each batch, held keys are duplicates of pending tasks, and the rest are new.
 func (e *env) bulkVariant(s system, p producers, held int) variant {
 	return e.enqueueVariant(enqueueCell{
 		system: s, producers: p, prepare: prepareBulk,

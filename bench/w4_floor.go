@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// insertsOnlySystem shows the floor for a batch of new keys. It writes the same two rows per task, with no validation, duplicate handling
-// or receipts.
+// insertsOnlySystem shows the lowest possible cost of a batch of new keys in pgqueue's tables. It inserts the same two rows per task as
+// pgqueue, the task and its key, but with no validation, duplicate handling or receipts.
 func insertsOnlySystem() system {
 	s := pgqueueSystem()
 	s.name = "pgqueue, inserts only"

@@ -39,13 +39,14 @@ func workload6() workload {
 	}}
 }
 
-// latency enqueues tasks one at a time. gap returns the pause before each, given the latency of the previous one.
+// latency is latencyOf for one system.
 func (e *env) latency(ctx context.Context, system system, gap func(took time.Duration) time.Duration) (sample, error) {
 	return e.latencyOf(ctx, gap, system)
 }
 
-// latencyOf measures the time from an enqueue to the start of its handler, for one system or for two that take turns. The names of the
-// second system's figures start with "peer_".
+// latencyOf enqueues tasks one at a time, and measures the time from each enqueue to the start of its handler. gap returns the pause before
+// a task, given the latency of the previous one. With two systems, they take turns, and the names of the second system's figures start with
+// "peer_".
 func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

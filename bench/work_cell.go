@@ -14,14 +14,14 @@ const (
 	warmTasks         = 1000
 )
 
-// workCell measures a worker process on preloaded tasks.
+// workCell configures env.work, which measures a worker process on preloaded tasks.
 type workCell struct {
 	system system
 	label  string // selects the database; see env.instance
 	tasks  int    // how many tasks to measure
 	mark   int    // tasks per measurement window
-	// backlog, if set, is the number of pending tasks, half of them not yet due. The worker stops after the measured tasks. It is loaded
-	// once and kept.
+	// backlog, if set, is the size of a longer queue from which the worker runs only the measured tasks. It is kept between rounds. If no
+	// task is pending, this many are loaded, half of them not yet due.
 	backlog int
 	// keep leaves the existing rows in the tables instead of emptying them.
 	keep bool
@@ -62,7 +62,9 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	byHandlers := c.backlog > 0 || c.keep // polling cannot detect quickly enough when exactly these tasks have finished
+	// With other tasks in the tables, polling cannot detect quickly enough when the measured ones have finished. The duration is then taken
+	// from the handlers' start times.
+	byHandlers := c.backlog > 0 || c.keep
 	if !byHandlers {
 		if err := untilFinished(ctx, q); err != nil {
 			return s, w.killWithError(err)
@@ -95,13 +97,14 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	return s, i.cleanUp(ctx, byHandlers)
 }
 
-// readyWorker prepares the tables for a cell, and starts and warms up a worker process.
+// readyWorker prepares the tables for a cell, and starts and warms up a worker process. before has the task counts from which the
+// measurement starts.
 func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell) (before counts, w *workerProcess, err error) {
 	if before, err = q.count(ctx); err != nil {
 		return before, nil, err
 	}
 	if c.backlog > 0 {
-		// The warm-up consumes tasks of the backlog too.
+		// No separate warm-up tasks are loaded, because the warm-up takes its tasks from the backlog.
 		if before.pending == 0 {
 			if err := e.load(ctx, q, c.backlog, true); err != nil {
 				return before, nil, err
@@ -134,7 +137,7 @@ func (e *env) load(ctx context.Context, q queue, tasks int, half bool) error {
 	return q.load(ctx, tasks, half)
 }
 
-// loadCell loads the tasks to measure, after the warm-up.
+// loadCell runs after the warm-up. It loads the tasks to measure, unless they come from a backlog, and returns the task counts.
 func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (before counts, err error) {
 	if c.backlog == 0 {
 		if !c.keep {

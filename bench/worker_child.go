@@ -21,8 +21,8 @@ type workerSpec struct {
 	System      string        `json:"system"`
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
-	Warm        int           `json:"warm"`         // warm-up tasks, which a separate worker runs before the process is ready
-	Mark        int           `json:"mark"`         // report the time after every this many tasks
+	Warm        int           `json:"warm"`         // how many tasks to run as a warm-up, before the process reports that it is ready
+	Mark        int           `json:"mark"`         // send a mark event when the first task starts, and at every multiple of this
 	Hold        time.Duration `json:"hold"`         // how long a handler takes
 	SampleEvery int           `json:"sample_every"` // if set, report the start of tasks whose number is a multiple of this
 	Retention   time.Duration `json:"retention"`
@@ -36,7 +36,7 @@ type event struct {
 	Tasks   int           `json:"tasks,omitempty"`
 	At      int64         `json:"at,omitempty"` // Unix time in nanoseconds
 	CPU     time.Duration `json:"cpu,omitempty"`
-	NodeCPU time.Duration `json:"node_cpu,omitempty"` // includes Node's startup, so it suits only long runs
+	NodeCPU time.Duration `json:"node_cpu,omitempty"` // CPU time of a Node child, including its startup, so it suits only long runs
 	Memory  int64         `json:"memory,omitempty"`
 	Peak    int64         `json:"peak,omitempty"`
 }
@@ -48,8 +48,9 @@ const (
 	eventEnd    = "end"
 )
 
-// workerMain runs the warm-up tasks, reports that it is ready, and waits for a line on stdin. It then works until the next line or EOF,
-// which also covers a dead parent, and reports the resources that it used.
+// workerMain is the main function of a worker process, whose workerSpec is in text. It runs the warm-up tasks, reports that it is ready,
+// and waits for a line on stdin. It then works until the next line or EOF, so it also stops if its parent dies. Finally it reports the
+// resources that it used.
 func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) error {
 	var spec workerSpec
 	if err := json.Unmarshal([]byte(text), &spec); err != nil {
@@ -109,8 +110,8 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 	return events.Encode(event{Event: eventEnd, Tasks: handled, CPU: after - before, NodeCPU: node, Memory: now, Peak: peak})
 }
 
-// workAndReport runs tasks until ctx ends, and returns how many. A separate goroutine writes their events, so that handlers do not wait for
-// the pipe.
+// workAndReport runs tasks until ctx ends, and returns how many it ran. A separate goroutine writes the mark and sample events, so that
+// handlers do not wait for the pipe.
 func workAndReport(ctx context.Context, q queue, spec workerSpec, events *json.Encoder) (int, error) {
 	var handled atomic.Int64
 	marks := make(chan event, 1000)

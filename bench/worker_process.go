@@ -21,11 +21,11 @@ type workerProcess struct {
 	stderr bytes.Buffer
 	marks  []event
 	cancel context.CancelFunc
-	// observe, if set, is called with every event, and marks then stays empty.
+	// observe, if set, is called with every event. Otherwise the mark events are collected in the field marks.
 	observe func(event)
 }
 
-// cellTimeout kills a worker whose tasks never finish.
+// cellTimeout is how long a worker may run beyond a cell's planned length, so that tasks that never finish cannot hang the benchmark.
 const cellTimeout = 10 * time.Minute
 
 // startWorker starts a worker process and waits until it has warmed up. The warm-up tasks must already be enqueued.
@@ -121,7 +121,8 @@ func (w *workerProcess) wait() (event, error) {
 	return last, nil
 }
 
-// between returns the time from the first task's start to the start of the given task, which must have a mark.
+// between returns the time from the start of the first task to the start of the nth, where n is tasks. It fails unless the worker has sent
+// a mark event for both.
 func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	var first, last int64
 	for _, m := range w.marks {

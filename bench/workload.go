@@ -19,7 +19,7 @@ type group struct {
 	Name     string    `json:"name"`
 	Variants []variant `json:"variants"`
 	rounds   int
-	payload  int // bytes; 0 for the default
+	payload  int // size of each task's payload in bytes; 0 for the default
 }
 
 // variant is one cell of a group: a system, or a system in a certain state.
@@ -33,8 +33,9 @@ func workloads() []workload {
 	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29()}
 }
 
-// run measures in rounds with a rotating order (A B C, B C A, C A B), so that drift on the machine affects all variants equally. With a
-// budget, a group starts further rounds only if they should finish within its share.
+// run measures the selected groups of a workload, and returns them with their samples. The order of the variants rotates with each round (A
+// B C, B C A, C A B), so that drift on the machine affects them all equally. If budget is not 0, each group gets an equal share of the
+// remaining time, and starts a further round only if that should finish within the share.
 func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]group, error) {
 	groups := e.filter(w.groups(e))
 	end := time.Now().Add(budget)

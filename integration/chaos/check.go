@@ -85,7 +85,8 @@ func (e *evidence) problem(format string, args ...any) {
 	e.problems = append(e.problems, fmt.Sprintf(format, args...))
 }
 
-// check compares all evidence. No producer may be running and no task pending.
+// check compares the database with the ledger and the journals, and checks the invariants and the server logs. It adds the problems to
+// c.findings, and returns errFound if there are any findings. No producer may be running and no task pending.
 func (c *orchestrator) check(ctx context.Context) error {
 	e, err := c.collect(ctx)
 	if err != nil {
@@ -239,8 +240,8 @@ func (e *evidence) checkLedger(v *verdict) {
 	}
 }
 
-// checkSettled checks that a task finished exactly once. The only write allowed afterwards is the late outcome of a LOST task's own
-// execution.
+// checkSettled checks that a task finished exactly once, and counts it in v. One further write is allowed: if the task became LOST, the
+// execution that was presumed lost may still report its success or failure.
 func (e *evidence) checkSettled(t *task, v *verdict) {
 	log := e.settled[t.ID]
 	switch t.Status {

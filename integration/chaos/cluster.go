@@ -39,7 +39,8 @@ type cluster struct {
 	pool    *pgxpool.Pool // connects to the primary directly, bypassing the proxies
 }
 
-// startCluster starts and migrates a server. settings are added to durable, and more is optional SQL to run afterwards.
+// startCluster starts and migrates a server. Its settings are those of the map durable, overridden by settings. more is optional SQL to run
+// after the migration.
 func startCluster(ctx context.Context, settings map[string]string, more string) (*cluster, error) {
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
@@ -68,7 +69,7 @@ func (c *cluster) server(ctx context.Context) (*devserver.Server, error) {
 	return devserver.StartTemporary(ctx, devserver.Options{Programs: c.programs, TCP: true, Settings: c.settings})
 }
 
-// admin returns a pool for the current primary. Callers must tolerate errors while there is none.
+// admin returns a pool for the current primary. Callers must tolerate errors while the primary is down.
 func (c *cluster) admin() *pgxpool.Pool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -48,8 +48,9 @@ func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// loseCommit enqueues in a transaction and drops either the COMMIT or its reply. sent is false if the connection failed before the COMMIT,
-// and lost is false if the reply arrived anyway.
+// loseCommit enqueues r in a transaction, and drops the COMMIT if side is upstream, or its reply if side is downstream. first is the task
+// that the enqueue returned. sent is false if the connection failed before the COMMIT, and lost is false if the COMMIT's reply arrived
+// anyway.
 func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first uuid.UUID, sent, lost bool, err error) {
 	calling, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -33,8 +33,8 @@ func (e *evidence) byTask() map[uuid.UUID][]*execution {
 	return all
 }
 
-// checkExecutions checks that no lease number ran twice, and that a fault explains every execution that neither finished its task nor ended
-// as its handler intended.
+// checkExecutions checks that no task ran twice under one lease number, and that a fault explains every wasted execution, which is one that
+// isExpected rejects. It counts the executions in v.
 func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	for id, executions := range all {
 		t := e.tasks[id]

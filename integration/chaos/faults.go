@@ -27,7 +27,8 @@ const (
 	faultStall     = "machine or server stalled (not injected)"
 )
 
-// fault is an injected fault or an observed stall. Its scope is one process (w3.2), all processes of a slot (w3), or empty for everything.
+// fault is an injected fault or an observed stall. scope names what it affected: one process ("w3.2"), a producer ("p1"), all processes of
+// a worker slot ("w3"), or everything ("").
 type fault struct {
 	kind, scope string
 	from, to    time.Time
@@ -37,7 +38,8 @@ func (f fault) hits(process string) bool {
 	return f.scope == "" || f.scope == process || strings.HasPrefix(process, f.scope+".")
 }
 
-// overlaps reports whether the fault was in effect between from and to. Its effects last for one lease length after it ends.
+// overlaps reports whether the fault was in effect at any time between from and to. A fault counts as in effect for one lease length after
+// it ends.
 func (f fault) overlaps(from, to time.Time) bool {
 	return !f.from.After(to) && !f.to.Add(lease).Before(from)
 }
@@ -59,7 +61,8 @@ func (l *faultLog) all() []fault {
 	return slices.Clone(l.faults)
 }
 
-// schedule injects n faults sequentially, at random times within a phase. An overdue fault runs late and is never skipped.
+// schedule calls do n times, one after another, at random times in the period that starts at begin and lasts length. Each call injects a
+// fault. An overdue call runs late and is never skipped.
 func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length time.Duration, n int, do func(random *rand.Rand) error) error {
 	at := make([]time.Duration, n)
 	for i := range at {
@@ -134,7 +137,7 @@ func (c *orchestrator) stopWorker(ctx context.Context, random *rand.Rand) error 
 	})
 }
 
-// pauseWorker stops a worker process for a small part of its lease, which must cost no task an execution.
+// pauseWorker suspends a worker process for a small part of its lease. That must not cause any task to run again.
 func (c *orchestrator) pauseWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultPause, func(string) { sleep(ctx, time.Duration(20+random.IntN(200))*time.Millisecond) })
 }

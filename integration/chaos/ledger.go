@@ -36,7 +36,7 @@ type ledger struct {
 	tries    map[tryKey]uuid.UUID // uuid.Nil if the call got no reply
 	created  map[uuid.UUID]int
 	answered map[uuid.UUID]struct{}
-	holders  map[uuid.UUID]string // the active key that matched each task
+	holders  map[uuid.UUID]string // for each task that a REUSED receipt matched by active key, that key
 	problems []string
 }
 
@@ -79,7 +79,7 @@ func (l *ledger) problem(format string, args ...any) {
 	l.problems = append(l.problems, fmt.Sprintf(format, args...))
 }
 
-// recordNoReply records calls that got no reply. maybe means that they may have committed.
+// recordNoReply records requests whose call got no reply. The parameter maybe is true if the call may have committed.
 func (l *ledger) recordNoReply(requests []*request, maybe bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,7 +157,7 @@ func (l *ledger) recordOutcome(r *request, o pgqueue.Outcome) bool {
 	return true
 }
 
-// seen records the task that a window key returned, and reports a problem if that has changed.
+// seen records the task that a reply named for r's window key, if r has one. It reports a problem if an earlier reply named another task.
 func (l *ledger) seen(r *request, task uuid.UUID) {
 	if r.work.Window == "" {
 		return

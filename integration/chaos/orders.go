@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// An order is charged and shipped, or else refunded by its failure task. It has few attempts, so that faults make it LOST.
+// An order is charged and shipped, or else refunded by its failure task. The test enqueues orders with only one or two attempts, so that
+// faults make some of them LOST.
 var (
 	refundType = pgqueue.Define("refund", pgqueue.TaskOptions[int]{MaxAttempts: 100, Backoff: 10 * time.Millisecond})
 	orderType  = pgqueue.Define("order", pgqueue.TaskOptions[int]{Backoff: 10 * time.Millisecond, OnFailure: refundType})
@@ -19,8 +20,8 @@ var (
 	errOutOfStock = errors.New("out of stock")
 )
 
-// shop simulates a payment provider. Its charges commit independently of the task and are deduplicated by idempotency key. Shipments and
-// refunds are not deduplicated, so a repeat would show.
+// shop has the handlers for orders and refunds, and simulates a payment provider. Charges commit independently of the task and are
+// deduplicated by idempotency key. Shipments and refunds are not deduplicated, so a repeated one would leave a second row in chaos.ledger.
 type shop struct{ pool *pgxpool.Pool }
 
 const outOfStockEvery = 10
@@ -33,7 +34,7 @@ func (s shop) fulfill(ctx context.Context, t *pgqueue.Task[int]) error {
 	if err != nil {
 		return err
 	}
-	if t.Args%outOfStockEvery == 0 && t.Attempt <= 2 { // an operator's retry can find it in stock
+	if t.Args%outOfStockEvery == 0 && t.Attempt <= 2 { // later attempts, which need an operator's retry, find the item in stock
 		return errOutOfStock
 	}
 	return record(ctx, t, "ship")

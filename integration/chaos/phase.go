@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// plan lists the tasks and faults of a phase. They are spread over length, but the counts are always reached, however slow the machine is.
+// plan says how many tasks to create in a phase, and how many faults of each kind to inject. Both are spread over the duration length. On a
+// slow machine, the phase lasts longer until all counts are reached.
 type plan struct {
 	name                       string
 	tasks                      int
@@ -131,8 +132,8 @@ func (c *orchestrator) runPhase(ctx context.Context, number int, p plan) error {
 	return c.check(ctx)
 }
 
-// restart restarts the server under load. Every third restart is a clean shutdown. The others skip the checkpoint, and the even-numbered
-// ones among them stay down until all leases have expired.
+// restart restarts the server under load. number counts the restarts from 1. If it is a multiple of 3, the shutdown is clean. Otherwise the
+// server stops without a checkpoint and, if number is even, stays down until all leases have expired.
 func (c *orchestrator) restart(ctx context.Context, number int) error {
 	mode, down := devserver.Immediate, time.Duration(0)
 	if number%3 == 0 {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// slot holds one worker process at a time. When that is killed, its successor gets a new name and the same proxy.
+// slot holds one worker process at a time. When the process is killed, its successor gets a new name and uses the same proxy.
 type slot struct {
 	name string
 	url  string
@@ -65,7 +65,8 @@ func (s *slot) start() error {
 	}
 	started := make(chan error, 1)
 	go func() {
-		// The parent-death signal fires when the thread that started the child exits, so keep that thread.
+		// On Linux, the kernel kills the worker when the thread that started it exits (see workerProcAttr). Stay on that thread until the
+		// worker has ended, so that Go cannot end the thread earlier.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer close(p.ended)

@@ -4,5 +4,5 @@ package main
 
 import "syscall"
 
-// workerProcAttr puts a worker in its own process group. It exits with the suite because its stdin closes.
+// workerProcAttr puts a worker in its own process group. The worker still exits with the suite, because its stdin closes.
 func workerProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

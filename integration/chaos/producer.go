@@ -108,7 +108,8 @@ func (q *requests) remember(r *request) {
 	}
 }
 
-// redelivery returns a copy of a recent request, in 10% of cases with a changed payload.
+// redelivery returns a copy of a recent request with a window key, in 10% of cases with a changed payload. It returns nil if there is no
+// such request yet.
 func (q *requests) redelivery(random *rand.Rand) *request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -148,7 +149,8 @@ func (p *producer) produce(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// deliver retries requests until each has a reply, and returns the outcomes of the last call. An error ends the run.
+// deliver sends the requests in open, and retries them until each is accepted or permanently rejected. It records every try in the ledger,
+// and returns the outcomes of the last call. It fails only if ctx ends.
 func (p *producer) deliver(ctx context.Context, open []*request) (outcomes []pgqueue.Outcome, err error) {
 	p.ledger.offer(len(open))
 	for len(open) > 0 {
@@ -172,8 +174,8 @@ func (p *producer) deliver(ctx context.Context, open []*request) (outcomes []pgq
 	return outcomes, nil
 }
 
-// nextTry returns the request for its next try. With a window key it is unchanged. Otherwise each try may create a task, so the payload
-// numbers the tries.
+// nextTry returns the request to send when r is retried. A request with a window key is unchanged. Without one, each try may create its own
+// task, so the payload's Try is incremented to tell those tasks apart.
 func (p *producer) nextTry(r *request) *request {
 	if r.work.Window != "" {
 		return r
@@ -230,7 +232,8 @@ func rollback(ctx context.Context, tx pgx.Tx) {
 	_ = tx.Rollback(ctx) // if this fails, the connection is closed, which also rolls back
 }
 
-// mayHaveBeenCommitted is false only if the call cannot have reached the server, or the server rejected it.
+// mayHaveBeenCommitted reports whether a call that failed with err may have committed anyway. It returns false if err is nil, if the call
+// cannot have reached the server, or if the server rejected it.
 func mayHaveBeenCommitted(err error) bool {
 	var connecting *pgconn.ConnectError
 	var server *pgconn.PgError

@@ -97,7 +97,8 @@ const (
 	downstream = "downstream" // from the server to the client
 )
 
-// addToxic adds a fault to a proxy. Toxiproxy calls it a toxic.
+// addToxic adds a fault, which Toxiproxy calls a toxic, to one direction of a proxy, and returns a function that removes it. attributes has
+// the toxic's settings as the members of a JSON object, without the braces.
 func addToxic(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove func() error, err error) {
 	toxic, err := proxy.Toxics.AddToxicJson(strings.NewReader(fmt.Sprintf(
 		`{"type": %q, "name": "%s_%s", "stream": %q, "attributes": {%s}}`, kind, kind, direction, direction, attributes)))
@@ -107,8 +108,8 @@ func addToxic(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remov
 	return func() error { return proxy.Toxics.RemoveToxic(context.Background(), toxic.Name) }, nil
 }
 
-// blackhole drops all data in one direction. Upstream, a call is lost before its COMMIT; downstream, its reply is lost after the COMMIT.
-// Removing it closes the connections.
+// blackhole drops all data in one direction. Upstream, the server never receives a call or its COMMIT. Downstream, the server commits but
+// its reply is lost. Calling remove ends the fault and closes the connections.
 func blackhole(proxy *toxiproxy.Proxy, direction string) (remove func() error, err error) {
 	return addToxic(proxy, "timeout", direction, `"timeout": 0`)
 }

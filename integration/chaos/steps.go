@@ -16,7 +16,8 @@ var steppedType = pgqueue.Define("steps", pgqueue.TaskOptions[int]{})
 
 func stepKey(id uuid.UUID, name string) uuid.UUID { return uuid.NewSHA1(id, []byte(name)) }
 
-// handleSteps alternates StepTx and Step, and journals each execution under the step's idempotency key.
+// handleSteps runs stepsPerTask steps, alternating between StepTx and Step. It records each execution of a step in the journal, with the
+// step's idempotency key in place of a task ID.
 func handleSteps(ctx context.Context, t *pgqueue.Task[int], j *journal) (err error) {
 	for n := 0; n < stepsPerTask && err == nil; n++ {
 		name := strconv.Itoa(n)

@@ -48,7 +48,7 @@ type work struct {
 	Milliseconds int  `json:"ms,omitempty"`
 	Failures     int  `json:"fail,omitempty"`
 	Snooze       bool `json:"snooze,omitempty"`
-	// Deaf handlers ignore their context, so they report outcomes under lost leases.
+	// Deaf makes the handler ignore its context, so that it still reports an outcome after its worker has lost the lease.
 	Deaf bool `json:"deaf,omitempty"`
 }
 
@@ -65,7 +65,7 @@ func workerMain(spec string, input io.Reader) error {
 	if err := json.Unmarshal([]byte(spec), &s); err != nil {
 		return err
 	}
-	signal.Ignore(os.Interrupt) // Ctrl-C reaches the whole process group, but the suite stops its workers itself
+	signal.Ignore(os.Interrupt) // the suite stops its workers itself, also after Ctrl-C
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() {
@@ -144,7 +144,8 @@ func do(ctx context.Context, t *pgqueue.Task[work]) (string, error) {
 	return endedOK, nil
 }
 
-// watchStalls records periods in which this process was not scheduled. Like an injected fault, they can cost it its lease.
+// watchStalls records in the journal the periods in which this process was not scheduled. Like an injected fault, such a stall can make the
+// worker's lease expire.
 func watchStalls(ctx context.Context, j *journal) {
 	for last := time.Now(); sleep(ctx, tick); {
 		now := time.Now()
@@ -157,7 +158,8 @@ func watchStalls(ctx context.Context, j *journal) {
 	}
 }
 
-// connect creates a pool without connecting. Its application_name lets terminate attribute a backend to its process.
+// connect creates a pool without connecting. It sets application_name to name, from which orchestrator.terminate learns which worker or
+// producer a backend belongs to.
 func connect(url, name string, connections int32) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {

@@ -13,9 +13,10 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Languages with exceptions also have the handler "careless", which conformanceEnv.carelessHandlers describes.
+// Workers in languages with exceptions also have the handler "careless", which catches every exception. It is tested by carelessHandlers in
+// integration/examples_steps_test.go.
 
-// announce runs a step that prints "STEP PAYLOAD". It returns result or, if that is empty, its idempotency key.
+// announce runs a step that prints its name and the task's payload. The step saves result or, if result is empty, its idempotency key.
 func announce(ctx context.Context, t *task, step, result string) error {
 	_, err := pgqueue.Step(ctx, t, step, func(_ context.Context, key string) (string, error) {
 		fmt.Println(step, t.Args)
@@ -41,8 +42,8 @@ func failingStep(ctx context.Context, t *task, step, message string) error {
 	return err
 }
 
-// order uses each kind of step and wait. It deliberately treats the suspension of its sleep as a failure, to test that the refund step does
-// not run.
+// order uses each kind of step and wait. It deliberately mistakes the error with which Sleep suspends the task for a failure, and attempts
+// a refund step. The test checks that this step does not run.
 func order(ctx context.Context, t *task) error {
 	if err := reserve(ctx, t, nil); err != nil {
 		return err
@@ -71,7 +72,8 @@ type declined struct{ Code int }
 
 func (declined) Error() string { return "declined" }
 
-// pay charges a card, which is declined until the task's gate is open. It then sends an invoice, sleeps and ends as its payload says.
+// pay charges a card, which is declined unless the file $GATES/PAYLOAD exists. After a decline, it sends an invoice, sleeps, and ends as
+// its payload says.
 func pay(ctx context.Context, t *task) error {
 	_, cardErr := pgqueue.Step(ctx, t, "card", func(context.Context, string) (any, error) {
 		fmt.Println("card", t.Args)
@@ -103,7 +105,8 @@ func pay(ctx context.Context, t *task) error {
 	return t.SetResult(reason.Code)
 }
 
-// misuse uses a name twice, fails in a transactional step, or ignores that a result cannot be stored.
+// misuse makes the mistake that its payload selects. "twice" uses a step name twice, and "rollback" fails in a transactional step. Any
+// other payload ignores that a step's result cannot be stored: the result is too large for "huge", and otherwise has a NUL character.
 func misuse(ctx context.Context, t *task) error {
 	result := "\x00"
 	switch t.Args {
@@ -119,7 +122,7 @@ func misuse(ctx context.Context, t *task) error {
 	return nil
 }
 
-// branches waits for a signal while another branch runs steps. Python does not have it.
+// branches waits for a signal while another goroutine runs steps. The Python worker does not have this handler.
 func branches(ctx context.Context, t *task) error {
 	var both sync.WaitGroup
 	var paid string

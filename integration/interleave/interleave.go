@@ -52,7 +52,7 @@ type Spec struct {
 	Sessions []Session
 	// Orders to run; each is a subtest.
 	Orders []Order
-	// Isolations runs all orders once per level. Sessions without their own level use that one.
+	// Isolations lists the levels at which all orders run, once per level. A session that sets its own Isolation keeps that level.
 	Isolations []Isolation
 	// Database holds the options for each order's database.
 	Database []pgtest.Option

@@ -110,7 +110,8 @@ func (r *runner) step(at At) {
 		i := slices.IndexFunc(r.pending, func(p *pending) bool { return p.at.Step == name })
 		r.awaitUnblocked(r.pending[i], at.Step)
 	}
-	// The other steps must still be blocked. A released lock wakes its waiter immediately, so this check is not premature.
+	// All other pending steps must still be blocked. This needs no delay: had this step released a lock, the server would already have
+	// granted it to the waiter.
 	for _, other := range slices.Clone(r.pending) {
 		if other != p {
 			r.awaitBlocked(other)
@@ -185,8 +186,8 @@ func (r *runner) awaitBlocked(p *pending) {
 	}
 }
 
-// awaitDone waits until the step has finished. It tolerates a lock wait for a limited time: no other step runs meanwhile, so only the
-// server can end it, through the deadlock detector or lock_timeout.
+// awaitDone waits until the step has finished, and checks its result. It tolerates a lock wait for the step's Patience. No other step runs
+// meanwhile, so only the server can end that wait, through the deadlock detector or lock_timeout.
 func (r *runner) awaitDone(p *pending) {
 	r.t.Helper()
 	patience := p.at.Patience

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Env names the mutation that a test binary applies to its databases.
+// Env is the environment variable that names the mutation for a test binary to apply to its databases.
 const Env = "PGQUEUE_TEST_MUTATION"
 
 // Edit replaces a fragment of a function's definition, as printed by pg_get_functiondef.

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// dataMount is a path at which no version of the image declares a volume.
+	// dataMount is where the tmpfs for the server's data is mounted. No version of the postgres image declares a volume at this path.
 	dataMount = "/pgqueue-test"
 	port      = "5432/tcp"
 
@@ -41,7 +41,7 @@ type docker struct{ *client.Client }
 
 func connectDocker(ctx context.Context) (d docker, err error) {
 	log.SetDefault(log.NewNoopLogger())
-	// Ryuk would be another image to pull, and tether already removes the container.
+	// Disable Ryuk, testcontainers' cleanup container. It would be another image to pull, and tether already gets our container removed.
 	if os.Getenv(ryukEnv) == "" {
 		if err := os.Setenv(ryukEnv, "true"); err != nil {
 			return docker{}, err
@@ -143,7 +143,8 @@ func serverCommand() []string {
 	return command
 }
 
-// publishedAt returns the host that has the published ports. If that is this machine, the binding keeps them on loopback.
+// publishedAt returns the host on which Docker publishes a container's ports, and the port binding to request. If the host is this machine,
+// the binding publishes only on the loopback interface.
 func publishedAt(ctx context.Context) (host string, binding network.PortBinding, err error) {
 	provider, err := testcontainers.NewDockerProvider()
 	if err != nil {
@@ -156,8 +157,8 @@ func publishedAt(ctx context.Context) (host string, binding network.PortBinding,
 	return host, binding, errors.Join(err, provider.Close())
 }
 
-// tether stops the container when the returned connection closes. The operating system closes it if the tests panic, time out or are
-// killed.
+// tether starts a watchdog in the container, and returns a connection to the watchdog's stdin. When that connection closes, the watchdog
+// stops the container. The operating system closes the connection if the tests panic, time out or are killed.
 func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult, error) {
 	watchdog, err := d.ExecCreate(ctx, id, client.ExecCreateOptions{
 		AttachStdin: true, AttachStdout: true,

@@ -103,8 +103,8 @@ func ExecMode(mode pgx.QueryExecMode) ConnOption {
 // Configure changes settings that have no option of their own. Conn uses only ConnConfig.
 func Configure(change func(*pgxpool.Config)) ConnOption { return change }
 
-// config returns the connection settings for the database, through the pooler at the URL pooler unless that is "". It sets an empty
-// search_path, so that code that depends on the search_path fails in the tests.
+// config returns the connection settings for the database. pooler is the URL of a pooler to connect through, or "" to connect directly. The
+// search_path is empty, so that code that depends on it fails in the tests.
 func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool.Config {
 	t.Helper()
 	var parameters []string

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// poolerSettings are the settings that the pooler applies to its server connections. It rejects a client that sends these or any others at
-// startup.
+// poolerSettings are the settings that the pooler applies to its server connections. It rejects a client that sends settings at startup,
+// even these, so dropDefaults removes them from the client's parameters.
 var poolerSettings = map[string]string{
 	"search_path": "", "default_transaction_isolation": "read committed", "statement_timeout": StatementTimeout,
 }
@@ -27,9 +27,9 @@ func dropDefaults(t testing.TB, params map[string]string) {
 	}
 }
 
-// withoutCancelRequests keeps pgx's cancel requests from reaching the pooler. PgBouncer 1.18 to 1.20 exits if a backend is terminated
-// while one is in flight, and every test ends by terminating its backends. pgx also closes the connection of a canceled query, which
-// the server notices after client_connection_check_interval.
+// withoutCancelRequests wraps dial so that pgx's cancel requests do not reach the pooler. PgBouncer 1.18 to 1.20 exits if a backend is
+// terminated while a cancel request is in flight, and every test ends by terminating its backends. A canceled query still stops: pgx also
+// closes its connection, which the server notices after client_connection_check_interval.
 func withoutCancelRequests(dial pgconn.DialFunc) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -40,7 +40,7 @@ func withoutCancelRequests(dial pgconn.DialFunc) pgconn.DialFunc {
 	}
 }
 
-// cancelRequestCode takes the place of the protocol version in a connection's first packet.
+// cancelRequestCode marks a cancel request. It takes the place of the protocol version in a connection's first packet.
 const cancelRequestCode = 80877102
 
 type cancelFilter struct {

@@ -21,7 +21,7 @@ type server struct {
 	url       string       // empty for a local server, which pgqueuetest starts
 	stop      func() error // nil unless this package started it
 	citus     bool
-	automatic bool // no variable chose it
+	automatic bool // no environment variable chose this server
 }
 
 // chosen is the server of this test binary.
@@ -72,8 +72,8 @@ func startCitus(ctx context.Context) (server, error) {
 	return server{name: "a Citus cluster from " + cluster.BinEnv, url: c.URL(), citus: true, stop: func() error { return c.Stop(ctx) }}, nil
 }
 
-// announce names the server. Without -v, go test hides the output of a package that passes, so an automatic choice also goes to the
-// terminal.
+// announce prints which server the tests use. Without -v, go test hides the output of a package that passes, so if the server was chosen
+// automatically, announce also writes directly to the terminal.
 func (s server) announce() error {
 	line := "pgtest: using " + s.name
 	fmt.Fprintln(os.Stderr, line)

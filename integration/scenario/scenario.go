@@ -19,8 +19,8 @@ import (
 //go:embed fixture.sql
 var Fixture string
 
-// arguments has the calls of each public function. {name} is one of the [Names].
-// The namespace is appended, unless the call has one.
+// arguments has, for each public function, the argument list of each example call. {name} is a placeholder for one of the [Names]. All
+// appends a namespace argument if the function takes one and the list does not set it.
 var arguments = map[string][]string{
 	"enqueue": {
 		`'t', queue => 'shared'`,
@@ -220,7 +220,7 @@ type Scenario struct {
 	Call string
 	// Writes reports whether the function is volatile.
 	Writes bool
-	// Tuned reports whether the call needs the settings of scenario.tune.
+	// Tuned reports whether the call needs a fixture with fairness weights and a retention of 0, which the SQL function scenario.tune sets.
 	Tuned bool
 }
 
@@ -260,7 +260,7 @@ func All(t *testing.T, db gen.DB) (found []Scenario) {
 	return found
 }
 
-// Names are the namespace, leases and tasks of a fixture.
+// Names maps each placeholder, such as "ns" or "running", to a fixture's namespace or to the ID of one of its leases or tasks.
 type Names map[string]string
 
 // Fill replaces each {name} in text.

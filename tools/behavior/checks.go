@@ -54,7 +54,7 @@ func (t tree) check(name string) error {
 
 var progressLine = regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`)
 
-// test runs go test. It also fails if a test is skipped or none runs, which would hide a difference.
+// test runs go test in the tree. It also fails if a test is skipped or none runs, because either could hide a change in behavior.
 func (t tree) test(args ...string) error {
 	cmd := exec.Command("go", append([]string{"test", "-count=1", "-v", "-vet=off", "-timeout=30m"}, args...)...)
 	// With -mod=mod, examples that are modules of their own can follow the working tree's dependencies.
@@ -72,8 +72,9 @@ func (t tree) test(args ...string) error {
 	return fmt.Errorf("%sgo test %s: %w", progressLine.ReplaceAll(out, nil), strings.Join(args, " "), err)
 }
 
-// checkReference has the release regenerate the SQL reference, and compares the examples' output. The rest of that page is
-// signatures, which tools/compat checks, and descriptions, which may change.
+// checkReference regenerates the SQL reference with the release's generator and the working tree's SQL, and compares the examples' output
+// with that in the released page. It ignores the rest of the page: signatures, which tools/compat checks, and descriptions, which may
+// change.
 func (t tree) checkReference() (err error) {
 	released, err := os.ReadFile(t.path(referencePage))
 	if err != nil {
@@ -95,7 +96,7 @@ func (t tree) checkReference() (err error) {
 
 func compareExamples(releasedPage, currentPage string) (err error) {
 	released, current := examples(releasedPage), examples(currentPage)
-	delete(released, "schema_version") // every migration changes it
+	delete(released, "schema_version") // every migration changes this example's output
 	if len(released) == 0 {
 		return errors.New("found no examples in the release's " + referencePage)
 	}
@@ -107,7 +108,7 @@ func compareExamples(releasedPage, currentPage string) (err error) {
 	return err
 }
 
-// examples returns the SQL and output that end each function's section.
+// examples returns the example that ends each function's section of the page, as its SQL and output, by function name.
 func examples(page string) map[string]string {
 	found := map[string]string{}
 	for _, section := range strings.Split(page, "\n### ")[1:] {

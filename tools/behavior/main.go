@@ -18,7 +18,8 @@ import (
 	"time"
 )
 
-// A difference replaces text in one file of a release's checks, so that everything else in that check is still enforced.
+// A difference is an accepted deviation from a release. It replaces text in one file of the release's checks, so that the check passes
+// while everything else in it is still enforced.
 type difference struct {
 	Release  string // as in tools/compat/releases.txt
 	Kind     kind
@@ -95,8 +96,8 @@ func newestRelease(root string) (string, error) {
 	return lines[len(lines)-1], nil
 }
 
-// verifyDifferences requires that the named checks pass with all listed differences, and fail without any single one that changes what they
-// expect.
+// verifyDifferences applies the listed differences, and requires that the named checks pass. It then leaves out one difference at a time,
+// except those of kind internal, and requires that the affected check fails. That finds differences that are no longer needed.
 func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {

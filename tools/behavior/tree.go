@@ -16,16 +16,17 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// tree is a directory with the working tree's product and a release's checks.
+// tree is a directory that combines the working tree's code with a release's checks: its integration tests, examples and documentation.
 type tree string
 
 const (
 	internalImport = `"github.com/pgqueue/pgqueue/internal/`
-	// releasedInternal holds the release's internal packages, so its checks do not depend on the working tree's.
+	// releasedInternal is the subdirectory of internal/ for the release's internal packages, so that the release's checks do not depend on
+	// the working tree's internal packages.
 	releasedInternal = "released/"
 )
 
-// isCheck reports whether a file comes from the release rather than from the working tree.
+// isCheck reports whether a file belongs to the checks, and so is taken from the release rather than from the working tree.
 func isCheck(file string) bool {
 	top, _, nested := strings.Cut(file, "/")
 	return top == "integration" || top == "examples" || top == "docs" || !nested && path.Ext(file) == ".md"
@@ -141,7 +142,7 @@ func (t tree) addRequirements(releasedText []byte) error {
 	return t.write("go.mod", modfile.Format(current.Syntax), 0o644)
 }
 
-// originals reads the files that differences change.
+// originals validates the listed differences, and returns the unchanged text of each file that they edit, by path.
 func (t tree) originals(listed []difference) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, d := range listed {

@@ -39,7 +39,8 @@ func importable(loaded []*packages.Package) map[string]*types.Package {
 	return found
 }
 
-// Appending an array or JSON argument to a SQL function adds a slice to its generated parameter struct, which must remain possible.
+// paramsNotComparable matches the one incompatible change that apiBreaks allows. Adding an array or JSON argument to a SQL function must
+// remain possible, but it adds a slice to the generated parameter struct, which then can no longer be compared with ==.
 var paramsNotComparable = regexp.MustCompile(`^go: (gen: |.*: gen\.)\w+Params: old is comparable, new is not$`)
 
 func apiBreaks(released, current map[string]*types.Package) []string {

@@ -76,7 +76,7 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 	for node := range ast.Preorder(d.node) {
 		switch node := node.(type) {
 		case *ast.Ident:
-			// The root command refers to all others, whose fields are not its own.
+			// Do not follow the root command to the constructors of its subcommands, or all their fields would be listed under it too.
 			if from.Name() != "newRootCommand" || !constructor.MatchString(node.Name) {
 				fields = append(fields, reachableFields(declared, d.info.Uses[node], seen)...)
 			}
@@ -85,8 +85,8 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 				fields = append(fields, d.valueFields("", value)...)
 			}
 		case *ast.CompositeLit:
-			// The table of the fields that "pgqueue enqueue" accepts in a line of input.
-			// Its element type was named member up to schema 13.
+			// A literal of this type is an entry in the table of the fields that "pgqueue enqueue" accepts in a line of input, and starts
+			// with the field's name. Releases up to schema 13 name the type member.
 			name := d.info.TypeOf(node).String()
 			if (name == module+"/cmd/pgqueue.requestField" || name == module+"/cmd/pgqueue.member") && len(node.Elts) > 0 {
 				fields = append(fields, "reads ."+stringValue(d.info.Types[node.Elts[0]]))
@@ -96,7 +96,8 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 	return fields
 }
 
-// encodedArguments returns the arguments of a call that reach encoding/json, directly or through the "any" parameters of helpers.
+// encodedArguments returns the arguments of a call that reach encoding/json, directly or through the "any" parameters of helpers. callers
+// has the helpers that are already being examined, to stop at recursive calls.
 func encodedArguments(declared map[types.Object]declaration, info *types.Info, call *ast.CallExpr, callers []*types.Func) []ast.Expr {
 	f := typeutil.StaticCallee(info, call)
 	if f == nil || slices.Contains(callers, f) {
@@ -129,7 +130,8 @@ func encodedArguments(declared map[types.Object]declaration, info *types.Info, c
 	return encoded
 }
 
-// valueFields describes an encoded expression. The keys of a map are not in its type, so they come from its literal and from assignments.
+// valueFields is like typeFields, but for an expression that is encoded as JSON. A map's keys are not part of its type, so valueFields
+// takes them from the map's literal and from assignments to the map within d.
 func (d declaration) valueFields(path string, value ast.Expr) []string {
 	t := d.info.TypeOf(value)
 	fields := typeFields(path, t, nil)
@@ -172,7 +174,8 @@ func (d declaration) sameVariable(a, b ast.Expr) bool {
 	return xOK && yOK && d.info.ObjectOf(x) == d.info.ObjectOf(y)
 }
 
-// typeFields describes how encoding/json encodes a type. outer holds the enclosing types, to stop at recursive ones.
+// typeFields returns one fact, such as "prints .id as string", for each JSON field that encoding/json writes for the type t. path is the
+// position of the value in the JSON document, or "" at the top. outer holds the enclosing types, to stop at recursive ones.
 func typeFields(path string, t types.Type, outer []types.Type) []string {
 	if slices.Contains(outer, t) {
 		return nil

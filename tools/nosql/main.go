@@ -1,6 +1,5 @@
-// Command nosql finds SQL in Go source. All SQL of this project lives in
-// functions/ and in the generated client, so the packages that it is pointed at
-// may hold none but connection settings and LISTEN, each marked in its line:
+// Command nosql finds SQL in Go source. All SQL of this project lives in functions/ and in the generated client. The only SQL allowed in
+// the given directories is for connection settings and LISTEN, and each such line needs a marker:
 //
 //	_, err := conn.Exec(ctx, "listen "+channel) //sql:connection
 //
@@ -107,7 +106,7 @@ func check(path string, src any) ([]string, error) {
 			if err != nil || !isSQL(text) {
 				return false
 			}
-			// A marker counts at either end of a literal of several lines.
+			// For a literal that spans several lines, the marker may be on the first line or the last.
 			first, last := fset.Position(n.Pos()).Line, fset.Position(n.End()).Line
 			if marked[first] || marked[last] {
 				delete(unused, first)
@@ -133,8 +132,8 @@ func abbreviate(text string) string {
 	return strconv.Quote(text)
 }
 
-// statements matches the start of SQL statements. Keywords count only in all lower or all upper case, because a capitalized one starts an
-// English sentence ("Select a queue").
+// statements match the start of SQL statements in lower case. isSQL tries them only if the text's first word is all lower or all upper
+// case, because a capitalized word starts an English sentence ("Select a queue").
 var statements = func() []*regexp.Regexp {
 	const name = `["\w]+(?:\.["\w]+)*`
 	lower := []string{

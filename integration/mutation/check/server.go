@@ -17,8 +17,8 @@ import (
 type server struct{ running *devserver.Server }
 
 // url returns the URL of the server for the next run: the server that the environment names, or else a temporary one. It replaces the
-// temporary server if the previous run left a database behind. Open transactions there could fail the next run's tests, which would then
-// seem to have detected their mutation.
+// temporary server if the previous run left a database behind. Open transactions in that database could make the next run's tests fail, and
+// the tests would then seem to have detected their mutation.
 func (s *server) url(ctx context.Context) (string, error) {
 	if given := os.Getenv(pgqueuetest.ServerEnv); given != "" {
 		return given, nil
