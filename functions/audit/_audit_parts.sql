@@ -1,4 +1,5 @@
--- Returns all parts of the audit entry that part p_id belongs to, oldest first, with the number of tasks in each.
+-- Returns all parts (rows of audit_part) of the audit entry that the part p_id belongs to, oldest first, with the number of tasks in each.
+-- An entry has several parts if concurrent transactions wrote to it.
 create or replace function pgqueue._audit_parts(p_namespace text, p_id uuid)
 returns table (id uuid, arguments jsonb, tasks bigint)
 language plpgsql

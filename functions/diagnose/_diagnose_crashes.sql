@@ -1,5 +1,5 @@
 -- Reports up to three tasks that probably crash their worker. Each was the only suspect (a task that had already been running in an earlier
--- crash) of a worker that died in the last day, and has not run to an outcome since. It reads the newest 1,000 leases.
+-- crash) of a worker that died in the last day, and no worker has reported an outcome for it since. It reads the newest 1,000 leases.
 create or replace function pgqueue._diagnose_crashes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

@@ -1,6 +1,6 @@
 -- Reports task types with at least five failures and a failure rate of at least 10% in a sample of the last hour. No index finds the latest
--- attempts, so the sample is the 2,000 newest tasks. Those may all still be waiting, so it also includes the 1,000 tasks on each side of
--- the newest task that has a failed attempt.
+-- attempts, so the sample is the 2,000 newest tasks. In a backlog, those may all still be waiting to run. So the sample also includes the
+-- 1,000 tasks created before and the 1,000 created after the newest task that has a failed attempt.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -50,8 +50,8 @@ from (
 ) n
 cross join lateral (
 	-- If successful tasks have a short retention, the sample has only failures. So add the successes that were already deleted: those in
-	-- the statistics and count_log, minus those still archived. Count all since the sample began, and earlier ones of the last hour until
-	-- the total reaches the sample size of 2,000.
+	-- the statistics and count_log, minus those still archived. Add all that finished since the earliest sampled attempt (n.since). If that
+	-- makes fewer than 2,000 tasks, fill up with earlier successes of the last hour.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

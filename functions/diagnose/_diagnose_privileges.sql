@@ -1,8 +1,9 @@
 -- Reports privileges in the schema that role_grant does not account for: those of PUBLIC, and those that were granted manually. It also
 -- reports the reverse, rows of role_grant that were restored without their privileges.
 --
--- EXECUTE on pending_holder is not reported, because it may be granted manually to the dblink role of _fresh_read, which needs no
--- other function. An old function definition that an upgrade kept as _retired_<name>_<number> is treated like the function <name>.
+-- EXECUTE on pending_holder is not reported, because it may be granted manually to the role that _fresh_read connects as through dblink,
+-- which needs no other function. An old function definition that an upgrade kept as _retired_<name>_<number> is treated like the function
+-- <name>.
 create or replace function pgqueue._diagnose_privileges()
 returns setof pgqueue.finding
 language sql

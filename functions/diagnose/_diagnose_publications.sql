@@ -1,5 +1,5 @@
 -- Reports publications that make updates of the queue fail, or that would give a subscriber an incomplete or wrong copy of it. Completeness
--- is checked only for publications that include unique_lock. Any other is assumed to publish selected tables on purpose.
+-- is checked only for publications that include unique_lock. Any other publication is assumed to publish selected tables on purpose.
 create or replace function pgqueue._diagnose_publications(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql

@@ -1,6 +1,6 @@
 -- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
 -- It samples the first 100 tasks of each queue. A worker that has not declared its queues may serve any, so the tasks that only such a
--- worker can run get a finding with severity OK, which replaces the check's all-clear.
+-- worker can run get a finding with severity OK, which replaces the check's ok_message (see _checks).
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

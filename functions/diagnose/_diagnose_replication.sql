@@ -1,5 +1,5 @@
--- Reports problems with logical replication, on the publisher or the subscriber. Besides diagnose, the Go migrator (sql/migrator.go) calls
--- it.
+-- Reports problems with logical replication, on the publisher or the subscriber. It is called by diagnose and by the Go migrator
+-- (sql/migrator.go).
 create or replace function pgqueue._diagnose_replication()
 returns setof pgqueue.finding
 language plpgsql

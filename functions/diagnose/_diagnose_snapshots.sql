@@ -1,5 +1,6 @@
--- Reports what has kept vacuum from removing dead rows for ten minutes: open or prepared transactions, and standby feedback with or without
--- a slot. If the start time is unknown, the threshold is an age of a million transactions instead.
+-- Reports what has kept vacuum from removing dead rows for ten minutes: open or prepared transactions, and standbys that use
+-- hot_standby_feedback, with or without a replication slot. If it is unknown when a snapshot was taken, it is reported once it is a million
+-- transactions old.
 create or replace function pgqueue._diagnose_snapshots(p_now timestamptz)
 returns setof pgqueue.finding
 language sql

@@ -1,6 +1,6 @@
 -- Reports tasks that cannot start without intervention, up to three for each cause: a dependency cycle, a wait for tasks that have ended, a
--- wait for a free resource key, and a retry whose required member has not succeeded. It reads at most 10,000 tasks per kind of wait, and
--- 1,000 resource keys.
+-- wait for a free resource key, and a retried task that waits for a member of its group that has not succeeded. It reads at most 10,000
+-- tasks per kind of wait, and 1,000 resource keys.
 create or replace function pgqueue._diagnose_stuck(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

@@ -1,5 +1,5 @@
--- Reports two problems of an enabled subscription to the queue. It can lack some of the queue's tables, as it does after an upgrade that
--- adds a table. Or its initial copy of a table can be blocked, because the subscriber's table already has rows.
+-- Reports two problems of an enabled subscription to the queue. The subscription can omit some of the queue's tables, as it does after an
+-- upgrade that adds a table. Or its initial copy of a table can be blocked, because the subscriber's table already has rows.
 create or replace function pgqueue._diagnose_subscriptions(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql

@@ -1,6 +1,8 @@
 -- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it. It
--- checks up to p_keys keys, and returns nothing unless wake_step is running. free_since: when the key's last holder finished.
--- A task is omitted if its queue has due, claimable tasks, because one of those may have been woken for the key and only lack a worker.
+-- checks up to p_keys keys, and returns nothing unless wake_step has run recently and got through all keys that have waiting tasks.
+-- free_since: when the key's last holder finished.
+-- A task is omitted if its queue has due, claimable tasks, because one of those may have been woken for the key, and be waiting for a
+-- worker to claim it.
 create or replace function pgqueue._missed_wakeups(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
 returns table (task_id uuid, key text, free_since timestamptz)
 language plpgsql

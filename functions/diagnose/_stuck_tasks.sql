@@ -1,5 +1,7 @@
--- Returns due tasks that still wait although their members or their predecessor have ended. p_limit: see _dependent_tasks.
--- overdue: maintenance would release the task, but is stalled or not running. If false, maintenance has missed the task, which is a bug.
+-- Returns due tasks that still wait although all members of their group have ended, or the task that they follow under LATEST (their
+-- predecessor) has. p_limit: see _dependent_tasks.
+-- overdue: if true, maintenance would unblock the task, but is stalled or not running. If false, maintenance has missed the task, which is
+-- a bug.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)
 returns table (task_id uuid, details text, overdue boolean)
 language plpgsql

@@ -1,5 +1,6 @@
--- Returns the tasks that wait for themselves through other tasks. They are the strongly connected components of _wait_graph, which Gabow's
--- path-based algorithm finds in linear time. The depth-first search is iterative, because the graph can be deeper than the call stack.
+-- Returns the tasks that wait for themselves through other tasks. They form the strongly connected components of _wait_graph that have more
+-- than one node, which Gabow's path-based algorithm finds in linear time. The depth-first search is iterative, because the graph can be
+-- deeper than the call stack.
 -- p_limit: see _wait_graph.
 create or replace function pgqueue._wait_cycles(p_namespace text, p_limit integer)
 returns table (task_id uuid, details text)

@@ -8,7 +8,8 @@ set search_path = pg_catalog, pg_temp
 set jit = off
 as $$
 begin
-	-- The version is read from the column default, because a partial restore or replication can remove, duplicate or change the row.
+	-- The version is read from the default of the column schema_migration.version, because a partial restore or replication can remove,
+	-- duplicate or change that table's row.
 	return (select pg_get_expr(d.adbin, d.adrelid)::integer from pg_attrdef d where d.adrelid = 'pgqueue.schema_migration'::regclass);
 end
 $$;

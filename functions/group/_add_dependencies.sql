@@ -1,5 +1,6 @@
 -- Makes each task of an enqueue_many call wait for the earlier items that its "after" names, by adding their tasks to its group. A REUSED
--- task gets no new members. It flags large groups, and asks maintenance to check the groups whose members may all have finished already.
+-- task gets no new members. It calls _mark_if_large for groups that may have become large, and asks maintenance to check the groups whose
+-- members may all have finished already.
 -- Raises an error if an item waits for a rejected item. p_receipts: the receipts of p_items, in the same order.
 create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
@@ -29,7 +30,8 @@ begin
 			filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
 	into v_row
 	from (
-		-- Members join in the order of their items, also when several items replace one task.
+		-- earlier_references is the number of "after" references in all earlier items. Adding it to joined_at keeps a group's members in
+		-- order, even if several LATEST items resolve to the same task and so add to the same group.
 		select r.item, r.ordinal, r.task_id, r.disposition, sum(n.named) over (order by r.ordinal) - n.named as earlier_references
 		from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) r (item)
 		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)

@@ -3,13 +3,13 @@
 -- dependency graph at a time.
 --
 -- A call that leaves a group undecided may have missed a concurrent change, so it inserts a row in group_check, and maintenance decides the
--- group again after the commit. The row of the transaction that commits last is processed when all changes are visible. Maintenance itself
--- needs no such row, because only one session runs it at a time.
+-- group again after the commit. If several transactions race, maintenance sees all their changes by the time it processes the row of the
+-- last one to commit. Maintenance itself needs no such row, because only one session runs it at a time.
 --
--- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (retry; p_group_ids has the retried task if it waits), MAINTENANCE, or
--- SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the stalled session,
--- so it does insert those rows.
--- p_budget: how many memberships to process before leaving the rest to maintenance. Each level also uses up 4.
+-- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (retry; p_group_ids has the retried task if it is blocked), MAINTENANCE,
+-- or SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the stalled
+-- session, so it does insert rows in group_check.
+-- p_budget: how many memberships to process before leaving the rest to maintenance. Each level of the graph counts as 4 more.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
 	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
@@ -34,8 +34,9 @@ begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
 		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- Above READ COMMITTED, leave the work to maintenance: the snapshot may lack memberships, and writing a row that changed after it
-		-- would fail the caller's transaction. Only a retry also does the work itself. A superseded member's visible memberships still move
-		-- to its follower now, because the follower may finish and be deleted before maintenance runs.
+		-- would fail the caller's transaction. A retry is the exception: it leaves the checks for maintenance, but also does the work now.
+		-- A superseded member's visible memberships still move to its follower now, because the follower may finish and be deleted before
+		-- maintenance runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

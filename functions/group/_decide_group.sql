@@ -2,7 +2,8 @@
 -- updates that task. If no task has the group's ID, it calls _wake_parent instead.
 --
 -- p_changed_member: the group, and a member that just changed. p_caller, p_lock_timeout: see _advance_groups and _lock_group.
--- p_retried: an operator has just retried the group's task, so it waits for an unsuccessful member and is not discarded again.
+-- p_retried: an operator has just retried the group's task. If a required member has not succeeded, the task then waits for that member
+-- instead of being discarded again.
 -- verdict: DONE if the group was decided. BUSY if a lock or an old snapshot prevented a decision, so that the call must be repeated.
 -- UNDECIDED otherwise, for example if members are pending.
 -- changed: the task's status changed, which affects the groups that it is a member of. woken: the queues to notify.

@@ -1,5 +1,5 @@
--- Locks the task that waits for a group, and returns whether it got the lock. It fails if the task is running or archived, or if another
--- transaction keeps it locked beyond the timeout.
+-- Locks the task that waits for a group, and returns whether it got the lock. It returns false if the task is running or archived, or if
+-- another transaction keeps it locked beyond the timeout.
 -- p_lock_timeout: how long to wait, or null for the session's lock_timeout. With '0' it does not wait, and locks only a READY task.
 create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_lock_timeout text)
 returns boolean
@@ -21,7 +21,8 @@ begin
 		-- whether to revive it.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
-			-- The task was archived or claimed. The rollback releases any lock on a task that now belongs to a worker.
+			-- The task was archived or claimed. PostgreSQL may have locked the claimed row although it no longer matches, so roll back this
+			-- block to release that lock, which would block the task's worker.
 			raise lock_not_available;
 		end if;
 		perform pgqueue._set_lock_timeout(v_lock_timeout);

@@ -1,8 +1,8 @@
 -- Whether a group is known to have no member, not even one that committed after this transaction's snapshot. The caller has locked the
 -- group's task, which prevents further joins.
 --
--- To detect invisible members, it scans the index and checks in this transaction's statistics that the scan read no entry, because these
--- also count the entries of invisible rows. Where the statistics are unavailable (track_counts off, or Citus), it returns false.
+-- To detect invisible members, it scans the index and then checks that PostgreSQL's per-transaction count of index entries read has not
+-- grown. That count includes the entries of invisible rows. Where it is unavailable (track_counts off, or Citus), it returns false.
 create or replace function pgqueue._never_joined(p_namespace text, p_group_id uuid)
 returns boolean
 language plpgsql

@@ -35,7 +35,8 @@ begin
 		select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1
 	) m
 	left join lateral (
-		-- Locking a running task would delay its outcome, so it is skipped until it ends, unless a group still counts it as failed.
+		-- Locking a running task would delay its outcome, so the next subquery skips it. The exception is a task that was retried after a
+		-- failure (revived), and that a group still records as FAILED.
 		select o.id, case when o.status = 'RUNNING' then (
 			select true from pgqueue.group_member f
 			where f.namespace = p_namespace and f.task_id between i.id and i.id and f.state = 'FAILED'

@@ -1,5 +1,5 @@
 -- Revives a group's task that was discarded because a member did not succeed, if that member is pending again or has succeeded since.
--- Returns whether it did, or null after a lock timeout.
+-- Returns whether it revived the task, or null after a lock timeout.
 -- p_waits: the task's wait reasons, which name that member.
 -- p_by_retry: an operator's retry is the cause. Only then may it wait indefinitely for the task's active key; otherwise it waits 10 ms.
 create or replace function pgqueue._revive_dependent(p_namespace text, p_group_id uuid, p_waits text[], p_by_retry boolean)

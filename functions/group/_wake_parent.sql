@@ -48,8 +48,8 @@ begin
 	if v_conditions is null then
 		return;
 	end if;
-	-- Unless this child alone ends a wait, lock the parent only when at most 16 children are pending. The outcomes of the last children
-	-- then serialize on that lock, so the final one sees that all have ended (as in _decide_group).
+	-- Lock the parent only if this child's outcome is enough to end a wait (FIRST, FIRST_SUCCESS), or at most 16 children are pending. The
+	-- outcomes of the last children then serialize on that lock, so the final one sees that all have ended (as in _decide_group).
 	perform from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_changed_member.group_id and m.task_id = p_changed_member.task_id
 		and ('FIRST' = any (v_conditions) or 'FIRST_SUCCESS' = any (v_conditions) and m.state = 'SUCCEEDED');

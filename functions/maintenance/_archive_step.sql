@@ -1,7 +1,7 @@
 -- Moves up to p_max finished tasks to task_history and adds them to the statistics. It also processes count_log and deletes expired
 -- statistics. Returns whether more work is ready. It does nothing unless the archive job is due by p_due_by and can be locked (_lock_job).
 -- While cleanup is deferred because of an old snapshot (_defer_cleanup), it only postpones the job, unless p_due_by is infinity.
--- p_isolate: see _run_batch. After an error that a row's data may have caused, the function calls itself again with true.
+-- p_isolate: see _run_batch. After an error that a row's data may have caused, the function calls itself again with p_isolate => true.
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer, p_isolate boolean default false)
 returns boolean
 language plpgsql
@@ -67,14 +67,14 @@ begin
 	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then
-		-- Only the job's regular holder may write the statistics. A substitute (see _lock_job) has appended its counts to count_log
-		-- instead.
+		-- Only the session that has locked the job 'archive' itself may write the statistics. A substitute for a stalled session (see
+		-- _lock_job) locks a row with another name, and has appended its counts to count_log instead.
 		v_more := true = any (array[v_more,
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	-- If work is left, the job must be due again by the same p_due_by, which can lie in the past: wake_step runs the job only when it is 10
-	-- minutes overdue.
+	-- If work is left, make the job due no later than p_due_by, so that the same caller's next call runs it. p_due_by can lie in the past:
+	-- wake_step passes a time 10 minutes ago, to archive only when the job is that overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at
 	where c.namespace = p_namespace and c.name = v_chore.name;

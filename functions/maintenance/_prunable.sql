@@ -34,7 +34,7 @@ begin
 				limit 1
 			), case when t.status = 'SUCCESSFUL' then v_default else v_failed_default end)
 		and (t.sequence_key is null or (select e.halts from {{ template "entry of" "t.id" }} e) is not true)
-		-- Keep a member of a pending group, whose task may need its result.
+		-- Keep a member of a group while the task that waits for the group is pending, because that task may need the member's result.
 		and (
 			select true
 			from pgqueue.group_member m

@@ -1,7 +1,7 @@
 -- Deletes up to p_max tasks that are past their retention, up to p_max expired windows, and closed leases that no task needs.
 -- p_overrides: see _retention_override.
--- p_exhaustive: continue until p_max tasks are deleted or no more can be, which includes archiving and deleting those in task_live. If
--- false, it makes one bounded pass over task_history.
+-- p_exhaustive: continue until p_max tasks are deleted or no more can be, and also archive and delete the tasks in task_live that are past
+-- their retention. If false, it makes one bounded pass over task_history.
 -- tasks, windows: how many it deleted. last_id: the last deleted task. unfinished: more work is ready.
 create or replace function pgqueue._prune(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean,

@@ -10,7 +10,8 @@ volatile
 as $$
 declare
 	v_no_id constant uuid := uuid '00000000-0000-0000-0000-000000000000';
-	-- An entry's last call can be _audit_max_duration after its start.
+	-- Entries with lower IDs have expired. An ID has the entry's start time, but actions can be added to the entry for up to
+	-- _audit_max_duration afterwards, so that time is added to the retention.
 	v_before constant uuid := pgqueue._min_id_at(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_max_duration());
 	v_chore pgqueue.chore;
 	-- The saved position. task_part, number: the key of the last row read in audit_task. part: the last ID read in audit_part.

@@ -1,5 +1,6 @@
 -- Deletes up to p_max archived tasks that are past their retention, shortest retention first, and logs the changed counts in count_log.
--- p_exhaustive: tasks that _delete_archived keeps do not count towards p_max, and it continues after a batch in which rows failed.
+-- p_exhaustive: if true, the tasks that _delete_archived keeps do not count towards p_max, and this function selects further batches to
+-- make up for rows that were kept or failed.
 -- p_overrides: see _retention_override. p_isolate: see _run_batch.
 -- tasks: how many it deleted. last_id: the last deleted task. unfinished: it stopped early, so more may be left.
 create or replace function pgqueue._prune_history(

@@ -1,5 +1,5 @@
--- Deletes the state of resource keys that have been unused for an hour, or for two periods of their rate if that is longer. Each call
--- checks p_limit keys, and the next call resumes after them.
+-- Deletes the state of resource keys that have been unused for an hour, or for twice the period of their rate limit if that is longer. Each
+-- call checks p_limit keys, and the next call resumes after them.
 --
 -- A key's fencing token (fence) is at least the time of its last use, in microseconds since 1970. So the token shows how long the key has
 -- been unused, and a row that is created again gets a higher token than the deleted row had.

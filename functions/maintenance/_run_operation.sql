@@ -1,6 +1,6 @@
 -- Applies one maintenance operation to a batch of items, for _run_batch. The items are ctids, unless a branch below says otherwise.
--- p_numbers: a number for each item, used only by 'advance groups'. p_substitute: the caller is not the job's regular holder (see
--- _lock_job), so 'archive' appends its counts to count_log, and 'advance groups' leaves a check for each undecided group.
+-- p_numbers: a number for each item, used only by 'advance groups'. p_substitute: another session may be running the same job (see
+-- _lock_job), so 'archive' appends its counts to count_log, and 'advance groups' leaves a row in group_check for each undecided group.
 -- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. changed: the number of changed rows.
 -- opens_at: the earliest time at which a rate limit or closure stops blocking one of the resource keys. Each operation sets only some
 -- outputs.
@@ -50,9 +50,9 @@ begin
 		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		foreach v_id in array p_items::uuid[] loop
-			-- Write a new version of the task's row, so that a transaction whose snapshot lacks the signal cannot claim the task. A null
-			-- generation stands for the task's ID, so the value means the same. But a non-null one makes _complete_and_delete also delete
-			-- the task's signals.
+			-- Write a new version of the task's row, so that a transaction whose snapshot lacks the signal cannot claim the task. Setting a
+			-- null generation to the task's ID keeps its meaning, because null stands for that ID. But a non-null generation makes
+			-- _complete_and_delete also delete the task's signals.
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 		end loop;

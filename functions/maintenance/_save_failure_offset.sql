@@ -2,9 +2,9 @@
 -- p_full says whether it reached its limit, and p_failed of its rows failed. Returns whether another batch is ready: p_full, or false if
 -- another session has locked the saved offset.
 --
--- Rows that fail stay at the front of the work, cannot be marked, and could fill every batch. So a full batch adds its failures to the
--- offset. A batch that is not full ends the pass and resets the offset, so the next pass tries those rows again. Nothing is written while
--- no row fails.
+-- Rows that cause an error stay unchanged, so the next query would select them first again, and they could fill every batch. So a full
+-- batch adds its failures to the offset. A batch that is not full ends the pass and resets the offset, so the next pass tries those rows
+-- again. Nothing is written while no row fails.
 create or replace function pgqueue._save_failure_offset(p_namespace text, p_pass text, p_offset bigint, p_full boolean, p_failed bigint)
 returns boolean
 language plpgsql

@@ -1,5 +1,6 @@
--- Runs one bounded step of group maintenance: it passes the rows of group_check, which it deletes, and the UNTRACKED members in
--- group_member to _advance_groups. With p_search, it also searches for pending members whose task was deleted manually.
+-- Runs one bounded step of group maintenance: it deletes a batch of rows from group_check, and passes their IDs to _advance_groups,
+-- together with a batch of UNTRACKED members (see _insert_members). With p_search, it also searches for pending members whose task was
+-- deleted manually.
 -- p_after: where that search resumes, as the JSON of a _membership. p_substitute: see _lock_job.
 -- woken: the queues to notify. unfinished: more work is ready. last_member: the p_after for the next step.
 create or replace function pgqueue._sweep_groups(

@@ -1,6 +1,7 @@
 -- Blocks the tasks that a pause applies to, and unblocks those whose pause has ended. Each call handles one batch of a pass over task_live
 -- in ID order; see "Pauses" in README.md. p_chore: the wake job's row, whose pause_* columns hold the state of the pass.
--- p_searching: this step may repeat the pass and search for missed tasks, which is expensive under an old snapshot (see _wake_step).
+-- p_searching: whether this call may start the periodic repetition of the pass, and search for tasks that still wait for an ended pause.
+-- That is expensive under an old snapshot (see _wake_step).
 -- chore: p_chore with the new state, for the caller to save. unfinished: more work is ready. woken: the queues to notify.
 create or replace function pgqueue._sweep_pauses(
 	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,

@@ -1,7 +1,7 @@
 -- Processes and deletes one batch of step_check. It resumes suspended tasks whose signal or child outcome raced with their snooze, and
 -- deletes the steps and signals that were left behind by deleted tasks. Running and locked tasks are left for a later call.
--- p_substitute (see _lock_job): skip deleted tasks, because they have no row whose lock would keep two sessions from handling the same
--- task.
+-- p_substitute: this session stands in for a stalled one (see _lock_job). It then skips deleted tasks, because they have no row to lock, so
+-- both sessions could handle the same task.
 -- woken: the queues to notify, or null if it found no READY task. unfinished: more work is ready.
 create or replace function pgqueue._sweep_steps(
 	p_namespace text, p_now timestamptz, p_substitute boolean, out woken text[], out unfinished boolean)

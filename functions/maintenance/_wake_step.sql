@@ -4,8 +4,8 @@
 -- work. more_keys: it stopped before the last resource key that has waiting tasks.
 --
 -- Searching for waiting tasks reads every dead index entry that an old snapshot keeps. So while cleanup is deferred (_defer_cleanup), a
--- step searches only when the job 'search' is due, which limits such steps to 1% of the time. The other steps handle only the recorded
--- checks, and the resource keys that the last search saved in that job's row.
+-- step searches only when the job 'search' is due, which limits such steps to 1% of the time. The other steps handle only the work that
+-- needs no search, such as the rows of group_check and step_check, and the resource keys that the last search saved in that job's row.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -43,7 +43,7 @@ begin
 	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
 	woken := woken || v_expired.woken || v_groups.woken || v_steps.woken;
 	unfinished := v_expired.last_id is not null or v_groups.unfinished or v_steps.unfinished;
-	-- Sequences come after the calls above, which can end tasks and so leave turns to pass on.
+	-- Sequences come after the calls above, because those can end a task whose successor in a sequence must then be unblocked.
 	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
 	woken := woken || v_sequences.woken;
 	unfinished := unfinished or v_sequences.unfinished;
@@ -67,8 +67,8 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Choose the time until the next step. It is shorter if this step unblocked tasks, because concurrent calls are then missing each
-	-- other's changes, and may do so again.
+	-- Choose the time until the next step. It is shorter if this step unblocked tasks: that shows that outcomes are missing wake-ups, for
+	-- example by racing with enqueues, so more tasks may soon need one.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

@@ -34,7 +34,8 @@ begin
 		return true;
 	end if;
 
-	-- Blocked tasks are checked before claimable ones, so that a task that is woken concurrently is seen in one of the two states.
+	-- Blocked tasks are checked before claimable ones, so that a task that is unblocked between the two queries is seen by at least one of
+	-- them.
 	if '*' = any (v_queues) then
 		v_queues := null;
 	end if;

@@ -22,7 +22,8 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	-- One step of wake_step follows a chain of dependent tasks for 200 tasks, so this many steps cover max_tasks.
+	-- In a chain of tasks that each depend on the previous one, one step of wake_step processes 200 tasks. So this many steps can process
+	-- max_tasks of them.
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin

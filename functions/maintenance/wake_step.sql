@@ -32,7 +32,7 @@ begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is null then
-		-- Workers written for schema 4 call no function that archives, so do it here once the job is 10 minutes overdue.
+		-- Workers written for schema version 4 call no function that archives, so archive here once the archive job is 10 minutes overdue.
 		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'archive' and c.due_at > v_archive_due_by;
 		if not found then
 			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);

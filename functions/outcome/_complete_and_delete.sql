@@ -35,7 +35,8 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				-- A LOST task qualifies once _reopen has counted its loss, which complete does for a worker that finishes late.
+				-- A LOST task qualifies once its loss is in the statistics (counted). When a worker reports success for a LOST task,
+				-- complete first calls _reopen, which counts the loss.
 				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted)
 				and pgqueue._size_error('result', u.result) is null
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.

@@ -1,4 +1,5 @@
--- Deletes the steps and signals of tasks that were deleted or start over, and the groups of their children.
+-- Deletes the steps and signals of tasks that were deleted, or are being retried with start_over. It also deletes the groups that track
+-- these tasks' children, but not the children themselves.
 create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql
@@ -25,8 +26,8 @@ begin
 	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
 	if v_groups is not null then
 		perform pgqueue._delete_groups(p_namespace, v_groups);
-		-- Clear kept_for on the archived children, so that they can be pruned. _release_kept does so only when the parent has finished, and
-		-- a parent that starts over is still pending.
+		-- Clear kept_for on the archived children, so that they can be pruned. _release_kept clears it only when the parent has finished,
+		-- which would miss a parent that is retried with start_over.
 		update pgqueue.task_history t
 		set kept_for = null
 		where t.namespace = p_namespace and t.ctid = any (array(

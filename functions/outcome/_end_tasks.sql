@@ -1,6 +1,6 @@
--- Ends tasks or attempts in every way except success. It writes each task's new status, logs expired tasks and unretried failures for the
--- statistics, and enqueues failure tasks. The caller has locked the tasks and inserted their rows in attempt, whose errors the failure
--- tasks copy.
+-- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status, logs expired tasks and
+-- unretried failures for the statistics, and enqueues failure tasks. The caller has locked the tasks and inserted their rows in attempt,
+-- whose errors the failure tasks copy.
 --
 -- p_statuses proposes a status for each task, or null to leave it unchanged. A task becomes DISCARDED instead if it was cancelled. A
 -- proposed READY also becomes DISCARDED if a LATEST follower holds the task's key, or if the task would not be due before its expiry. A
@@ -8,8 +8,10 @@
 --
 -- p_run_afters: when each READY task is due, or null to keep its due time. For a FAILED task, when its LATEST follower may start.
 -- p_refund: the attempt does not count toward max_attempts.
--- p_fence: increase the lease number, so that the worker can no longer report an outcome. A task that becomes LOST keeps its number.
--- p_failed_member: the group member that causes the discard. p_crash_limits: each task's new crash_limit (see _reap_tasks).
+-- p_fence: increase the lease number, so that the worker can no longer report an outcome. A task that becomes LOST keeps its number,
+-- because its worker may still report a late outcome.
+-- p_failed_member: if the tasks are discarded because a member of their group did not succeed, that member.
+-- p_crash_limits: each task's new crash_limit (see _reap_tasks).
 -- statuses: the new statuses, in input order. ended: what the tasks must release, which the caller must pass to _on_ended.
 create or replace function pgqueue._end_tasks(
 	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
@@ -89,8 +91,8 @@ begin
 			-- Only a refunded attempt, such as a snooze, leaves the task suspended. Otherwise a signal could cut its backoff short.
 			suspended_in = case when p_refund then t.suspended_in end,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
-			-- Without p_fence, clear crash_limit: the task did not end through the loss of its worker, so it is no longer suspected of
-			-- crashing workers.
+			-- Without p_fence, clear crash_limit, which marks a task as suspected of crashing workers: this time, the task did not end
+			-- through the loss of its worker.
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end,
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),

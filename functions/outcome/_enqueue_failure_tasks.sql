@@ -3,7 +3,8 @@
 --
 -- It writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because all their payloads and
 -- steps may not fit in one array.
--- p_task_names: the types of the failure tasks. p_lease_numbers: the attempt that ended each task, or null if none did.
+-- p_task_names: the types of the failure tasks. p_lease_numbers: the lease number of the attempt that ended each task, or null if the task
+-- ended outside an attempt.
 create or replace function pgqueue._enqueue_failure_tasks(
 	p_namespace text, p_task_ids uuid[], p_task_names text[], p_lease_numbers integer[])
 returns void

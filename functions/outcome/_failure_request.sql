@@ -3,8 +3,8 @@
 -- error: null, or why the type rejects the payload. The request is then built without the type's resource keys and fairness key, which
 -- depend on the payload.
 --
--- Only the type's settings that the first query reads apply. Its active, window and sequence keys are ignored, because they would make an
--- outcome wait for producers, or merge the failure tasks of two failures.
+-- The first query below lists the settings of the type that apply to a failure task. The type's active, window and sequence keys are
+-- ignored, because they would make an outcome wait for producers' locks, or deduplicate the failure tasks of two different failures.
 create or replace function pgqueue._failure_request(
 	p_namespace text, p_failed_id uuid, p_task_name text, out request pgqueue._request, out steps jsonb, out error text)
 returns record
@@ -31,7 +31,7 @@ begin
 			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end), v_type);
 		error := (request.refusal).error_message;
 	exception when data_exception or undefined_object or program_limit_exceeded then
-		-- PostgreSQL raises undefined_object if one of the type's JSON paths uses a variable.
+		-- PostgreSQL raises undefined_object if a JSON path that the type uses to derive a key refers to a jsonpath variable.
 		error := sqlerrm;
 	end;
 	if error is not null then

@@ -1,6 +1,6 @@
 -- Locks tasks in ID order, as every batch outcome does, to prevent deadlocks. It skips a task whose lease number has changed, because this
--- worker has lost that task and could deadlock with its new owner. It also skips READY tasks: a worker that repeats an outcome finds its
--- task READY, and must not wait for a producer that has locked it.
+-- worker has lost that task and could deadlock with its new owner. It also skips READY tasks: if a worker resends a failure or snooze that
+-- was already written, the task is READY again and needs no change, so the worker must not wait for a producer that has locked it.
 --
 -- The caller must read the rows in a later statement, to see what other transactions committed during the wait.
 create or replace function pgqueue._lock_tasks(p_namespace text, p_ids uuid[], p_lease_numbers integer[])

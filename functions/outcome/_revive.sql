@@ -28,8 +28,8 @@ begin
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
-		-- Return now, even though the task might fail before _reopen below checks it. Continuing would then revive it without its active
-		-- key.
+		-- Do not leave the status check to _reopen below. The task could become FAILED in between, and would then be revived without its
+		-- active key, because v_lock is null.
 		return null;
 	elsif v_expires_at <= v_now and p_cause <> 'RETRIED' then
 		return null;

@@ -1,5 +1,5 @@
 -- Whether a task's last attempt failed, and it was superseded or expired instead of being retried. Such a task is DISCARDED, but counts as
--- a failure. This is the predicate of task_history_unretried_idx.
+-- a failure in the statistics and the lists of errors. This is the predicate of task_history_unretried_idx.
 create or replace function pgqueue._unretried_failure(p_superseded_by uuid, p_expired boolean, p_backoff_until timestamptz,
 	p_attempt integer)
 returns boolean

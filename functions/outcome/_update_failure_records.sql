@@ -1,5 +1,5 @@
--- Adds missing steps to the failure_record rows of these failure tasks, before the failed tasks' steps are deleted. A record lacks a step
--- only if the task was ended above READ COMMITTED, and the step was saved after that transaction's snapshot.
+-- Adds missing steps to the failure_record rows of these failure tasks, before the failed tasks' steps are deleted. A step is missing from
+-- a record only if the failed task was ended above READ COMMITTED, and the step was saved after that transaction's snapshot.
 create or replace function pgqueue._update_failure_records(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql

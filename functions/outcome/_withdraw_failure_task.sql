@@ -1,9 +1,10 @@
 -- Withdraws the failure task of a locked task that _revive is about to revive, so that the two never both run. It marks the failure task's
--- row in failure_record as outdated, and discards the failure task if it is READY. Returns true if it did so, or if there is no failure
--- task.
+-- row in failure_record as outdated, and discards the failure task if it is READY. Returns true if it withdrew the failure task, or if
+-- there is none.
 --
--- If the failure task is running, or may have run and p_even_started is not set, it changes nothing. It then raises an error if
--- p_by_operator, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn failure task.
+-- This function changes nothing if the failure task is running, or if it may have run (_may_have_run) and p_even_started is not set. It
+-- then raises an error if p_by_operator is true, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn
+-- failure task.
 create or replace function pgqueue._withdraw_failure_task(p_namespace text, p_task_id uuid, p_by_operator boolean, p_even_started boolean)
 returns boolean
 language plpgsql

@@ -20,7 +20,7 @@ declare
 	v_deleted record;
 	v_ended pgqueue._ended_task[];
 begin
-	-- A separate IF, because most tasks have no result and the next expression is expensive to compile.
+	-- The size check is in a nested IF, because most tasks have no result, and PL/pgSQL then skips compiling that costly expression.
 	if complete.result is not null then
 		if pgqueue._size_error('result', complete.result) is not null then
 			raise exception using errcode = '22023', message = pgqueue._size_error('result', complete.result);

@@ -64,8 +64,8 @@ begin
 	from done d;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
-		-- Handle the remaining tasks one by one. The statement above misses a row that was updated concurrently, because its ctid changed,
-		-- and a LOST task, which may be archived. A result that is too large fails only its own task's attempt.
+		-- Handle the remaining tasks one by one. The statement above skips a task that was updated concurrently (its ctid changed), is no
+		-- longer RUNNING (a LOST task can still be completed) or has an oversized result. Such a result fails only its own task's attempt.
 		for v_item in
 			select u.id, u.lease_number, u.result
 			from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)

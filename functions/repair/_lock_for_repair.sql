@@ -1,6 +1,6 @@
--- Locks a task, and returns its generation: the ID under which its signals are stored, which changes when LATEST replaces the payload. A
--- READY task's row is also updated. Raises PQ008 if the task does not exist, and PQ009 if its status is not in p_statuses. p_what,
--- p_allowed: the action and the allowed statuses, as text for the error message.
+-- Locks a task, and returns its generation: the ID under which its signals are stored, which changes when LATEST replaces the payload. If
+-- the task is READY, it also writes a new version of the row. Raises PQ008 if the task does not exist, and PQ009 if its status is not in
+-- p_statuses. p_what, p_allowed: the action and the allowed statuses, as text for the error message.
 create or replace function pgqueue._lock_for_repair(
 	p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_what text, p_allowed text)
 returns uuid

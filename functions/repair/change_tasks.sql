@@ -72,8 +72,8 @@ begin
 		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			-- Drop a wait for a resource key, because only due tasks may have one, and the order of the waiting tasks depends on the
-			-- columns that change here. The next claim checks the key again.
+			-- If the task is waiting for a resource key, unblock it. Only due tasks may wait for a key, and the order in which they are
+			-- woken depends on the columns that change here. The next claim checks the key again.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

@@ -40,7 +40,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	elsif copy_task.options is not null then
-		-- Validate what does not depend on the original first, so that a caller can check the options without a task.
+		-- Validate the options before looking up the task, with a placeholder task name. A caller can then check its options without naming
+		-- an existing task.
 		v_request := pgqueue._parse_item(jsonb '{"task_name": "t"}' || (jsonb_strip_nulls(copy_task.options) - 'delay_at_most'), 1);
 		v_receipt := coalesce(v_request.refusal, pgqueue._argument_error(v_namespace, v_request));
 		if v_receipt.error_code is not null then

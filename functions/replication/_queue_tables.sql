@@ -1,5 +1,5 @@
--- Returns the tables that a complete copy of the queue needs. id: the table. root: its partitioned parent, or the table itself if it has
--- none.
+-- Returns the tables that a replica needs for a complete copy of the queue: all of the schema's tables except those that record its
+-- version. id: the table. root: its partitioned parent, or the table itself if it has none.
 create or replace function pgqueue._queue_tables(out id regclass, out root regclass)
 returns setof record
 language sql

@@ -1,5 +1,5 @@
--- The publications that would send deletes from task_live to the wrong partition. With publish_via_partition_root a subscriber finds
--- the partition from the old row, which has the partition key only if the replica identity is FULL.
+-- Returns the publications whose subscribers would apply a delete from task_live to the wrong partition. With publish_via_partition_root a
+-- subscriber finds the partition from the old row, which has the partition key only if the replica identity is FULL.
 create or replace function pgqueue._root_publications()
 returns setof name
 language plpgsql

@@ -1,6 +1,6 @@
--- Inserts a step of a running task, and returns true. The caller must lock the task before it commits. If a step with this name exists, it
--- returns false, unless that step is a stored error (state FAILED), which it replaces. Raises an error if the name belongs to another kind
--- of step or wait, or if the task would exceed the limits on steps.
+-- Inserts a step of a running task, and returns true. The caller must lock the task's row at some point before the transaction commits. If
+-- a step with this name exists, it returns false, unless that step is a stored error (state FAILED), which it replaces. Raises an error if
+-- the name belongs to another kind of step or wait, or if the task would exceed the limits on steps.
 create or replace function pgqueue._add_step(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_state pgqueue.step_state,
 	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null, p_group_id uuid default null,
@@ -49,8 +49,8 @@ begin
 	end loop;
 	perform pgqueue._check_step_limits('steps', v_count, v_total);
 	if v_zero_retention then
-		-- With a retention of 0, completing the task deletes it. If that transaction's snapshot lacks this step, the step is left behind,
-		-- so ask maintenance to check.
+		-- With a retention of 0, completing the task deletes it. If the completing transaction's snapshot does not include this step, the
+		-- step is left behind, so ask maintenance to delete it in that case.
 		perform pgqueue._defer_step_check(p_namespace, p_task_id);
 	end if;
 	return true;

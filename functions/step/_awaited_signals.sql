@@ -1,4 +1,5 @@
-{{- /* The undecided waits for signals at which the task with this ID is suspended. It needs v_namespace. */ -}}
+{{- /* A subquery for the signal waits at which a task is suspended, except those whose signal or timeout is stored. */ -}}
+{{- /* Its argument is an SQL expression for the task ID. The function that includes it must declare v_namespace. */ -}}
 {{- define "signal waits of" -}}
 (
 			select s.name, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals

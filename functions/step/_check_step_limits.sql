@@ -1,4 +1,5 @@
--- Raises an error if a task may not have this many steps or signals (p_what), or this many bytes in them.
+-- Raises an error if the number of a task's steps or signals (p_count) or their total size (p_bytes) exceeds the limit per task. p_what:
+-- 'steps' or 'signals', for the message.
 create or replace function pgqueue._check_step_limits(p_what text, p_count bigint, p_bytes bigint)
 returns void
 language plpgsql

@@ -1,5 +1,5 @@
--- Returns the waits at which a task is suspended. step: the wait's name in the table step. name: the same for display, except that
--- await_any_signal shows its signals, as in "a or b".
+-- Returns the waits at which a task is suspended. step: the wait's name in the table step. name: the name to display, which is the same
+-- except that a wait of await_any_signal lists its signals, as in "a or b".
 -- decided: the signal or its timeout is stored, or the condition on the children is met.
 create or replace function pgqueue._open_waits(p_namespace text, p_task_id uuid)
 returns table (kind pgqueue.step_kind, name text, deadline timestamptz, decided boolean, step text)

@@ -1,6 +1,6 @@
--- Normalizes an error text so that failures with the same cause are equal, by replacing the variable parts with #. Unlike _error_kind, it
--- keeps status codes and masks whole IDs. _error_kind cannot change, because the error filter of find_tasks in released versions depends on
--- its results.
+-- Normalizes an error text so that errors with the same cause get the same text, by replacing the variable parts with #. Unlike
+-- _error_kind, it keeps status codes, and replaces an ID that mixes letters and digits as a whole. _error_kind cannot change, because the
+-- error filter of find_tasks in released versions depends on its results.
 create or replace function pgqueue._error_pattern(p_error text)
 returns text
 language plpgsql
@@ -28,14 +28,14 @@ begin
 		'|\m[345][0-9][0-9] \(?(?:bad (?:request|gateway)|unauthorized|payment required|forbidden|method not|request '
 		'(?:timeout|entity)|unprocessable'
 		'|too many requests|internal server|service (?:temporarily )?unavailable|gateway time|(?:client|server) error)'
-		'|:[0-9]{2,4}: connect\M', -- the port tells services apart
+		'|:[0-9]{2,4}: connect\M', -- keep the port of a failed connection, which identifies the service
 		E'\x01\\&\x01', 'gi');
 	foreach v_part in array string_to_array(v_text, E'\x01') loop
 		if not v_keep then
 			v_part := regexp_replace(v_part,
 				'[A-Za-z]*[0-9][A-Za-z0-9]*|\m[a-f]{8,}\M'
 				'|\m(?=[\w-]{20})(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]*[0-9][\w-]*' -- long base64url tokens
-				-- Random IDs of 12 or more letters, recognized by changing case more often than CamelCase names do.
+				-- Random IDs of 12 or more letters. They switch between upper and lower case more often than CamelCase names do.
 				'|\m(?=[A-Za-z]{12})(?:[A-Za-z]*[A-Z][a-z]{1,2}){3}[A-Z][A-Za-z]*\M',
 				'#', 'g');
 			v_part := regexp_replace(v_part, '-?#(?:(?:[-.:_+,/ ]|, )#)*', '#', 'g');

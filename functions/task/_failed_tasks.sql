@@ -1,7 +1,7 @@
 -- Returns up to p_limit FAILED and LOST tasks, and up to p_limit superseded or expired tasks whose last attempt failed, preferring recent
 -- ones. p_since, p_task_name and p_queue are optional filters. truncated: more tasks match.
 --
--- In task_history, each combination of queue, type and status gets an equal share of the limit, and what one does not use goes to the
+-- In task_history, each combination of queue, type and status gets an equal share of p_limit. The unused part of a share goes to the
 -- combinations with more tasks. So many failures of one type do not hide those of other types.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],

@@ -1,11 +1,11 @@
 -- Selects the next tasks for find_tasks to check. The search goes down through the IDs from p_before (exclusive) to p_from, in small steps
 -- because each task may cost a disk read.
 --
--- p_attempted: only tasks with a recorded attempt can match. p_successful: SUCCESSFUL tasks can match.
+-- p_attempted: true if the search can match only tasks that have a row in attempt. p_successful: true if it can match SUCCESSFUL tasks.
 -- p_candidates: see _history_candidates.
 -- next_id: this step covers the IDs from next_id up to p_before. Null if it reaches p_from.
 -- live, history: the IDs to check in task_live and task_history. They include every possible match in the step's range, and may include
--- lower IDs. Null means all tasks in that range, which is cheaper to read than a list.
+-- lower IDs. Null means all tasks in that range, which a range scan reads more cheaply than a lookup per ID.
 create or replace function pgqueue._search_step(
 	p_namespace text, p_from uuid, p_before uuid, p_attempted boolean, p_successful boolean, p_candidates uuid[],
 	out live uuid[], out history uuid[], out next_id uuid)
@@ -23,8 +23,8 @@ begin
 	where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
 	order by t.id desc offset v_step - 1 limit 1;
 	if p_attempted and next_id is not null then
-		-- Both task_live and attempt list every possible match, so use the table whose next v_step tasks reach the lower ID. Using attempt
-		-- skips a backlog of tasks that have never run.
+		-- Every match in task_live also has a row in attempt, so either table can supply the IDs. Use the table in which the next v_step
+		-- IDs cover the wider range. Using attempt skips a backlog of tasks that have never run.
 		v_attempted := array(
 			select distinct a.task_id from pgqueue.attempt a
 			where a.namespace = p_namespace and a.task_id >= p_from and a.task_id < p_before

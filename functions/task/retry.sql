@@ -34,7 +34,7 @@ begin
 	select case when t.waits_for is not null then array[t.id] end into v_own_group
 	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = retry.task_id;
-	-- The budget is unlimited, so that all dependent tasks have been revived when the call returns.
+	-- The last argument, p_budget, is in effect unlimited, so that all dependent tasks have been revived when the call returns.
 	perform pgqueue._notify(v_namespace, q)
 	from pgqueue._advance_groups(v_namespace, array[retry.task_id], v_own_group, 'RETRY', 2147483647) a, unnest(a.woken) q;
 	select count(*) into v_retried.waiting_tasks
