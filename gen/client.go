@@ -24,10 +24,11 @@ type DB interface {
 type args struct {
 	text    strings.Builder
 	values  []any
-	longest int // length of the longest array, to preallocate the result: most functions that take arrays return a row per element
+	longest int // length of the longest array argument; sizes the result, which usually has one row per array element
 }
 
-// add appends a named argument. The cast gives the server its type in the query modes in which pgx does not describe the statement first.
+// add appends a named argument, with a cast to its SQL type. The cast tells the server the type in those query modes in which pgx does not
+// describe the statement first.
 func (a *args) add(name, cast string, value any) {
 	if len(a.values) > 0 {
 		a.text.WriteString(", ")
@@ -48,7 +49,7 @@ func optionalSlice[S ~[]E, E any](a *args, name, cast string, value S) {
 	}
 }
 
-// encode converts a value to a form that pgx sends the same way whether or not it knows the parameter's type. Without the type, it would
+// encode converts a value to a form that pgx sends the same way whether or not it knows the parameter's type. Without the type, pgx would
 // send JSON and UUIDs as bytea.
 func (a *args) encode(value any) any {
 	switch v := value.(type) {
@@ -97,8 +98,8 @@ func Interval(d time.Duration) string {
 	return fmt.Sprintf("%s%02d:%02d:%02d.%06d", sign, s/3600, s/60%60, s%60, us%1_000_000)
 }
 
-// intervals returns a function that appends intervals. It formats a run of equal ones once: the items of a batch usually share their
-// options.
+// intervals returns a function that appends a duration as an SQL interval. That function reuses the previous text if the duration is the
+// same, because the items of a batch usually share their options.
 func intervals() func([]byte, time.Duration) []byte {
 	var last time.Duration
 	var formatted string
@@ -110,7 +111,7 @@ func intervals() func([]byte, time.Duration) []byte {
 	}
 }
 
-// array formats a slice as an SQL array literal. add appends one element.
+// array formats a slice as an SQL array literal, and updates a.longest. add appends one element.
 func array[T any](a *args, in []T, add func(text []byte, v T) []byte) string {
 	a.longest = max(a.longest, len(in))
 	text := append(make([]byte, 0, 2+24*len(in)), '{')
@@ -197,7 +198,8 @@ func many[T any](ctx context.Context, db DB, columns, function string, a *args, 
 	return pgx.AppendRows(make([]T, 0, a.longest), query(ctx, db, columns, function, a), scan(targets))
 }
 
-// scan reads every row into one variable and returns a copy, so the scan targets are built only once.
+// scan returns a function that reads one row into a T. targets returns the pointers to a T's fields, in column order. To build them only
+// once, the function scans every row into the same variable and returns a copy.
 func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	place := new(T)
 	into := targets(place)

@@ -87,7 +87,7 @@ func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 
 func (m migrator) buildIndex(ctx context.Context, s afterStep) error {
 	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error {
-		// An interrupted build leaves an invalid index.
+		// An interrupted build leaves an invalid index, so drop any index of this name first.
 		if _, err := m.conn.Exec(ctx, "drop index concurrently if exists pgqueue."+s.Index); err != nil {
 			return err
 		}

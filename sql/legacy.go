@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// legacyVersion is the released schema that script/legacy.sql converts.
+// legacyVersion is a released schema version whose tables differ from what migrations 001 to 003 create. script/legacy.sql converts such a
+// database when it is upgraded.
 const legacyVersion = 3
 
 var statement = regexp.MustCompile(`(?m)^(?:create|comment on) (?:--.*|'[^']*'|[^;'])*;`)
 
-// schema4 returns the statements of schema 4's frozen migrations whose beginning matches a pattern, so that legacy.sql need not repeat
-// them.
+// schema4 returns the CREATE and COMMENT statements of migrations 001 to 003 whose beginning matches pattern. These files were released
+// with schema 4, and never change. legacy.sql calls this function so that it need not repeat the statements.
 func schema4(pattern string) (string, error) {
 	wanted, err := regexp.Compile(`^` + pattern + `\s`)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// lockKey is the advisory lock of all migrators and scripts, released ones included.
+	// lockKey is the SQL expression for the key of the migration lock, an advisory lock. All migrators and SQL scripts use this key,
+	// including those of earlier releases, so it must not change.
 	lockKey = "pg_catalog.hashtextextended('pgqueue.migrate', 0)"
 
 	lockPollInterval = 50 * time.Millisecond
@@ -25,16 +26,17 @@ var poolerTimeout = 30 * time.Second
 var errPoolTooSmall = errors.New("migrating through a connection pooler needs two server connections, but the pool provided only one: " +
 	"enlarge the pool, or connect directly")
 
-// locker holds the lock across several transactions.
+// locker takes the migration lock and holds it across several transactions. try does not wait for the lock.
 type locker interface {
 	try(ctx context.Context) (locked bool, err error)
 	unlock(ctx context.Context) error
 }
 
 // lock waits for the advisory lock that excludes other migrators, and returns a function that releases it. It polls, because a statement
-// that waits holds a snapshot. A "create index concurrently" by the lock's holder would wait for that snapshot, and the two would deadlock.
+// that waits for the lock holds a snapshot. A "create index concurrently" by the lock's holder would wait for that snapshot, and the two
+// would deadlock.
 func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock func() error, err error) {
-	// Detect a pooler: it gives its clients a process ID that is not the backend's.
+	// Detect a connection pooler: the process ID that it sends to its clients on connecting differs from the backend's.
 	var pid uint32
 	if err := conn.QueryRow(ctx, "select pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
 		return nil, fmt.Errorf("check the connection: %w", err)
@@ -104,8 +106,9 @@ func (l sessionLock) unlock(ctx context.Context) error {
 	return nil
 }
 
-// pooledLock takes the lock in an open transaction of a second connection, because a transaction pooler would leave a session lock
-// behind in its pool. That transaction has no snapshot while it is idle, so it delays neither vacuum nor index builds.
+// pooledLock takes the lock in an open transaction of a second connection (holder), while the migration runs on work. A session lock would
+// stay behind on one of a transaction pooler's server connections. The open transaction has no snapshot while it is idle, so it delays
+// neither vacuum nor index builds.
 type pooledLock struct{ work, holder *pgx.Conn }
 
 func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
@@ -113,7 +116,7 @@ func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 	defer cancel()
 	if l.holder, err = pgx.ConnectConfig(limited, l.work.Config()); err == nil {
 		if locked, err = l.take(limited); err != nil || !locked {
-			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // the lock's holder may need this server connection
+			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // the migrator that has the lock may need this server connection
 		}
 	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
@@ -126,7 +129,7 @@ func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
 	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; set local idle_in_transaction_session_timeout = 0"); err != nil {
 		return false, err
 	}
-	// The extended protocol would keep a portal, and its snapshot, until the next statement.
+	// Use the simple protocol. The extended protocol would keep a portal, and its snapshot, until the next statement.
 	err = l.holder.QueryRow(ctx, "select pg_catalog.pg_try_advisory_xact_lock("+lockKey+")", pgx.QueryExecModeSimpleProtocol).Scan(&locked)
 	if err != nil || !locked {
 		return false, err

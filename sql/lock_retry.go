@@ -22,8 +22,9 @@ const (
 	lockNotAvailable, deadlockDetected = "55P03", "40P01"
 )
 
-// retryOnLockTimeout retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but
-// only until the blocking sessions are gone. It reports those sessions to notify, or to slog if notify is nil.
+// retryOnLockTimeout calls try, a schema change, until it no longer fails with a lock timeout or deadlock. After each such failure, it
+// reports the blocking sessions to notify, or to slog if notify is nil, and backs off so that the queue can work. If it could identify
+// those sessions, the backoff ends as soon as they are gone.
 func retryOnLockTimeout(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
 	notify = orLog(ctx, notify)
 	blocked := ""
@@ -59,7 +60,7 @@ func orLog(ctx context.Context, notify func(text string)) func(text string) {
 }
 
 // blockingSessions describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none.
-// It takes that long, which also paces the polling in retryOnLockTimeout.
+// The query itself takes 200 ms, so retryOnLockTimeout can call it in a loop without sleeping.
 func blockingSessions(ctx context.Context, conn *pgx.Conn) (sessions string, err error) {
 	query, err := script{}.render("in the way")
 	if err != nil {

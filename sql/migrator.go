@@ -83,7 +83,8 @@ func (m migrator) install(ctx context.Context) error {
 	return m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded}.apply(ctx, tx) })
 }
 
-// upgrade commits all pending migrations, or none.
+// upgrade applies all migrations after the given version in one transaction. It first commits the barrier, a check at the start of every
+// public function that makes new calls wait during that transaction. If the transaction fails, upgrade removes the barrier.
 func (m migrator) upgrade(ctx context.Context, from int) error {
 	if err := checkOwner(ctx, m.conn); err != nil {
 		return err
@@ -115,8 +116,8 @@ func (m migrator) finish(ctx context.Context) error {
 	return m.run(ctx, script{}, "await transactions", "drop retired")
 }
 
-// reportReplication passes on what pgqueue.diagnose finds wrong with publications and subscriptions, and after an upgrade says what
-// subscribers need.
+// reportReplication sends to notify the problems that pgqueue.diagnose finds with publications and subscriptions. If a published schema was
+// just upgraded, it also says that the subscribers must be migrated. before is the state that Migrate found.
 func (m migrator) reportReplication(ctx context.Context, before state) error {
 	available, err := m.hasFunction(ctx, "_diagnose_replication")
 	if err != nil || !available {
@@ -130,7 +131,7 @@ func (m migrator) hasFunction(ctx context.Context, name string) (found bool, err
 	return found, err
 }
 
-// run executes templates, each in its own transaction.
+// run renders the named templates of script/ with data, and executes each in its own transaction.
 func (m migrator) run(ctx context.Context, data script, names ...string) error {
 	for _, name := range names {
 		text, err := data.render(name)
@@ -175,7 +176,7 @@ func (m migrator) transact(ctx context.Context, work func(tx pgx.Tx) error) erro
 	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error { return withMigrationTx(ctx, m.conn, work) })
 }
 
-// withMigrationTx runs a transaction that does not depend on the session's settings.
+// withMigrationTx runs work in a READ COMMITTED transaction with its own search path and lock timeout, whatever the session's settings are.
 func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		// The timeout releases the locks of a migrator that freezes or loses its network.

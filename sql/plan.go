@@ -7,11 +7,13 @@ import (
 	"strings"
 )
 
-// plan is the transaction that takes the schema from a version (0 for none) to the newest. Every way to install uses its text.
+// plan describes the transaction that takes the schema from one version (the field from, 0 if it is not installed) to the newest. Migrate,
+// the psql scripts, the extension and the tern files all get their SQL from it.
 type plan struct {
 	loaded []migration
 	from   int
-	// online leaves it to the caller to run the steps of after/ and to drop retired objects once the transaction has committed.
+	// online leaves two jobs to the caller, for after the commit: running the steps of after/, and dropping the objects that the upgrade
+	// has replaced ("retired"). Otherwise both are part of the transaction.
 	online bool
 }
 
@@ -103,7 +105,7 @@ func (t *text) renderIfDefined(name string) {
 //go:embed shapes.txt
 var shapes string
 
-// shape returns the recorded checksums of a version's tables and types, or "" if it is unreleased.
+// shape returns the checksums that shapes.txt records for a schema version's tables and types, or "" if that version is unreleased.
 func shape(version any) string {
 	for line := range strings.Lines(shapes) {
 		if checksums, ok := strings.CutPrefix(line, fmt.Sprint(version)+" "); ok {

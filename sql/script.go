@@ -137,7 +137,8 @@ func releases(text string) []int {
 	return versions
 }
 
-// releaseMark begins the line of released.txt that ends a release.
+// releaseMark is the first word of a line such as "release 13" in released.txt. That line follows the migrations of a release, and gives
+// its schema version.
 const releaseMark = "release"
 
 // functionNames returns the names of all functions, taken from their files, sorted and separated by commas.

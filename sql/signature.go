@@ -11,7 +11,7 @@ type signature struct {
 	Name      string
 	Arguments []argument // including the columns of "returns table"
 	Defaults  int
-	Result    string // "" if it follows from the arguments
+	Result    string // the return type; "" for a procedure, or if OUT arguments or "returns table" columns define it
 	Set       bool
 	Procedure bool
 }
@@ -23,7 +23,7 @@ type argument struct {
 
 var (
 	functionHeader = regexp.MustCompile(`(?ms)^create or replace (function|procedure) pgqueue\.(\w+)\((.*?)\)\s+(?:returns\s+(setof\s+)?(.*?)\s+)?language\s`)
-	// Commas in these do not separate arguments.
+	// literalOrComment and bracketed match the parts of an argument list in which a comma does not separate arguments.
 	literalOrComment = regexp.MustCompile(`'[^']*'|--.*`)
 	bracketed        = regexp.MustCompile(`\([^()]*\)|\[[^\[\]]+\]`)
 

@@ -39,7 +39,7 @@ type migration struct {
 	name   string
 	source string
 	text   string // the rendered SQL that is executed
-	// functions is the SQL of all functions in the migration that installs them, and "" in the others.
+	// functions is the SQL that creates all functions. It is set only for the newest migration, which installs them.
 	functions string
 	after     []afterStep
 }

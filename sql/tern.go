@@ -51,7 +51,8 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 		if err != nil {
 			return err
 		}
-		// As one block, a migration takes one round trip. Citus also needs it: it forwards the whole query string of an ALTER TABLE.
+		// Wrap each migration in a DO block, so that it takes one round trip. Citus also needs the block: for a top-level ALTER TABLE, it
+		// forwards the whole query string to its nodes, including the other statements.
 		migrations[i] = "do $migration$ begin " + migrationPrelude + text + "\nend $migration$"
 	}
 	if _, err := tx.Exec(ctx, begin); err != nil {
@@ -70,8 +71,8 @@ func createVersionTable(ctx context.Context, tx pgx.Tx) error {
 	return withTern(ctx, tx, func(*migrate.Migrator) error { return nil })
 }
 
-// sessionStatements are the statements by which tern affects the caller's session, each with a replacement that does nothing. tern has
-// no options to turn them off. Its lock is shared with the application's own tern migrations, and would outlive a failed transaction.
+// sessionStatements are the statements by which tern affects the caller's session, each with a replacement that does nothing. tern has no
+// options to turn them off. Its advisory lock is shared with the application's own tern migrations, and would outlive a failed transaction.
 // "reset all" would discard the caller's settings.
 var sessionStatements = map[string]string{
 	"select pg_advisory_lock($1)":   "select $1::pg_catalog.int8",
@@ -79,8 +80,9 @@ var sessionStatements = map[string]string{
 	"reset all":                     "select",
 }
 
-// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. pgx looks up a statement among the names of
-// prepared statements first, so preparing a replacement under that name overrides it.
+// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. To disable each of sessionStatements, it prepares
+// the replacement with the original's text as its name. That works because pgx treats a query string as the name of a prepared statement if
+// one has that name.
 func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error) (err error) {
 	conn := tx.Conn()
 	for name, replacement := range sessionStatements {
@@ -100,7 +102,7 @@ func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error)
 	return f(m)
 }
 
-// blockLine finds the line of the outermost block in an error's context.
+// blockLine extracts, from the context of a PostgreSQL error, the line number within the outermost DO block.
 var blockLine = regexp.MustCompile(`inline_code_block line (\d+)[^\n]*$`)
 
 // explain adds the number and text of the failing line of SQL to a migration's error. It returns err unchanged if the line is unknown.

@@ -9,7 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// firstMarkedVersion is the first schema whose catalog records its version: see script/version.sql.
+// firstMarkedVersion is the first schema version that is recorded in the system catalogs as well as in the version table; see
+// script/version.sql.
 const firstMarkedVersion = 14
 
 // state describes the schema that is installed in a database.
@@ -101,7 +102,8 @@ func (s state) note() string {
 
 var tableStatement = regexp.MustCompile(`(?m)^\s*(create|drop) table pgqueue\.(\w+)`)
 
-// checkComplete rejects a schema from which a restore has left out tables, or the section with their keys and indexes.
+// checkComplete returns an error if a table that the migrations create is missing or has no primary key. That happens if a restore leaves
+// out tables, or the dump's post-data section, which has the keys and indexes.
 func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 	var tables []string
 	for _, m := range loaded {

@@ -19,7 +19,8 @@ type alias struct {
 	name, target string
 	// doc is the first paragraph of the doc comment. It starts with name.
 	doc string
-	// fields has comments by Go field name. They replace the catalog's, and are required where it has none, as for all arguments.
+	// fields has the comments of the target's fields, by Go name. An entry replaces the column's comment from the database. It is required
+	// for a field without such a comment, which includes every field of a Params struct.
 	fields map[string]string
 }
 
@@ -66,7 +67,7 @@ func (w aliasWriter) alias(a alias) error {
 	return nil
 }
 
-// listing writes the fields of a struct as a code block.
+// listing writes the fields of the alias's target, with their comments, as a code block in the doc comment.
 func (w aliasWriter) listing(a alias) error {
 	fields := w.model.fieldsOf(a.target)
 	if len(fields) == 0 {
@@ -107,7 +108,8 @@ var (
 	snakeCase = regexp.MustCompile(`\b[a-z]+(_[a-z]+)+\b`)
 )
 
-// inGoTerms returns a column's comment with the Go names of the other columns, and with the Go value that represents NULL.
+// inGoTerms returns a field's SQL comment, reworded for Go: the names of sibling columns become their Go names, and "null" becomes "nil"
+// or, for an enum, "empty".
 func inGoTerms(f field, siblings []field) string {
 	null := map[string]string{"null": "nil", "Null": "Nil"}
 	if f.typ.empty {

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// readMigrated reads the catalog of a fresh database, on the given server or on a temporary one.
+// readMigrated creates a scratch database, migrates it, returns its catalog and drops it. It uses the server at url, or starts a temporary
+// server if url is empty.
 func readMigrated(ctx context.Context, url string) (found catalog, err error) {
 	if url == "" {
 		server, err := devserver.StartTemporary(ctx, devserver.Options{})

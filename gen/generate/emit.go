@@ -51,7 +51,8 @@ type emitter struct{ *bytes.Buffer }
 
 func (e emitter) linef(text string, args ...any) { fmt.Fprintf(e, text+"\n", args...) }
 
-// doc writes a Go doc comment: the paragraph first, and then one paragraph for each line of comment, which comes from the database.
+// doc writes a Go doc comment. Its opening paragraph is first. Each line of comment, the object's comment in the database, becomes a
+// further paragraph.
 func (e emitter) doc(first, comment string) {
 	paragraphs := []string{first}
 	for line := range strings.SplitSeq(comment, "\n") {

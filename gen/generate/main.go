@@ -64,7 +64,7 @@ func run(ctx context.Context, url, out string, check bool) error {
 	)
 }
 
-// update writes a generated file or, with check, only compares it.
+// update writes source to the file out. With check, it writes nothing, and returns an error if the file differs from source.
 func update(out string, source []byte, check bool) error {
 	if !check {
 		return os.WriteFile(out, source, 0o644)

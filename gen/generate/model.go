@@ -58,7 +58,7 @@ type result struct {
 type goType struct {
 	name    string
 	cast    string
-	pointer bool // NULL is nil
+	pointer bool // the Go type is *name, and NULL is nil
 	empty   bool // NULL is the empty string
 }
 

@@ -36,8 +36,8 @@ type Config struct {
 
 const scope = "github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 
-// Histogram boundaries in seconds. Database calls use those of the messaging conventions plus finer ones; handlers and waits go up to a
-// day.
+// Histogram boundaries in seconds. callBuckets, for database calls, has the boundaries of OpenTelemetry's messaging conventions and two
+// smaller ones. taskBuckets, for the run and wait times of tasks, extends them to a day.
 var (
 	callBuckets = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10}
 	taskBuckets = slices.Concat(callBuckets, []float64{30, 60, 120, 300, 600, 1800, 3600, 21600, 86400})
@@ -256,7 +256,8 @@ func (h *telemetry) onStuck(ctx context.Context, _ pgqueue.TaskID, name, queue s
 	h.stuck.Add(ctx, 1, metric.WithAttributes(execution(name, queue)...))
 }
 
-// operation adds the attributes that the messaging conventions require.
+// operation returns others plus the attributes that OpenTelemetry's messaging conventions require: the system, and the operation's name and
+// type (kind).
 func operation(name, kind string, others ...attribute.KeyValue) []attribute.KeyValue {
 	return append(others, attribute.String("messaging.system", "pgqueue"), attribute.String("messaging.operation.name", name),
 		attribute.String("messaging.operation.type", kind))

@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// sources are read in this order. Those whose cost grows with the backlog come last, so that their timeout cannot hide the others.
+// sources are read in this order, under one timeout. The sources whose cost grows with the backlog come last, so that the cheap ones have
+// been read even if the scrape times out.
 var sources = []source{
 	newSource("startable tasks", readStartable, []string{"namespace", "queue"},
 		func(r startable) []string { return []string{r.namespace, r.queue} },
@@ -52,7 +53,7 @@ var sources = []source{
 
 type (
 	queue    = gen.Metrics
-	counters = gen.Counters // list_counters returns no nulls
+	counters = gen.Counters // its fields are pointers, but never nil: list_counters returns no nulls
 
 	startable struct {
 		namespace, queue string

@@ -19,7 +19,8 @@ func RunBatch[T any](
 	var batch pgqueue.Batch[T]
 	var err error
 	outcomes := make(Outcomes, len(args))
-	// Each task's run starts the next one, so that all are running during the call.
+	// The calls to Run are nested: each task's handler starts the next task, and the last one calls the batch handler. So all tasks are
+	// running during that call.
 	var start func(i int)
 	start = func(i int) {
 		t.Helper()

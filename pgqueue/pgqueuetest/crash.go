@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// crashingStore rejects the write for one name, and every write after it.
+// crashingStore simulates a worker that dies just before it stores one named step, sleep or wait. The field at holds that name. That write
+// and all later ones fail with ErrLeaseLost.
 type crashingStore struct {
 	checkpoint.Store
 

@@ -93,7 +93,8 @@ func (r *recorder) Ended(a observe.Attempt) {
 	})
 }
 
-// makeDue reschedules the worker's tasks that wait only for their start time.
+// makeDue makes the worker's delayed tasks due now, in the order of their start times. If options ask for it, that also times out waits for
+// signals or children.
 func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error {
 	var tasks []gen.TaskSummary
 	find := gen.FindTasksParams{Statuses: []string{string(pgqueue.Ready)}, Namespace: &w.Namespace}
@@ -112,7 +113,7 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 	slices.SortStableFunc(tasks, func(a, b gen.TaskSummary) int { return a.RunAfter.Compare(b.RunAfter) })
 	for _, task := range reschedulable(tasks, w, options) {
 		var err error
-		if waits.Parse(task.WaitsFor).Kind == waits.Sleep { // the task may also wait for a signal, which rescheduling would time out
+		if waits.Parse(task.WaitsFor).Kind == waits.Sleep { // unlike Reschedule, RunNow does not also time out a signal wait
 			_, err = gen.RunNow(ctx, w.DB, gen.RunNowParams{TaskIDs: []pgqueue.TaskID{task.ID}, Namespace: &w.Namespace})
 		} else {
 			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})

@@ -42,8 +42,8 @@ func lifetimeOf(r pgqueue.Request) lifetime {
 
 func (l *lifetime) endsWithin(d time.Duration) bool { return l.limited && l.left <= d }
 
-// status applies the expiry to an attempt's outcome. A task is DISCARDED instead of READY if err delays it beyond its expiry, except for a
-// sleep or wait, which can end early.
+// status returns the task's status after an attempt that returned err, and sets l.expired. It turns READY into DISCARDED if the task
+// expires within the delay that err requests. A sleep or wait is exempt, because it can end early.
 func (l *lifetime) status(status pgqueue.TaskStatus, err error) pgqueue.TaskStatus {
 	l.expired = status == pgqueue.Ready && l.endsWithin(pgqueue.RequestedDelay(err)) && !checkpoint.IsSuspension(err)
 	if l.expired {

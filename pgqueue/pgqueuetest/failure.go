@@ -18,7 +18,8 @@ func (k *Task[T]) Lose() Outcome {
 	return k.lostOutcome(k.run(k.memory), attempt)
 }
 
-// lostOutcome replaces an attempt's outcome with the one that it would have had if its worker had died.
+// lostOutcome records and returns the outcome that replaces o if the worker dies during the given attempt: READY, or LOST if that was the
+// last attempt. The attempt counts as used even if the handler snoozed.
 func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	k.next.Attempt, k.expiry.expired = attempt+1, false
 	k.last = Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}
@@ -60,8 +61,8 @@ func NewFailureTask[T, F any](
 	return task
 }
 
-// failureRequest builds a failure task's request as the database would: from the type's declaration alone, without calling its Go
-// functions.
+// failureRequest builds a failure task's request as the database would: from the type's declaration alone. It does not call the Go
+// functions in the type's options, such as its key functions.
 func failureRequest(taskType pgqueue.Definition, payload, metadata json.RawMessage) pgqueue.Request {
 	d := checkpoint.Declaration(taskType)
 	r := pgqueue.Request{TaskName: d.TaskName, Payload: payload, Metadata: metadata, Priority: d.Priority}

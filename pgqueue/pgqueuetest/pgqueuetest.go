@@ -61,7 +61,7 @@ func run(tests func() int, options Options) int {
 	interrupted, forget := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer forget()
 	goOn := context.AfterFunc(interrupted, func() {
-		forget() // restore the default, so that a second interrupt kills the process
+		forget() // restore the default signal handling, so that a second interrupt kills the process
 		report(s.stop())
 		os.Exit(1)
 	})
@@ -85,7 +85,7 @@ func report(err error) bool {
 	return err != nil
 }
 
-// reportedNoServer is set by the first test that finds no server. That test fails, and the others are skipped.
+// reportedNoServer is set by the first test that finds no server. That test fails, and later tests that need a database are skipped.
 var reportedNoServer atomic.Bool
 
 // New creates a migrated database and returns a pool for it. Both are removed when the test ends. On the

@@ -136,7 +136,8 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	if err := s.execOnAll(ctx, "create database "+s.template()+" template template0"); err != nil {
 		return fmt.Errorf("create the template database: %w", err)
 	}
-	// Copying the files takes about 25% of the work of writing their pages to the WAL. Versions before 15 always copy the files.
+	// The strategy file_copy takes about 25% of the work of the default, which writes the template's pages to the WAL. PostgreSQL 14 has no
+	// such option, and always copies the files.
 	if err := s.admin.QueryRow(ctx, `
 		select case when current_setting('server_version_num')::int >= 150000 then ' strategy file_copy' else '' end`).Scan(&s.strategy); err != nil {
 		return err
@@ -166,7 +167,8 @@ func (s *server) url(database string) string {
 	return address.String()
 }
 
-// create copies a template to a new database. Calls are serialized, because with few cores, concurrent copies are no faster.
+// create copies a template database, by default the migrated one, and returns the new database's name. Calls are serialized, because with
+// few cores, concurrent copies are no faster.
 func (s *server) create(ctx context.Context, template string) (string, error) {
 	if template == "" {
 		template = s.template()
@@ -202,8 +204,8 @@ func (s *server) drop(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	if len(s.nodes) > 0 {
-		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks,
-		// and fails that too.
+		// Forbid connections first. Otherwise one failed drop can make all retries fail: Citus restarts the database's maintenance daemon
+		// after the failure, and the next drop finds the database in use by that daemon, which is still trying to connect.
 		err := s.execOnAll(ctx, "alter database "+name+" allow_connections false")
 		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != codeNoDatabase) {
 			return err

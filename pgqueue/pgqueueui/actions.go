@@ -25,13 +25,14 @@ type action struct {
 	Rare bool
 	// phrase is the format of the confirmation button's label. Its %s is a number of tasks.
 	phrase string
-	// from lists the statuses of the tasks that the action is offered for. defaults lists the states that it selects if a search names
-	// none.
+	// from lists the statuses of the tasks that the action is offered for. defaults lists the statuses that a bulk action selects if its
+	// search has no status filter.
 	from, defaults []pgqueue.TaskStatus
-	// errorsAsResults makes POST /operate return status 200 even if the action fails before its first result. It is set for the actions
-	// that did so in earlier releases, for compatibility.
+	// errorsAsResults makes POST /operate show the results page, with status 200, instead of an error page if the action fails before it
+	// has a result for any task. It is set for the actions that behaved this way in earlier releases, for compatibility.
 	errorsAsResults bool
-	// build reads the confirmation form. It must accept an empty form, because a preview has no arguments yet.
+	// build creates the action from the arguments in the confirmation form. It must accept missing fields, because it is also called for
+	// the preview, before the user has filled in the form.
 	build func(url.Values) (bulk.Action, error)
 }
 
@@ -106,7 +107,7 @@ func actionNamed(name string) (action, error) {
 	return actions[i], nil
 }
 
-// actionsFor lists the actions for tasks in any of these states, or all actions if there is none.
+// actionsFor returns the actions that apply to at least one of the statuses, or all actions if no status is given.
 func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 	return slices.DeleteFunc(slices.Clone(actions), func(a action) bool {
 		return len(statuses) > 0 && !slices.ContainsFunc(statuses, func(s pgqueue.TaskStatus) bool { return states.Within(s, a.from...) })

@@ -62,11 +62,12 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 	if err != nil {
 		return nil, err
 	}
-	all.rates = hour.rates // rates cover the last minutes, whatever the period
+	all.rates = hour.rates // rates always cover the last rateMinutes, so they need the one-minute buckets
 	return all, nil
 }
 
-// arrange sorts activity rows into the totals and time buckets of the period that ends at the given time.
+// arrange distributes the rows of Client.Activity among the totals and time buckets of the period p that ends at the given time. It also
+// computes the rates, which are valid only for the one-hour period.
 func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	first := p.start(at)
 	a := &activity{Steps: make([]pgqueue.Activity, p.steps()), rates: map[string]rates{}}
@@ -103,7 +104,7 @@ func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	return a
 }
 
-// busiest keeps the largest entries, as many as a page lists, in their original order.
+// busiest returns the maxListed entries with the largest size, in their original order.
 func busiest[T any](all []T, size func(T) int64) []T {
 	if len(all) <= maxListed {
 		return all

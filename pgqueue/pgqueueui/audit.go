@@ -50,7 +50,7 @@ type entryData struct {
 	pgqueue.AuditEntry
 
 	Tasks []pgqueue.AuditedTask
-	// Next is the number of tasks to skip for the next page, or 0 on the last.
+	// Next is the number of tasks to skip to reach the next page, or 0 if this is the last page.
 	Next int64
 }
 

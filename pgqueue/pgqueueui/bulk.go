@@ -19,19 +19,20 @@ const (
 	maxBulkActions  = 50 // bulk actions kept in memory
 	maxExamples     = 5
 	bulkConcurrency = 4 // concurrent database calls
-	// bulkPhaseWait is how long a request waits for the phase that it has started, so that a small action needs no progress page.
+	// bulkPhaseWait is how long an HTTP request waits for the phase of a bulkAction that it has started. A small action finishes in that
+	// time, and so needs no progress page.
 	bulkPhaseWait = 300 * time.Millisecond
 )
 
-// bulkAction is a bulk action on all tasks that match a search. It finds the tasks, waits for the user to confirm, and then applies the action.
-// Both phases run in the background and outlive their requests.
+// bulkAction is an action on all tasks that match a search. Its first phase finds the tasks. Once the user has confirmed, its second phase
+// applies the action. Both run in the background, and outlive the HTTP requests that start them.
 type bulkAction struct {
 	start time.Time
 
 	mu sync.Mutex
 	bulkProgress
 	ids  []pgqueue.TaskID
-	stop context.CancelFunc // set once it has started
+	stop context.CancelFunc // cancels the second phase; nil until that has started
 }
 
 // bulkProgress is the progress of a bulk action, as shown to the user.
@@ -50,7 +51,7 @@ type bulkProgress struct {
 	Spread          time.Duration
 	// Reasons counts the skipped and unchanged tasks by reason.
 	Reasons map[string]int
-	// Rejection is the first error of a task. Err says why the whole action stopped.
+	// Rejection is the error of the first task for which the action was rejected. Err says why the whole action stopped.
 	Rejection, Err string
 }
 
@@ -85,7 +86,7 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	return view{location: "sweeps/" + b.ID}, nil
 }
 
-// runPhase starts a phase of a bulk action, and waits briefly for its end.
+// runPhase starts a phase of a bulk action in the background, and waits up to bulkPhaseWait for it to end.
 func (s *Handler) runPhase(phase func()) {
 	ended := make(chan struct{})
 	s.background.all.Go(func() {
@@ -265,11 +266,11 @@ func (s *bulkProgress) record(result bulk.Result, explain func(error) string) {
 type link struct {
 	Label, URL string
 	Rare       bool
-	// taskAction is set if the button is for a single task.
+	// taskAction is the action's name if the button is for a single task, and otherwise empty.
 	taskAction string
 }
 
-// bulkLinks returns the bulk actions that apply to a search's results.
+// bulkLinks returns a button for each bulk action that applies to a search's results.
 func bulkLinks(search url.Values, filter pgqueue.TaskFilter) (all []link) {
 	search = maps.Clone(search)
 	for _, a := range actionsFor(filter.Statuses...) {
@@ -283,7 +284,8 @@ func bulkLinks(search url.Values, filter pgqueue.TaskFilter) (all []link) {
 	return all
 }
 
-// export downloads the tasks that match a search, in the format that pgqueue enqueue --ndjson reads. It has no time limit.
+// export sends the tasks that match a search as a file, in the format that "pgqueue enqueue --ndjson" reads. requestTimeout does not apply
+// to it.
 func (s *Handler) export(w http.ResponseWriter, r *http.Request) {
 	filter, err := filterFrom(r.URL.Query())
 	if err != nil {

@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// refreshPauseFactor is the pause after a refresh, as a multiple of its duration. Counting reads many tasks, so it may use only 5% of the
-	// time.
+	// refreshPauseFactor is the pause after a refresh, as a multiple of the time that the refresh took. A refresh reads many tasks, so each
+	// cache may spend at most 5% of the time refreshing.
 	refreshPauseFactor = 19
-	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. That is enough to count small queues.
+	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. With small queues, a refresh ends
+	// within that time.
 	refreshWait = 30 * time.Millisecond
 )
 
-// background runs cache refreshes, which outlive the requests that start them. It stops when the Handler is closed.
+// background runs cache refreshes and bulk actions, which outlive the requests that start them. It stops when the Handler is closed.
 type background struct {
 	ctx  context.Context
 	stop context.CancelFunc
@@ -51,15 +52,15 @@ func newCache[T any](b *background, count func(context.Context) (*T, error)) *ca
 	return &cache[T]{background: b, count: count}
 }
 
-// freshness says how old a cached value is. Every page that shows one also shows this.
+// freshness says how old a cached value is. Every page that shows a cached value also shows its freshness.
 type freshness struct {
-	// At is zero until a refresh has succeeded.
+	// At is when the latest successful refresh began, or zero if none has succeeded.
 	At time.Time
 	// Err is the error of the latest refresh.
 	Err error
 }
 
-// and combines the freshness of two values on one page.
+// and returns the freshness of a page with two cached values: the older time, and the first error.
 func (f freshness) and(other freshness) freshness {
 	if other.At.Before(f.At) {
 		f.At = other.At
@@ -68,7 +69,8 @@ func (f freshness) and(other freshness) freshness {
 	return f
 }
 
-// read returns the latest value, which is nil until a refresh has succeeded.
+// read returns the latest value, which is nil until a refresh has succeeded. It first starts a refresh if one is due, and waits up to
+// refreshWait for a refresh in progress.
 func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 	c.mu.Lock()
 	if c.running == nil && c.background.ctx.Err() == nil && (c.expired || !time.Now().Before(c.due)) {
@@ -104,7 +106,8 @@ func (c *cache[T]) refresh() {
 	c.running = nil
 }
 
-// expire makes the next read refresh the value. A refresh in progress does not count, because it may have missed the change.
+// expire makes the next read start a refresh, without waiting for the pause to end. Call it after changing the data. A refresh in progress
+// may have missed that change, so another one starts on the first read after it.
 func (c *cache[T]) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -84,7 +84,8 @@ func (w workerLine) Serves(queue string) bool {
 	return !w.Expired && (slices.Contains(w.Queues, queue) || slices.Contains(w.Queues, "*"))
 }
 
-// findings are the problems of the client's namespace, and those of the database if the role may see them.
+// findings returns the warnings and critical findings for the client's namespace. It includes the checks of the whole database, unless the
+// role has no privilege for them (SQLSTATE 42501).
 func findings(ctx context.Context, client *pgqueue.Client) ([]pgqueue.Finding, error) {
 	namespace := client.Namespace()
 	found, err := client.Diagnose(ctx, pgqueue.DiagnoseOptions{Namespace: &namespace, CheckDatabase: new(true)})

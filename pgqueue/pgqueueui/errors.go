@@ -25,7 +25,7 @@ type errorsData struct {
 	Expired []pgqueue.ExpiredCount
 }
 
-// Previous and Next are the neighboring pages, or 0 at the ends.
+// Previous and Next return the numbers of the neighboring pages, or 0 if there is no such page.
 func (d errorsData) Previous() int { return d.Page - 1 }
 func (d errorsData) Next() int     { return (d.Page + 1) % (d.Pages + 1) }
 
@@ -42,13 +42,14 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 	if found != nil {
 		d.causes, d.Counted = *found, true
 		d.Pages = max(1, (d.Total+causesPerPage-1)/causesPerPage)
-		d.Page = min(page, d.Pages) // the list shrinks while it is open
+		d.Page = min(page, d.Pages) // the list may have shrunk since the browser got the link to this page
 		d.Causes = d.Causes[(d.Page-1)*causesPerPage : min(d.Page*causesPerPage, d.Total)]
 	}
 	return view{template: "errors", title: "Errors", data: d, counted: counted}, nil
 }
 
-// countCauses returns all causes of errors, without paging, because one page of them would cost the database just as much.
+// countCauses returns all causes of errors. The web UI splits them into pages itself, because the database would do as much work for one
+// page as for the whole list.
 func countCauses(ctx context.Context, client *pgqueue.Client) (*causes, error) {
 	found, err := client.Causes(ctx, pgqueue.CausesOptions{Limit: math.MaxInt32})
 	return &found, err

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fairnessLists caches the fairness keys in each order, because listing them reads all pending tasks.
+// fairnessLists has a cached list of the fairness keys for each sort order. They are cached because listing the keys reads all pending
+// tasks.
 type fairnessLists map[string]*cache[[]pgqueue.FairnessStat]
 
 func newFairnessLists(b *background, client *pgqueue.Client) fairnessLists {

@@ -51,7 +51,8 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	return f, cmp.Or(badPayload, badMetadata, badSince, badUntil)
 }
 
-// describeFilter puts a search in words, for previews and the audit log. filter has the states that an action has narrowed it to.
+// describeFilter puts a search in words, for previews and the audit log. It takes the statuses and the awaited signal from filter, because
+// the action may have narrowed them, and all other conditions from query.
 func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
 	text := "status " + joinWithOr(filter.Statuses)
 	query = maps.Clone(query)
@@ -93,7 +94,8 @@ func timeOrAge(text string) (time.Time, error) {
 
 func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
 
-// total is the number of tasks that a search matches. It is 0 unless the search is by queue and status alone, which the counts can answer.
+// total returns the number of tasks that a search matches, according to the cached counts, or 0 if they cannot tell. They are kept by queue
+// and status, so any other filter gives 0.
 func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64) {
 	for name := range query {
 		if name != "status" && name != "queue" && query.Get(name) != "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// finding is a finding of doctor, with a button for each action that its remedy suggests.
+// finding is a result of Client.Diagnose, with a button (an offer) for each action that its remedy suggests.
 type finding struct {
 	pgqueue.Finding
 
@@ -21,7 +21,8 @@ type finding struct {
 	Task, Resource string
 }
 
-// callOrLiteral matches the start of a call in a remedy, or an argument that format() has quoted with %L.
+// callOrLiteral matches, in a remedy's SQL, either the start of a function call or one argument: true, or a string that format() has quoted
+// with %L. Its groups are the function's name, the argument's name, the string's E prefix and the string's contents.
 var callOrLiteral = regexp.MustCompile(`pgqueue\.(\w+)\(|(?:(\w+) => )?(?:(E?)'((?:[^']|'')*)'|true\b)`)
 
 // remedyCall is a SQL function call with its literal arguments.
@@ -58,13 +59,14 @@ func parseCalls(statement string) (calls []remedyCall) {
 	return calls
 }
 
-// actionsOfFunction maps the SQL functions in remedies to actions. In the web UI, Cancel is only for tasks that are running.
+// actionsOfFunction maps the SQL functions in remedies to the web UI's actions. The function cancel maps to two, because the Cancel action
+// is only for running tasks, and Discard is for waiting ones.
 var actionsOfFunction = map[string][]string{
 	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
 }
 
-// withOffers adds the buttons to cached findings. Each leads to a preview, which reads the current state. Findings about a pause that
-// has ended meanwhile are dropped.
+// withOffers returns the cached findings with their buttons. Each button leads to a preview, which reads the current state. Findings about
+// a pause that has since ended are dropped.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	for _, found := range cached {
 		f := finding{Finding: found}
@@ -134,7 +136,7 @@ func (f *finding) addOffers(paused pauses) bool {
 			}
 		}
 	}
-	// A remedy only names copy_task, because it cannot know the right payload.
+	// A remedy mentions copy_task without a complete call, because it cannot know the right payload. So the loop above does not find it.
 	if strings.Contains(text(f.Remedy), "copy_task") && taskName != "" {
 		f.offerAction("copy", "", url.Values{"name": {taskName}})
 	} else if strings.Contains(text(f.Remedy), "copy_task") {
@@ -165,14 +167,14 @@ func targetOf(call remedyCall) target {
 	return target{"type", call.argument("task_name", 0)}
 }
 
-// offerAction offers an action on the results of a search or, without one, on a task.
+// offerAction adds a button for the named action. It applies to the results of search or, if search is nil, to the task with the ID task.
 func (f *finding) offerAction(name, task string, search url.Values) {
 	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
 	if search != nil {
 		search.Set("do", name)
 		f.offer(link{Label: label, URL: "sweeps?" + search.Encode()})
 	} else if id, err := parse.ID(task); err == nil && cmp.Or(f.Task, id.String()) == id.String() {
-		// Buttons do not name their task, so they are all for the same one.
+		// A button's label does not say which task it is for, so only the first task that the remedy names gets buttons.
 		f.Task = id.String()
 		f.offer(link{Label: label, URL: "operate?" + url.Values{"do": {name}, "id": {f.Task}}.Encode(), taskAction: name})
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-// number groups the digits of a count.
+// number formats an integer with commas as thousands separators.
 func number[T int | int64](n T) string {
 	text := strconv.FormatInt(int64(n), 10)
 	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {

@@ -35,7 +35,8 @@ type graphNode struct {
 	column  int
 }
 
-// place puts a node one column after its last member. On a cycle, the edge that closes it points backwards.
+// place sets and returns a node's column: one to the right of the rightmost task that it waits for (its members), or 0 if it has none. In a
+// cycle, the edge that closes the cycle points backwards.
 func (n *graphNode) place() int {
 	if !n.visited {
 		n.visited = true
@@ -92,7 +93,8 @@ func layOut(tasks []pgqueue.Dependency) (g graph) {
 	return g
 }
 
-// edge connects two nodes. It passes the columns between them in the gap between two rows, so it never runs behind another node.
+// edge returns the SVG path from one node to another. If their columns are not adjacent, the path follows the gap below from's row, so that
+// it never runs behind another node.
 func edge(from, to *graphNode) string {
 	curve := func(x, y1, y2 int) string {
 		return fmt.Sprintf("C%d %d %[1]d %[3]d %d %[3]d", x+columnGap/2, y1, y2, x+columnGap)

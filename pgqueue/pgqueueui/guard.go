@@ -25,10 +25,11 @@ func (s *Handler) guard(pages http.Handler) http.Handler {
 		h.Set("Content-Security-Policy", securityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// With no-referrer, browsers would not send the origin with our own forms, and the cross-origin check needs it.
+		// With the stricter no-referrer, browsers would not send the origin when they post the web UI's own forms, and the cross-origin
+		// check needs it.
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		if !strings.HasPrefix(r.URL.Path, "/") { // the stripped prefix ended with a slash
+		if !strings.HasPrefix(r.URL.Path, "/") { // the application's http.StripPrefix also removed the leading slash
 			r = r.Clone(r.Context())
 			r.URL.Path, r.URL.RawPath = "/"+r.URL.Path, "/"+r.URL.EscapedPath()
 		}

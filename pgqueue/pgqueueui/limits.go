@@ -30,7 +30,8 @@ func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	// The check can read all pending tasks. The change has been made, so its failure must not fail the page.
+	// ScopeWarning checks whether any task has the key. It can read all pending tasks, so it gets a shorter timeout. The change is already
+	// committed, so an error here is shown only as a warning.
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/4)
 	defer cancel()
 	if d.Warning, err = s.client.ScopeWarning(ctx, d.Resource); err != nil {
@@ -85,7 +86,7 @@ func (s *Handler) reopenKey(ctx context.Context, key string) (done, noEffect str
 	return "The key was reopened.", "", err
 }
 
-// field parses a form field. A blank one is nil.
+// field parses the named form field with read. It returns nil if the field is blank, and a userError if it is invalid.
 func field[T any](form url.Values, name string, read func(string) (T, error)) (*T, error) {
 	if strings.TrimSpace(form.Get(name)) == "" {
 		return nil, nil

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// selected reads the action and the tasks that a form names.
+// selected returns the action that a form names in "do", and the distinct task IDs in "id".
 func selected(form url.Values) (what action, ids []pgqueue.TaskID, err error) {
 	if what, err = actionNamed(form.Get("do")); err != nil {
 		return what, nil, err
@@ -42,11 +42,12 @@ type preview struct {
 	Warnings bulk.Warnings
 	// Step is the name of a step or signal. Payload is set if a single task is copied.
 	Step, Payload string
-	// Queues are suggested for a move.
+	// Queues are the queues that live workers serve. The form suggests them as the destination when tasks are moved.
 	Queues []string
 }
 
-// preview describes an action on tasks that are all eligible. step is the step or signal that the user has chosen, if any.
+// preview returns the data of the confirmation page for an action. ids must contain only tasks that the action applies to. step is the step
+// or signal that the user has chosen, if any.
 func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids []pgqueue.TaskID, step string) (p preview, err error) {
 	p = preview{action: what, Count: len(ids), Warnings: plan.Warnings, Step: step}
 	switch {
@@ -67,7 +68,8 @@ func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids
 	return p, err
 }
 
-// likelySignal returns the signal that a task waits for, or else its last one.
+// likelySignal returns the name of the first signal that a task is waiting for. If it is waiting for none, it returns the last signal in
+// steps, or "" if there is none.
 func likelySignal(steps []pgqueue.StepInfo) (name string) {
 	for _, step := range steps {
 		if step.Kind != gen.StepKindSignal {
@@ -89,7 +91,8 @@ type confirmData struct {
 	KeyHolder *pgqueue.TaskID
 }
 
-// dryRun plans an action before its arguments are known, and sorts the tasks by whether it applies to them.
+// dryRun plans an action before its arguments are known, and changes nothing. The returned preview says which tasks the action applies to
+// (Fit), and which it does not (Unfit).
 func (s *Handler) dryRun(ctx context.Context, what action, ids []pgqueue.TaskID) (*bulk.Plan, bulk.Preview, error) {
 	unconfirmed, err := what.unconfirmed()
 	if err != nil {
@@ -136,7 +139,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	return view{template: "confirm", title: what.For(len(d.Eligible)) + "?", data: d}, nil
 }
 
-// confirmed reads and validates the arguments of an action.
+// confirmed builds an action with the arguments in the submitted confirmation form, and validates them.
 func (s *Handler) confirmed(r *http.Request, what action) (bulk.Action, error) {
 	built, err := what.build(r.PostForm)
 	if err != nil {
@@ -208,7 +211,8 @@ func (o actionResult) taskPage(what action) string {
 	return "tasks/" + cmp.Or(o.CopyID, &o.ID).String() + "?" + query.Encode()
 }
 
-// unchangedText continues a count of changed tasks with the other outcomes, such as ", 2 skipped".
+// unchangedText formats the counts of the tasks that an action did not change, such as ", 2 skipped". Callers append it to the count of
+// changed tasks.
 func unchangedText(t bulk.Totals) (text string) {
 	for _, count := range []struct {
 		n    int

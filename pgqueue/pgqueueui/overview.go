@@ -88,7 +88,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, err
 }
 
-// Notices returns the pauses that no finding reports.
+// Notices returns the pauses that need a notice of their own, because no finding has a Resume button for them.
 func (d overviewData) Notices() pauses {
 	return slices.DeleteFunc(slices.Clone(d.Pauses), func(t target) bool {
 		resume := link{Label: "Resume", URL: t.URL("resume")}
@@ -96,7 +96,7 @@ func (d overviewData) Notices() pauses {
 	})
 }
 
-// arrange joins the counts, activity and workers by queue.
+// arrange fills in Rows, Shown and All, by joining the counts, activity and workers of each selected queue.
 func (d *overviewData) arrange() {
 	for _, stat := range d.Counted.Queues {
 		row := queueRow{QueueStat: stat, rates: d.Activity.rates[stat.Queue]}

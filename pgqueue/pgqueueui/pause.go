@@ -66,7 +66,8 @@ func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
 // Has reports whether a target is paused.
 func (p pauses) Has(kind, name string) bool { return slices.Contains(p, target{kind, name}) }
 
-// pauseRequest reads whether a form pauses or resumes, and its target, which is the first of these kinds that it names.
+// pauseRequest returns a form's target, and whether to pause or resume it. kinds are the form fields that may name the target; the first
+// one that is not empty is used.
 func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err error) {
 	do := form.Get("do")
 	if do != "pause" && do != "resume" {
@@ -126,7 +127,7 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	return view{template: "ask", title: q.Button + "?", data: q}, nil
 }
 
-// changePause returns a page that pauses or resumes a target of one of these kinds.
+// changePause returns a page handler that pauses or resumes a target of one of these kinds, and then redirects to the target's page.
 func (s *Handler) changePause(kinds ...string) func(*http.Request) (view, error) {
 	return func(r *http.Request) (view, error) {
 		t, pause, err := pauseRequest(r.PostForm, kinds...)

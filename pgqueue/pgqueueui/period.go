@@ -14,7 +14,7 @@ type period struct {
 	Code, Label string
 	// Last and Per complete "in the last ..." and "tasks per ...".
 	Last, Per string
-	// Layout formats the start of a step, and Ticks is the number of steps between axis labels.
+	// Layout is the time layout for the start of a time bucket, and Ticks is the number of buckets between axis labels.
 	Layout string
 	Ticks  int
 
@@ -56,7 +56,7 @@ func (p period) steps() int {
 	return int(p.length / p.step)
 }
 
-// Format labels the step that starts at a time.
+// Format returns the label of the time bucket that starts at the given time. Days are in UTC, and shorter buckets in local time.
 func (p period) Format(at time.Time) string {
 	if p.step == day {
 		return at.UTC().Format(p.Layout)

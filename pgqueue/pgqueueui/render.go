@@ -89,7 +89,7 @@ func parseTemplates() map[string]*template.Template {
 	return parsed
 }
 
-// code splits a remedy at its code spans. The parts with an odd index are code.
+// code splits a finding's remedy into prose and `code spans`, without the backticks. The parts with an odd index are code.
 func code(text string) (parts []string) {
 	end := 0
 	for _, at := range parse.CodeSpan.FindAllStringIndex(text, -1) {
@@ -106,7 +106,7 @@ type tasksOf struct {
 	N      int64
 }
 
-// unchanged is the query parameter with which a page reports that the action before it had no effect.
+// unchanged is the query parameter that an action adds to its redirect if it had no effect. The next page then tells the user so.
 const unchanged = "unchanged"
 
 // unchangedReasons has the explanation for each value of that parameter.

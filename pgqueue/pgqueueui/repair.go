@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// obstacles are the reasons why a task makes no progress that only an operator can remove.
+// obstacles are the conditions that stall a task until an operator intervenes: a stuck handler, pauses, or a queue without workers.
 type obstacles struct {
 	Stuck   *pgqueue.StuckHandler
 	Notices pauses
@@ -40,7 +40,8 @@ func (s *Handler) obstacles(ctx context.Context, d *taskData) (o obstacles, err 
 	return o, err
 }
 
-// servedQueues returns the queues of the live workers. It has "*" if one serves all queues, or has not declared any.
+// servedQueues returns the queues that live workers serve. The result includes "*" if a worker serves all queues, or has not declared its
+// queues.
 func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error) {
 	workers, err := s.client.Workers(ctx)
 	for _, w := range workers {
@@ -55,12 +56,12 @@ func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error)
 	return slices.Compact(queues), err
 }
 
-// offered returns the actions that can have an effect on the task. It omits those that delete a step or signal, which the page offers in
-// the task's history instead.
+// offered returns the actions that can have an effect on the task. It omits those that delete a step or signal, because the task's timeline
+// has a button for them next to each step.
 func (d *taskData) offered(steps []pgqueue.StepInfo) []action {
 	status, reason := d.Status, waits.Parse(d.WaitsFor)
 	if d.Sequence != nil && d.Sequence.Halts {
-		status = pgqueue.Failed // a DISCARDED task that halts its sequence can be discarded again, to let it continue
+		status = pgqueue.Failed // offer Discard even for a DISCARDED task, because discarding it again lets the halted sequence continue
 	}
 	return slices.DeleteFunc(actionsFor(status), func(a action) bool {
 		switch a.Name {

@@ -21,7 +21,7 @@ func (s *Handler) schedules(r *http.Request) (view, error) {
 	return view{template: "schedules", title: "Schedules", data: all}, nil
 }
 
-// scheduleActions have the button's label and the explanation of each action on a schedule.
+// scheduleActions has the confirmation page's button label and description for each action on a schedule.
 var scheduleActions = map[string]question{
 	"run":    {Button: "Run", Description: "Its task is enqueued immediately. The next scheduled run does not change."},
 	"pause":  {Button: "Pause", Description: "It enqueues no task until it is resumed."},

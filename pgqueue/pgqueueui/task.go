@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// maxDocumentBytes limits the part of a document that a task's page shows.
+// maxDocumentBytes limits how much of each JSON document, such as the payload, a task's page shows.
 const maxDocumentBytes = 20_000
 
 // taskData is the data of a task's page.
@@ -44,14 +44,15 @@ type taskData struct {
 	Audit     []pgqueue.TaskAction
 	Parents   []pgqueue.Dependency
 	Copies    []pgqueue.CopyLink
-	// FailedName is the type of the task whose failure this one handles, unless that was pruned.
+	// FailedName is set for a failure task. It is the type of the task that failed, or empty if that task has been pruned.
 	FailedName string
 	Done       string
-	// KeyHolder is a newer task that holds the key of one that was retried.
+	// KeyHolder is set on the page that follows a retry, if a newer task holds this task's active key.
 	KeyHolder *pgqueue.TaskID
 }
 
-// sequence is a task's place in its sequence. If Ahead is set, a link to the first task completes the text.
+// sequence is a task's position in its sequence, which Text describes. If Ahead is set, Text ends in mid-sentence, and the template appends
+// a link to the sequence's first task.
 type sequence struct {
 	*pgqueue.SequenceExplanation
 
@@ -59,7 +60,7 @@ type sequence struct {
 	Ahead bool
 }
 
-// document is JSON that belongs to a task.
+// document is one of a task's JSON values, formatted for its page: the payload, result, progress, metadata or policy.
 type document struct {
 	Name string
 	Text string
@@ -83,7 +84,8 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data := taskData{TaskInfo: info}
-	// The order matters: the timeline, the actions and the obstacles depend on the waits, and the actions on the sequence.
+	// The order matters: loadTimeline and loadObstacles use what loadWaits has loaded, and loadTimeline also needs the sequence to choose
+	// the actions.
 	for _, load := range []func(context.Context, *taskData) error{
 		s.loadWaits, s.loadSequence, s.loadTimeline, s.loadObstacles, s.loadDependencies, s.loadRelatives, s.loadKeyHolder,
 	} {
@@ -225,7 +227,8 @@ func (s *Handler) loadKeyHolder(ctx context.Context, data *taskData) error {
 	return nil
 }
 
-// outlook is the status whose color a group's progress bar has: FAILED once any member has ended without success.
+// outlook returns the status that determines the color of a group's progress bar: FAILED once any member has ended without success, and
+// otherwise SUCCESSFUL.
 func outlook(g group.Group) pgqueue.TaskStatus {
 	if first := g.Unsuccessful(1); len(first) > 0 && first[0].Status != pgqueue.Ready && first[0].Status != pgqueue.Running {
 		return pgqueue.Failed

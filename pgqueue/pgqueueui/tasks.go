@@ -17,7 +17,7 @@ import (
 const (
 	// perPage is the number of tasks per page.
 	perPage = 50
-	// maxAutoContinues is how many times a search continues automatically while it has found less than a page.
+	// maxAutoContinues is how many times in a row the browser continues a search by itself while it has fewer than perPage matches.
 	maxAutoContinues = 200
 )
 
@@ -42,7 +42,7 @@ type creation struct {
 type tasksData struct {
 	Filter pgqueue.TaskFilter
 	Form   url.Values
-	// Total is the number of matches at the last count, or 0 if unknown.
+	// Total is the number of matches according to the cached counts, or 0 if unknown.
 	Total        int64
 	Age          string
 	Queues       []string
@@ -106,8 +106,9 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
-// setContinuation sets the URL that continues a search. Each FindTasks call scans a bounded number of tasks, so the browser keeps requesting more
-// until it has a full page.
+// setContinuation sets the match counts and, unless next is nil, the URL that continues the search from that ID. Each FindTasks call scans
+// a bounded number of tasks, so the browser keeps requesting more until it has a full page. The URL carries Found, Shown and the number of
+// automatic requests so far ("looks").
 func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	looks, _ := strconv.Atoi(query.Get("looks"))
@@ -138,7 +139,7 @@ func taskID(text string) (pgqueue.TaskID, error) {
 	return id, nil
 }
 
-// stateOf is a task's status or, for a READY task, why it waits.
+// stateOf returns the status to display for a task. A READY task is shown as blocked, retrying or scheduled if one of these applies.
 func stateOf(t pgqueue.TaskSummary) pgqueue.TaskStatus {
 	switch {
 	case t.Status != pgqueue.Ready:

@@ -11,8 +11,8 @@ import (
 // so that text cannot imitate an attribute.
 var formValueOrColor = regexp.MustCompile(` value="[^"]*"|\x1b\[[0-9;]*[A-Za-z]`)
 
-// neutralize makes the text of a rendered page safe to read: it removes color codes, and reveals the other control characters. The values
-// of form fields stay unchanged, because the browser sends them back as names and keys.
+// neutralize makes the text of a rendered page safe to read: it removes terminal color codes, and replaces other control characters with
+// visible escapes. The values of form fields stay unchanged, because the browser sends them back as names and keys.
 func neutralize(page []byte) []byte {
 	if !bytes.ContainsFunc(page, isControl) {
 		return page
@@ -29,7 +29,7 @@ func neutralize(page []byte) []byte {
 	return append(safe, reveal(page[end:])...)
 }
 
-// reveal replaces control characters with JSON escapes, so JSON keeps its meaning.
+// reveal replaces control characters with visible \uXXXX escapes. These are valid in JSON strings, so a JSON text keeps its meaning.
 func reveal(text []byte) []byte {
 	safe := make([]byte, 0, len(text))
 	for _, c := range string(text) {

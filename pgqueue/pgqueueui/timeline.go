@@ -25,7 +25,7 @@ type event struct {
 	// ErrorType is the class of the error, if the worker reported one.
 	ErrorType string
 	Trace     string
-	// Value is the start of a step's result or a signal's value.
+	// Value is a step's result or a signal's value, truncated if it is long.
 	Value string
 	// Step is the name of a stored step or signal, and Delete the action that deletes it.
 	Step, Delete string
@@ -34,8 +34,8 @@ type event struct {
 // Ahead reports whether the event is in the future.
 func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
-// timeline lists a task's events in order. Only unsuccessful attempts have rows of their own; a running or successful attempt is read
-// from the task's row.
+// timeline lists a task's events in order of time. attempts has only the unsuccessful attempts, so a running or successful attempt is read
+// from t.
 func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
 	events := []event{{At: t.CreatedAt, Title: "Created"}}
 	for _, a := range attempts {
@@ -53,7 +53,7 @@ func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.S
 			e.At, e.Took = *a.StartedAt, took(*a.StartedAt, a.FinishedAt)
 		}
 		if len(steps) > 0 {
-			e.At = a.FinishedAt // after the steps that it saved
+			e.At = a.FinishedAt // sort the attempt after the steps that it saved
 		}
 		events = append(events, e)
 	}
@@ -68,7 +68,7 @@ func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.S
 		events = append(events, stepEvent(s))
 	}
 	if len(steps) > 0 && t.FinishedAt != nil {
-		last.At = *t.FinishedAt // after the steps of that attempt
+		last.At = *t.FinishedAt // sort the final event after the steps that the last attempt saved
 	}
 	events = append(events, last)
 	slices.SortStableFunc(events, func(a, b event) int { return a.At.Compare(b.At) })
@@ -81,7 +81,7 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	overdue := s.State == gen.StepStateWaiting && s.Deadline != nil && time.Until(*s.Deadline) <= 0
 	switch e.Step = s.Name; {
 	case s.Kind == gen.StepKindSignal && (overdue || s.State == gen.StepStateTimedOut):
-		e.Delete = "delete-step" // unlike delete-signal, it also restarts a wait for any of several signals
+		e.Delete = "delete-step" // restarts the wait; delete-signal cannot if it is a wait for the first of several signals
 	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
 	case s.Kind == gen.StepKindSignal:
 		e.Delete = "delete-signal"

@@ -121,7 +121,7 @@ type view struct {
 	template string
 	title    string
 	data     any
-	// counted is set if the data has cached counts.
+	// counted is the freshness of the cached values in data, or zero if there are none.
 	counted freshness
 	// location, if set, is a redirect target relative to the start page.
 	location string
@@ -149,7 +149,8 @@ func (s *Handler) page(load func(*http.Request) (view, error)) http.Handler {
 		case err != nil:
 			s.fail(w, r, err)
 		case v.location != "":
-			// http.Redirect would make the path absolute, which is wrong under a prefix that only the browser knows.
+			// http.Redirect would make the location absolute, based on the request's path. That path no longer has the prefix that
+			// http.StripPrefix or a proxy has removed, so let the browser resolve a relative location.
 			w.Header().Set("Location", root(r)+v.location)
 			w.WriteHeader(http.StatusSeeOther)
 		default:

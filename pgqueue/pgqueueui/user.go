@@ -15,7 +15,7 @@ import (
 const (
 	// anonymous is the actor in the audit log if the user has no name.
 	anonymous = "web UI"
-	// maxReason is the audit log's limit, in bytes.
+	// maxReason is the maximum length, in bytes, of a reason in the audit log.
 	maxReason = 1000
 )
 
@@ -44,13 +44,14 @@ func (s *Handler) identified(next http.Handler) http.Handler {
 	})
 }
 
-// userOf returns the request's user, who is anonymous and read-only until identified.
+// userOf returns the user that the identified middleware has stored in the request. Without one, it returns an anonymous, read-only user.
 func userOf(r *http.Request) User {
 	user, _ := r.Context().Value(userKey{}).(User)
 	return user
 }
 
-// writing wraps the pages that make or preview a change. It requires write access, and attributes the page's database calls to the user.
+// writing is like page, for a page that makes or previews a change. It requires write access, parses the form, and attributes the page's
+// database calls to the user in the audit log. After a POST, it expires the cached counts.
 func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
 	return s.page(func(r *http.Request) (view, error) {
 		switch {

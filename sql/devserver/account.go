@@ -40,7 +40,8 @@ func serverAccount() (account, error) {
 	return account{}, fmt.Errorf("PostgreSQL does not run as root and there is no account for it: %w", failed)
 }
 
-// accountOf returns the owner of an existing data directory, even if serverAccount would now choose another account.
+// accountOf returns the account that runs the server in the directory data. Under root, that is the directory's owner, even if
+// serverAccount would now choose another account. Otherwise, or if data is missing or belongs to root, it is serverAccount's choice.
 func accountOf(data string) (account, error) {
 	user, err := serverAccount()
 	if err != nil || !user.switchUser {
@@ -97,8 +98,8 @@ func (a account) mkdir(dir string) error {
 	return nil
 }
 
-// canEnter checks that the account can traverse the path to dir. For our own account it checks nothing, because the next system call
-// reports the error.
+// canEnter checks that the account can traverse the path to dir. If the account is this process's own, it checks nothing, because using the
+// directory will then fail with the system's own error.
 func (a account) canEnter(dir string) error {
 	if !a.switchUser {
 		return nil

@@ -42,7 +42,8 @@ func fetchInto(ctx context.Context, cache string) (Programs, error) {
 	if err != nil {
 		return Programs{}, err
 	}
-	// Releasing is safe: the library removes unused binaries only on request, which this package never makes.
+	// Release tells the library that the binaries are no longer in use. That is safe although the server will run them, because the library
+	// removes unused binaries only on request, which this package never makes.
 	if err := found.Release(); err != nil {
 		return Programs{}, err
 	}

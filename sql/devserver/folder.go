@@ -16,7 +16,8 @@ import (
 	"time"
 )
 
-// temporaryBase picks a directory that the server's account can enter and whose path is short enough for a socket.
+// temporaryBase returns the parent directory for a temporary server: wanted or, if that is empty, the first usable system directory for
+// temporary files. The server's account must be able to enter it, and its path must be short enough for a socket.
 func temporaryBase(wanted string, user account) (string, error) {
 	candidates := []string{wanted}
 	if wanted == "" {
@@ -66,8 +67,8 @@ func socketProblem(folder string, port int) string {
 	return ""
 }
 
-// lockFolder marks a directory as in use until this process exits. It locks the file before renaming it into place, so that removeStale
-// never finds it unlocked.
+// lockFolder marks a directory as in use, with a lock file that stays locked until the returned file is closed or this process exits. It
+// locks the file before renaming it into place, so that removeStale never finds it unlocked.
 func lockFolder(dir string) (*os.File, error) {
 	name := filepath.Join(dir, lockName)
 	file, err := openLock(name + ".new")
@@ -83,7 +84,8 @@ func lockFolder(dir string) (*os.File, error) {
 	return file, nil
 }
 
-// removeStale removes this user's temporary directories whose process was killed, which shows in their lock being free.
+// removeStale removes the server directories in base that this user's killed processes have left behind. It recognizes them by a lock file
+// that is no longer locked.
 func removeStale(base string) error {
 	dirs, err := filepath.Glob(filepath.Join(base, folderPrefix+"*"))
 	if err != nil {

@@ -40,10 +40,10 @@ type Handle struct {
 
 // development is the persistent server in one directory, which contains:
 //
-//	decide   exclusive lock: held while somebody starts or stops the server, or makes its data
-//	users    shared lock: held by every handle; who can make it exclusive is the last one
-//	data     the data folder, complete or not there; data.new-* while initdb works
-//	s, log   the private folders of the socket and of the server's log
+//	decide   exclusive lock: held while a process starts or stops the server, or creates its data directory
+//	users    shared lock: held by every open Handle; a Handle that can upgrade it to exclusive is the last one
+//	data     the data directory, which exists only once it is complete; initdb writes to data.new-*
+//	s, log   the private directories for the socket and the server's log
 type development struct {
 	programs Programs
 	account  account
@@ -55,8 +55,8 @@ func (d development) data() string    { return filepath.Join(d.dir, "data") }
 func (d development) logDir() string  { return filepath.Join(d.dir, "log") }
 func (d development) logFile() string { return filepath.Join(d.data(), logFromData) }
 
-// logFromData is relative to the data directory, where pg_ctl runs. pg_ctl passes paths to a shell in double quotes, which is not safe for
-// every directory name.
+// logFromData is the log file's path relative to the data directory, where pg_ctl runs. An absolute path would be unsafe: pg_ctl passes it
+// to a shell in double quotes, which do not protect every character that a directory name can contain.
 const logFromData = "../log/postgres.log"
 
 // Open attaches to the development server, creating or starting it if needed. Closing the last handle stops the
@@ -132,7 +132,8 @@ func cacheDir() (string, error) {
 	return filepath.Join(cache, "pgqueue"), err
 }
 
-// prepare creates the server's directories.
+// prepare returns the server for this PostgreSQL version under root, and creates its directory. An empty root means $PGQUEUE_DEV_DIR or the
+// cache directory. If clients could not use a socket in the server's directory, it chooses one in /tmp.
 func prepare(programs Programs, root string) (development, error) {
 	d := development{programs: programs}
 	if root == "" {
@@ -210,7 +211,8 @@ func (d development) withStartStopLock(ctx context.Context, work func() error) (
 	return work()
 }
 
-// ensureData runs initdb in a temporary directory and renames that, so that a directory named data is always complete.
+// ensureData creates the data directory if it is missing. It runs initdb in a temporary directory and then renames it, so that a directory
+// named data is always complete.
 func (d development) ensureData(ctx context.Context) error {
 	if _, err := os.Lstat(d.data()); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -307,7 +309,7 @@ func (d development) stop(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("stop server: %w\n%s", err, out)
 	}
-	return os.Remove(d.socket) // the socket directory is empty now, and may be outside the server's directory
+	return os.Remove(d.socket) // the socket's directory is empty now; remove it so that none is left behind in /tmp
 }
 
 func (d development) alive(ctx context.Context) (bool, error) {

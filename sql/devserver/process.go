@@ -20,8 +20,8 @@ type process struct {
 	err  error // set before done is closed
 }
 
-// startProcess starts and waits for cmd on a goroutine that is locked to its thread. The parent-death signal fires when the thread that
-// started the child exits, and Go may otherwise end that thread.
+// startProcess starts cmd and returns while a goroutine waits for it to exit. That goroutine is locked to the thread that started the
+// child, because the parent-death signal fires when this thread exits, and Go could otherwise end the thread early.
 func startProcess(cmd *exec.Cmd) (*process, error) {
 	p := &process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error, 1)

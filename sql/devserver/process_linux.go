@@ -2,6 +2,6 @@ package devserver
 
 import "syscall"
 
-// setParentDeathSignal makes the kernel signal the child when the thread that started it exits, even after a SIGKILL of this process. Go
-// sets this after switching the user, which would otherwise clear it.
+// setParentDeathSignal makes the kernel signal the child when the thread that started it exits, even after a SIGKILL of this process.
+// Switching the user clears that setting, but Go applies it after the switch.
 func setParentDeathSignal(attr *syscall.SysProcAttr, signal syscall.Signal) { attr.Pdeathsig = signal }

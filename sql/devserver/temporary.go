@@ -99,7 +99,7 @@ func (s *Server) makeDirs(base string) (err error) {
 	if s.lock, err = lockFolder(s.dir); err != nil {
 		return err
 	}
-	if s.account.switchUser { // the account must traverse it; the subdirectories are private
+	if s.account.switchUser { // let the server's account traverse s.dir, which belongs to root; its subdirectories are private
 		if err := os.Chmod(s.dir, 0o711); err != nil {
 			return err
 		}
@@ -130,7 +130,8 @@ func (s *Server) writeConfig(settings map[string]string) error {
 	if err != nil {
 		return err
 	}
-	// Use a separate file that includes the server's own, so that ALTER SYSTEM still overrides these settings.
+	// Write the settings to a separate file that includes initdb's postgresql.conf. Unlike settings on the command line, they can then be
+	// overridden with ALTER SYSTEM.
 	text = "include 'data/postgresql.conf'\n" + text
 	if err := os.WriteFile(s.configFile(), []byte(text), 0o644); err != nil {
 		return err
@@ -143,7 +144,7 @@ func (s *Server) writeConfig(settings map[string]string) error {
 	return nil
 }
 
-// startOnFreePort starts the server. With TCP it picks a free port, up to portTries times.
+// startOnFreePort starts the server. With TCP, it picks a free port, and tries up to portTries ports if they turn out to be in use.
 func (s *Server) startOnFreePort(ctx context.Context) (err error) {
 	for try := 1; ; try++ {
 		if s.tcp {

@@ -31,12 +31,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Each handler holds a connection of the pool, so no more of them should run at once. The worker has others for itself.
+	// Each handler holds one of the pool's connections, so limit the concurrency to the pool's size. The worker opens separate connections
+	// for its own calls.
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
 		Concurrency: int(pool.Config().MaxConns), ExitWhenEmpty: *drain,
 	})
 	pgqueue.Handle(worker, invoice.Write, func(ctx context.Context, task *pgqueue.Task[invoice.Args]) error {
-		// One transaction for the work and its end. CompleteTx fails when the task has moved on to another worker.
+		// Write the invoice and complete the task in one transaction. If this worker has lost the task, CompleteTx fails and the invoice is
+		// rolled back.
 		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 			log.Printf("invoice of order %d", task.Args.OrderID)
 			_, err := tx.Exec(ctx, "insert into shop_invoice select $1, count(*) + 1 from shop_invoice on conflict (order_id) do nothing", task.Args.OrderID)

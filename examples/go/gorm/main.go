@@ -1,4 +1,5 @@
-// Command gorm places an order with GORM and enqueues its invoice in the same transaction. Bun, ent, sqlc and plain database/sql do it alike.
+// Command gorm places an order with GORM and enqueues its invoice in the same transaction. The same approach works with Bun, ent, sqlc and
+// plain database/sql.
 //
 // Usage: gorm ORDER_ID, with DATABASE_URL in the environment.
 package main
@@ -34,7 +35,7 @@ func main() {
 	id, err := strconv.ParseInt(os.Args[1], 10, 64)
 	check(err)
 	ctx, url := context.Background(), os.Getenv("DATABASE_URL")
-	pool, err := pgxpool.New(ctx, url) // for the queue itself
+	pool, err := pgxpool.New(ctx, url) // for the pgqueue client; GORM opens its own connections
 	check(err)
 	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 	check(err)

@@ -1,6 +1,7 @@
-// Command import places the orders of a CSV file, a thousand lines a task. When all tasks have ended, one more adds up what they did.
+// Command import places the orders in a CSV file, with one task for every 1,000 lines. When all of these tasks have succeeded, a final task
+// adds up the orders that they placed.
 //
-// Usage: import FILE, with DATABASE_URL in the environment. The file's first column has the numbers of the orders.
+// Usage: import FILE, with DATABASE_URL in the environment. The file's first column holds the order IDs.
 package main
 
 import (
@@ -20,7 +21,8 @@ import (
 
 const linesPerTask = 1000
 
-// readParts splits the file. A line without a number is an error before anything is enqueued.
+// readParts reads the file's order IDs and splits them into parts of linesPerTask. It fails if a line does not start with an ID, so an
+// invalid file enqueues nothing.
 func readParts(path string) (parts []Part, err error) {
 	file, err := os.ReadFile(path)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Part is some lines of the file.
+// Part is the payload of one import task: the order IDs from consecutive lines of the file.
 type Part struct {
 	OrderIDs []int64 `json:"order_ids"`
 }
@@ -19,7 +19,7 @@ var (
 	addUp      = pgqueue.Define("add_up_import", pgqueue.TaskOptions[string]{Queue: "import"})
 )
 
-// newWorker does the tasks. Any number of processes can run one.
+// newWorker returns a worker with the handlers of both task types. Any number of processes can run such a worker.
 func newWorker(client *pgqueue.Client, pool *pgxpool.Pool) *pgqueue.Worker {
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(worker, importPart, func(ctx context.Context, task *pgqueue.Task[Part]) error {

@@ -1,4 +1,5 @@
-// Command keys prints the key that the database derives for each of the published vectors: the same from every language.
+// Command keys prints the unique key that the database derives for each test vector in a file. The examples in the other languages print
+// the same keys.
 //
 // Usage: keys integration/testdata/unique_key_vectors.json, with DATABASE_URL in the environment.
 package main
@@ -38,8 +39,8 @@ func main() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		// An any holds numbers as float64: 1.0 becomes 1 and 12345678901234567890 loses digits, which are other keys. Where digits
-		// count, use types of your own, json.Number or json.RawMessage.
+		// Decoding into an any turns numbers into float64: 1.0 becomes 1, and 12345678901234567890 loses digits. Such a payload gets a
+		// different key. To preserve numbers, use your own types, json.Number or json.RawMessage.
 		var value any
 		if err := json.Unmarshal([]byte(v.Payload), &value); err != nil {
 			log.Fatal(err)

@@ -26,7 +26,7 @@ var (
 	packItem     = pgqueue.Define("pack_item", pgqueue.TaskOptions[string]{Queue: "orders"})
 )
 
-// write runs a statement for the order exactly once.
+// write runs a statement, with the order's ID as $1, in a transactional step. It takes effect once, even if the handler runs again.
 func write(ctx context.Context, task *pgqueue.Task[order], step, statement string) error {
 	_, err := pgqueue.StepTx(ctx, task, step, func(ctx context.Context, tx pgx.Tx) (int64, error) {
 		tag, err := tx.Exec(ctx, statement, task.Args.ID)
@@ -73,9 +73,10 @@ func refund(ctx context.Context, task *pgqueue.Task[order]) error {
 		return err
 	}
 	if failure.Saved("ship") || failure.Saved("release") {
-		return nil // it ended after its last step
+		return nil // the order was already shipped or released, so there is nothing to undo
 	}
-	// The key identifies the charge even if its result was lost in a crash. The provider ignores a key that it has not seen.
+	// The idempotency key identifies the charge even if its result was lost in a crash. If the order was never charged, the payment
+	// provider does not know the key and ignores the refund.
 	if _, err := pgqueue.Step(ctx, task, "refund", func(context.Context, string) (bool, error) {
 		log.Printf("refunding the charge with idempotency key %s", failure.IdempotencyKey("charge"))
 		return true, nil

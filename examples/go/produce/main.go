@@ -20,14 +20,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// placeOrder returns the receipt of the invoice's task. The request is one task, however often it is sent within a day.
+// placeOrder inserts the order, enqueues its invoice task and returns the receipt. Calls with the same requestID within a day get the same
+// task. It tries up to 10 times if it conflicts with a concurrent transaction.
 func placeOrder(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client, orderID int64, requestID string) (receipt pgqueue.Receipt, err error) {
 	for range 10 {
 		err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, "insert into shop_order (id) values ($1) on conflict do nothing", orderID); err != nil {
 				return err
 			}
-			// A refusal leaves the transaction usable: what becomes of the order is still our choice. Here it is rolled back.
+			// A rejected enqueue leaves the transaction usable, so the order could still be committed. Here the error rolls it back.
 			receipt, err = invoice.Write.EnqueueTx(ctx, client, tx, invoice.Args{OrderID: orderID}, pgqueue.WithWindowKey(requestID, 24*time.Hour))
 			return err
 		})
@@ -38,7 +39,8 @@ func placeOrder(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client,
 	return receipt, err
 }
 
-// wasSlower tells that another transaction was faster, and this one has written nothing: it should run again.
+// wasSlower reports whether the transaction lost a race with another one, and should be retried. 40001 is a serialization failure, and
+// 40P01 a deadlock.
 func wasSlower(err error) bool {
 	var server *pgconn.PgError
 	return errors.Is(err, pgqueue.ErrRace) || errors.As(err, &server) && (server.Code == "40001" || server.Code == "40P01")
@@ -62,7 +64,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	for range 2 { // a client that missed our answer asks again, and gets the same task
+	for range 2 { // simulates a client that repeats its request after a lost response; both calls return the same task
 		receipt, err := placeOrder(ctx, pool, client, orderID, os.Args[2])
 		if err != nil {
 			log.Fatalf("order %d is not placed: %v", orderID, err)
