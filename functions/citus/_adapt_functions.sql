@@ -11,7 +11,8 @@ declare
 	v_text text;
 begin
 	-- Find the functions that Citus has copied to the nodes; the loop below recreates the rest, which makes Citus copy them. Citus has not
-	-- copied a function that is older than the extension, or that uses the row type of a table that was still local.
+	-- copied a function if it was created before the extension was installed, or if it uses the row type of a table that was not yet
+	-- distributed when the function was created.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
 	-- Choose the table whose shard _pin_shard locks. A shard move locks shards in ID order, so locking the shard with the lowest ID cannot
 	-- deadlock with a move. That shard belongs to task or, after an upgrade from schema 4, to task_live.
@@ -33,8 +34,9 @@ begin
 				format(E'\n#variable_conflict use_column\nbegin\n\treturn %s;\nend\n',
 					case when v_routine.proretset then 'query ' || v_routine.prosrc else '(' || v_routine.prosrc || ')' end));
 		elsif v_routine.proname = '_authorized' then
-			-- Make every node but the coordinator always check the caller's grants. The flag that _authorized tests is a privilege on a
-			-- type, which Citus does not copy, and a new node lets PUBLIC execute every function.
+			-- Make every node but the coordinator always check the caller's grants. _authorized normally skips that check unless a flag is
+			-- set, but the flag is a privilege on a type, which Citus does not copy to other nodes. A new node also lets PUBLIC execute
+			-- every function.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
 			-- Declare these functions immutable. In a statement that writes, Citus allows columns as arguments only for immutable

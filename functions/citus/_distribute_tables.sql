@@ -1,6 +1,6 @@
--- If Citus has distributed the table task, this distributes the queue's remaining tables and adapts the functions (_adapt_functions). If
--- task is still local, it first splits it into p_shard_count shards, or does nothing if that is null. Returns the number of newly
--- distributed tables, or null without Citus.
+-- If Citus has distributed the table task, this distributes pgqueue's remaining tables and adapts the functions (_adapt_functions). If task
+-- is still local, the function first distributes it over p_shard_count shards, or does nothing if p_shard_count is null. Returns the number
+-- of newly distributed tables, or null without Citus.
 create or replace function pgqueue._distribute_tables(p_shard_count integer default null)
 returns integer
 language plpgsql

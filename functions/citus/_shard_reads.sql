@@ -1,5 +1,5 @@
--- Returns a counter of this session's reads in the namespace's shard of task_claim_idx. On Citus, it replaces the body of _claim_reads. The
--- query on claim_position serves only to run the statistics functions on the node that has the shard.
+-- Returns a counter of this session's reads in the namespace's shard of task_claim_idx. On Citus, _adapt_functions rewrites _claim_reads to
+-- call this function. The query on claim_position serves only to run the statistics functions on the node that has the shard.
 create or replace function pgqueue._shard_reads(p_namespace text)
 returns bigint
 language plpgsql

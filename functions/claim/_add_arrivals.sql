@@ -1,10 +1,10 @@
 -- Returns p_ranges, the ranges of a position (see "Positions" in README.md), extended to cover the tasks that were created or requeued
--- since p_since. Returns null, which invalidates the position, if p_ranges is null, if it has to read p_limit tasks (null for no limit), or
--- if the result has more than 3000 ranges.
+-- since p_since. Returns null, which invalidates the position, if p_ranges is null, if the search reaches p_limit tasks (null for no
+-- limit), or if the result has more than 3000 ranges.
 --
--- A task that is due at or after p_since moves the start of its lane's range back, if necessary. A task with an earlier due time gets a
--- single-task range (last_due is null) instead, because the index entries that follow it are mostly dead. At most 1000 single-task ranges
--- are kept, those with the earliest due times. The rest are merged into their lanes' ranges.
+-- For a task whose due time is p_since or later, the range of its lane is extended to include it. A task with an earlier due time gets a
+-- single-task range (last_due is null) instead, because extending the lane's range that far back would add mostly dead index entries. Only
+-- the 1000 single-task ranges with the earliest due times are kept. Any others are merged into their lanes' ranges.
 create or replace function pgqueue._add_arrivals(
 	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
 	p_limit bigint)

@@ -2,7 +2,7 @@
 -- have no task left are dropped.
 --
 -- If the task at the start of a range is locked or is a suspect (see _reap_tasks), it is split off as a single-task range (last_due is
--- null). Claims may skip such a task for a long time, and it would otherwise keep the range from advancing.
+-- null). Claims may skip such a task for a long time, and the range could not advance past its own first task meanwhile.
 create or replace function pgqueue._advance_ranges(
 	p_namespace text, p_task_names text[], p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns pgqueue._claim_range[]

@@ -2,8 +2,8 @@
 -- for its batch to fill. p_ranges: the ranges of the claim's position, or null to scan task_claim_idx from the front.
 --
 -- due_at: when the oldest due task will have waited p_wait, or one second before a due task expires if that is earlier. It is null if no
--- task is due, and -infinity (claim now) if the batch is full. It is also -infinity if counting would read too many lanes or rows, so a
--- batch can be early but never late.
+-- task is due, and -infinity (claim now) if the batch is full. It is also -infinity if the count was abandoned because it had read too many
+-- lanes or rows. So a batch may be claimed early, but never late.
 -- tasks: the number of due tasks that were counted.
 create or replace function pgqueue._batch_due(
 	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz,

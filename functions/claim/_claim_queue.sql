@@ -1,6 +1,6 @@
 -- Claims up to p_limit due tasks of one queue under the lease p_lease_id, and returns them as _start_tasks does. The result's field tasks
--- is null if there are none or the queue is paused. It scans each priority separately, highest first, so that each scan can stop at the
--- first task that is not due.
+-- is null if no task was claimed, as when the queue is paused. The function scans each priority separately, highest first, so that each
+-- scan can stop at the first task that is not due.
 --
 -- p_task_names: the types to claim, or null for all.
 -- p_suspect_floor: skip the tasks whose crash_limit is at most this number (see _suspect_floor). Null skips none.

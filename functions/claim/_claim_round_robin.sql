@@ -66,7 +66,8 @@ begin
 	end loop;
 	if v_remaining < p_limit then
 		v_last := v_claimed.tasks[cardinality(v_claimed.tasks)];
-		-- If a resource key blocks this last task, the next claim ends its lane's turn (see _take_rotation).
+		-- Remember the last task if it has resource keys. If one of them then blocks it, the next claim moves on to the next lane (see
+		-- _take_rotation).
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);
 	end if;

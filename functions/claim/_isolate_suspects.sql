@@ -1,6 +1,6 @@
 -- Limits how many suspects, the tasks that were running in a crash (see _reap_tasks), run together under a lease. Of the tasks just claimed
--- (p_tasks), it unclaims each suspect that would exceed its own crash_limit or that of a running suspect. These stay claimable for other
--- workers. It stores the running suspects in lease.suspects.
+-- (p_tasks), it unclaims each suspect that would raise the number of running suspects above its own crash_limit, or above that of a running
+-- suspect. The unclaimed tasks stay claimable for other workers. The IDs of the running suspects are stored in lease.suspects.
 --
 -- tasks: the tasks that stay claimed. floor: the lease's new _suspect_floor.
 create or replace function pgqueue._isolate_suspects(

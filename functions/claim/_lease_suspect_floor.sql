@@ -1,6 +1,6 @@
 -- Returns the _suspect_floor of a lease, computed from its running suspects. If none is running any more, it clears lease.suspects, so that
--- later claims skip this call. p_suspects: the value that the caller read from that column. The column is cleared only if it still has this
--- value, because a concurrent claim may have added a suspect.
+-- later claims need not call this function. p_suspects: the value that the caller read from that column. The column is cleared only if it
+-- still has this value, because a concurrent claim may have added a suspect.
 create or replace function pgqueue._lease_suspect_floor(p_namespace text, p_lease_id uuid, p_suspects uuid[])
 returns integer
 language plpgsql

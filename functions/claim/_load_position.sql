@@ -1,9 +1,9 @@
--- Returns the newest saved position for claims on these queues and types (see "Positions" in README.md), extended to the tasks that have
--- arrived up to p_now. It writes nothing. If there is no usable position, the field ranges is null, and the claim must scan task_claim_idx
--- from the front.
+-- Returns the newest saved position for claims on these queues and types (see "Positions" in README.md), extended to cover its arrivals:
+-- the tasks that were created or requeued since it was saved. It writes nothing. If there is no usable position, the field ranges is null,
+-- and the claim must scan task_claim_idx from the front.
 --
--- The field searched_from is how far back it searched for arrivals. It is null if no ranges were saved, and -infinity if the position has
--- expired or become invalid.
+-- The field searched_from is the time from which arrivals were searched for. It is null if no ranges were saved, and -infinity if the
+-- position has expired or become invalid.
 create or replace function pgqueue._load_position(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -27,11 +27,12 @@ begin
 		p.searched_from := null;
 		return p;
 	end if;
-	-- Arrivals are found by the time that their writer read from the clock. A writer can stall between reading the clock and getting its
-	-- transaction ID, and until then no snapshot lists it as in progress. So each search overlaps earlier ones: if the clock has passed a
-	-- multiple of 4^n ms (up to 16 s) since valid_at, the search starts 2 * 4^n ms before valid_at. The highest set bit in the XOR of the
-	-- two times gives the largest such n. If a transaction that was in progress has ended, the search also goes back at least twice that
-	-- transaction's duration.
+	-- Arrivals are found by their timestamps, which the writing transaction read from the clock. That transaction can stall between reading
+	-- the clock and getting its transaction ID, and until then no snapshot lists it as in progress. To find its tasks anyway, each search
+	-- starts before valid_at, the time up to which the position is complete. It usually goes back a little, and occasionally much further:
+	-- if the clock has passed a multiple of 4^n ms (up to 16 s) since valid_at, the search starts 2 * 4^n ms before valid_at. The highest
+	-- set bit in the XOR of the two times gives the largest such n. If a transaction that was in progress has ended, the search also goes
+	-- back at least twice that transaction's duration.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._record_open_transactions(p_namespace, p, p_now);

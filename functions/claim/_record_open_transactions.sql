@@ -1,8 +1,9 @@
 -- Returns p_position with the transactions that are in progress at p_now recorded in open_xids and open_since, and with valid_at set to
--- p_now. The tasks of those transactions are not visible yet, so a later claim must search for them. Call it before reading the tasks.
+-- p_now. The tasks of those transactions are not visible yet, so a later claim must search for them. Call this function before reading the
+-- tasks.
 --
--- If transactions that the position listed have ended, it sets searched_from to the earliest time at which any of them can have written.
--- Otherwise it sets that field to null.
+-- If any transactions in the old open_xids have ended, it sets searched_from to the earliest time at which one of them may have written a
+-- task. Otherwise it sets that field to null.
 create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql

@@ -1,10 +1,11 @@
 -- Records in the table queue that a worker is idle on these queues, so that enqueues notify it of tasks that are due within p_wait_for. To
--- limit writes, a queue's registration is renewed only after a sixth of p_wait_for. A locked row is skipped, because the worker that holds
--- it is registering too. p_ranges: see _next_due.
+-- limit writes, a queue's registration is renewed only after a sixth of p_wait_for. A queue whose row is locked is skipped, on the
+-- assumption that another worker is registering for it. p_ranges: see _next_due.
 --
--- Returns the queues to notify: the renewed ones that have a task which becomes due within p_wait_for. Such a task may have been enqueued
--- without a notification, and workers reset their timers only when they are woken. Workers poll three times per p_wait_for, so several
--- renewals check for each task. If its enqueue is still uncommitted during the first renewal, a later one finds it.
+-- Returns the queues to notify: those whose registration it renewed and that have a task which becomes due within p_wait_for. The enqueue
+-- of such a task may have sent no notification, and without one, idle workers do not set a timer for its due time. Workers poll three times
+-- per p_wait_for, so several renewals look for the task before it is due. If its enqueue is still uncommitted during the first renewal, a
+-- later renewal finds it.
 create or replace function pgqueue._register_waiter(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
 returns setof text
 language plpgsql
@@ -24,7 +25,7 @@ begin
 		order by q.name desc
 		limit 1;
 		continue when v_registered;
-		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so use it only for a new queue
+		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so insert only if the row is missing
 			v_lock_timeout := current_setting('lock_timeout');
 			begin
 				perform pgqueue._set_lock_timeout('50ms');

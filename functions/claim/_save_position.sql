@@ -1,13 +1,15 @@
-{{- /* Costs are in index entries; see _claim_reads. No position is kept if a full scan costs less than this. */ -}}
+{{- /* Costs are in index entries; see _claim_reads. A position keeps no ranges if a full scan costs less than this. */ -}}
 {{- define "min position cost" }}500{{ end -}}
 {{- /* A position expires after a time that is proportional to the cost of the scan that rebuilds it, and after an hour at most. */ -}}
 {{- $lifetimePerEntry := "interval '2 ms'" -}}
 {{- $maxLifetimeCost := 1800000 -}}
-{{- /* Postponing a full scan doubles a position's scan_cost and lifetime. This cap on the cost keeps the total to about an hour. */ -}}
+{{- /* Each postponement of a full scan doubles a position's scan_cost and lifetime. From this cost on, the scan is no longer postponed,
+	which limits the total delay to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
--- Saves a position that _load_position returned as a new row of claim_position, and deletes the row that it replaces. p_cost: the index
--- entries that the claim has read beyond its own tasks (see _claim_reads). What it saves depends on the position's state:
+-- Saves a position that _load_position returned as a new row of claim_position, and deletes the row that it replaces. p_cost: the claim's
+-- wasted index reads, that is, those beyond the reads expected for the tasks that it claimed (see _claim_reads). What is saved depends on
+-- the position's state:
 --   - Not expired: the ranges, advanced past their dead entries.
 --   - New or expired: ranges from a full scan of task_claim_idx. Under an old snapshot, it may extend the old ranges' lifetime instead.
 --   - Ranges would cost more than they save: null ranges. This suspends the position, so claims scan from the front until it expires.
@@ -21,7 +23,7 @@ volatile
 as $$
 declare
 	p alias for p_position;
-	-- More ranges than this would cost a claim more than they save.
+	-- With more ranges than this, using the position would cost a claim more than scanning from the front.
 	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
 	v_oldest bigint := p.version;
 	v_costly boolean;

@@ -1,8 +1,10 @@
 -- Turns enqueue notifications for these queues off if p_polling is true, and otherwise back on. A worker turns them off while it claims
--- every few milliseconds anyway, and on when it has no free slots. They stay on for a queue that has another worker with task types outside
--- the caller's (p_task_names, null for all). Usually nothing changes, and no row is written.
+-- every few milliseconds anyway, and back on when it has no free slots, so that other workers are notified. They are not turned off for a
+-- queue if another of its workers runs a task type that the caller does not. p_task_names: the caller's types, or null for all. Usually
+-- nothing changes, and no row is written.
 --
--- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed tasks meanwhile.
+-- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed the tasks that were
+-- enqueued while notifications were off.
 create or replace function pgqueue._set_polling(p_namespace text, p_queues text[], p_polling boolean, p_task_names text[] default null)
 returns setof text
 language plpgsql

@@ -1,5 +1,5 @@
--- The server's WAL timeline, which every promotion increases. It cannot change during a session that can write, so the function is declared
--- immutable, and plans keep its result as a constant.
+-- The server's WAL timeline, which increases whenever a standby is promoted to primary. It cannot change during a session that can write,
+-- so the function is declared immutable, and plans keep its result as a constant.
 create or replace function pgqueue._timeline()
 returns integer
 language plpgsql
@@ -8,6 +8,6 @@ as $$
 begin
 	return ('x' || left(pg_walfile_name('1/1'), 8))::bit(32)::integer;
 exception when feature_not_supported or insufficient_privilege or object_not_in_prerequisite_state then
-	return 1; -- a managed server that does not expose its WAL, see docs/guarantees.md
+	return 1; -- some managed servers do not allow pg_walfile_name; see docs/guarantees.md
 end
 $$;

@@ -1,6 +1,6 @@
 -- Finds the claimed tasks that must not wait in a worker's prefetch buffer. The first p_starting tasks start immediately, and are exempt.
--- p_bytes: the budget for the payloads and metadata of the remaining tasks, or null for no limit. p_batch: the tasks form a batch and all
--- start immediately, so only the byte budget applies.
+-- p_bytes: the budget for the payloads and metadata of the remaining tasks, or null for no limit. p_batch: if true, the tasks form a batch
+-- and all start immediately, so only the byte budget applies.
 --
 -- ids: the tasks that the caller must unclaim, or null. They are:
 --   - last attempts, which a crash would use up without running them
@@ -34,7 +34,7 @@ begin
 		where coalesce(pg_column_compression((t.task).payload), pg_column_compression((t.task).metadata)) is not null
 		limit 1;
 	end if;
-	if bytes_left < 0 or bytes_left >= 0 and found then -- over the budget, or compressed: measure each task
+	if bytes_left < 0 or bytes_left >= 0 and found then -- the array exceeds the budget or has compressed values, so measure each task
 		bytes_left := p_bytes;
 		foreach v_task in array c.tasks[p_starting + 1:] loop
 			if bytes_left >= 0 then -- #> '{}' decompresses the value

@@ -28,14 +28,14 @@ declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
 	v_task_names text[];
-	v_lease_names text[]; -- all of the lease's types; set if batch handlers may narrow v_task_names
+	v_lease_names text[]; -- the lease's types, saved before _claim_types narrows v_task_names
 	v_batch_names text[];
 	v_batch record;
 	v_max integer := coalesce(claim.max_tasks, 1);
 	v_remaining integer := v_max;
 	v_now timestamptz := pgqueue._now();
 	v_queue text;
-	v_rotating boolean; -- the named queues are done, and v_queue is one of those that * stands for
+	v_rotating boolean; -- true once the named queues are done and the claim cycles through all queues for *; null before
 	v_retries integer;
 	v_position pgqueue.claim_position;
 	v_ranges pgqueue._claim_range[];
@@ -49,7 +49,7 @@ declare
 	v_suspects uuid[];
 	v_has_pauses boolean;
 	v_suspect_floor integer;
-	v_stop_at integer := 0; -- the claim ends when no more than this many tasks are left to find
+	v_stop_at integer := 0; -- the claim ends when v_remaining has dropped to this number
 	v_prefetch record;
 	v_polling boolean;
 begin
@@ -78,7 +78,7 @@ begin
 		if claim.batch_of is not null and claim.prefetch > 0 then
 			raise exception using errcode = '22023', message = 'a batch cannot be prefetched: pass either batch_of or prefetch';
 		elsif claim.batch_of is not null and claim.prefetch_bytes is not null then
-			prefetch := v_max - 1; -- the byte limit applies to all but the first task
+			prefetch := v_max - 1; -- treat all but the batch's first task as prefetched, so that prefetch_bytes applies to them
 		end if;
 		if claim.batch_wait > interval '0' then
 			v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
@@ -86,7 +86,8 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				-- v_cost is the baseline for measuring wasted reads. Counting the batch's tasks was not waste, so add those reads.
+				-- Reads above the baseline v_cost count as wasted. Counting the batch's tasks was useful, so raise the baseline by the
+				-- reads expected for them.
 				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks;
 			end if;
 		end if;
@@ -95,7 +96,7 @@ begin
 	v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
 	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
-	-- Visit the named queues in order. The name * then stands for all queues, in rotation.
+	-- Visit the named queues in order. If the list includes *, then visit all queues in rotation.
 	<<queues>>
 	foreach v_queue in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_retries := 0;
@@ -163,12 +164,12 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- If tasks were unclaimed, claim from this queue again to replace them, unless it had no more. After too many tries, notify the
-			-- queue instead, so that another claim continues.
+			-- If tasks were unclaimed, claim from this queue again to replace them, unless the queue has no more due tasks. After too many
+			-- tries, notify the queue instead, so that another claim continues.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
 					v_retries := v_retries + 1;
-					if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- this claim has requeued tasks
+					if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- the ranges may miss tasks that this claim requeued
 						v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 					end if;
 					continue when v_retries < {{ $maxTries }};
@@ -179,7 +180,8 @@ begin
 			v_retries := 0;
 		end loop;
 	end loop;
-	-- Save the queue that * served last. The null test spares other claims the cost of reading a field of the unset v_rotation.
+	-- For a claim from *, save the last queue that had tasks, so that the next claim starts after it. Testing v_served for null first saves
+	-- other claims the cost of reading a field of v_rotation, which they have not set.
 	if v_served is not null and v_served <> v_rotation.lane then
 		v_rotation.lane := v_served;
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
@@ -187,9 +189,9 @@ begin
 	-- Reads beyond what the claimed tasks account for were wasted on dead or unusable index entries. A position would avoid them.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
 	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
-		-- Save the position only if that costs less than the work it avoids: the wasted reads, or a long search for arrivals. Saving costs
-		-- about as much as reading 50 index entries plus one per range. It also costs about as much as searching the tasks that arrived in
-		-- a period of 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
+		-- Save the position only if that costs less than the work it avoids: the wasted reads, or a long search for new and requeued tasks
+		-- in _load_position. Saving is estimated to cost as much as reading 50 index entries plus one per range, or as searching the tasks
+		-- that arrived during 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);

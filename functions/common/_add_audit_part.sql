@@ -6,8 +6,8 @@ language plpgsql
 volatile
 as $$
 declare
-	-- A version 7 UUID has only milliseconds. To list the actions within one millisecond in order, overwrite its bytes 7 and 8 with the
-	-- 4-bit version (7 * 4096) plus the remaining microseconds.
+	-- A version 7 UUID has only milliseconds. So that IDs within one millisecond also sort by time, overwrite the UUID's bytes 7 and 8 with
+	-- the 4-bit version (7 * 4096) plus the remaining microseconds.
 	v_id constant uuid := encode(overlay(uuid_send(pgqueue._new_id(date_trunc('milliseconds', p_part.started_at)))
 		placing int2send((7 * 4096 + extract(microseconds from p_part.started_at)::integer % 1000)::smallint) from 7), 'hex')::uuid;
 begin

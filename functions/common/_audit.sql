@@ -1,4 +1,5 @@
--- Records an operator's action in the audit log. A public function calls it once, if it changed something, with its own name as p_action.
+-- Records an operator's action in the audit log. A public function that has changed something calls it once, and passes its own name as
+-- p_action.
 -- p_arguments: the call's arguments as a JSON object, without task IDs, payloads or signal values.
 -- p_task_ids: the changed tasks. If it is empty, nothing is recorded. If it is null, the action is recorded without a list of tasks.
 -- p_count: the number of affected tasks, for an action without such a list.

@@ -3,8 +3,9 @@
 --
 -- The setting pgqueue.audit_<action> carries three values from one call to the next in a transaction: a random ID that stands in for a
 -- missing bulk_id, and the ctids of the part and of its last audit_task row. A transaction that reads its own rows by ctid takes no
--- predicate lock, so SERIALIZABLE transactions do not conflict over the log. Users can change the setting, so the function checks that both
--- rows belong to the entry. If they do, but the audit_task row is not the part's last, the insert violates the primary key.
+-- predicate lock, so SERIALIZABLE transactions do not conflict over the log. Users can forge the setting, so the function checks that both
+-- rows belong to the entry. If a forged ctid names an earlier audit_task row of the right part, the next task number is already taken, so
+-- the insert fails on the primary key.
 create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
 returns void
 language plpgsql
@@ -39,7 +40,8 @@ begin
 	end if;
 	if v_part_id is null and (v_bulk_id is not null or v_previous is not null) then
 		v_key := pgqueue._open_audit_key(v_namespace, v_key, v_now);
-		-- Reuse a part only at READ COMMITTED. An older snapshot might miss the tasks that other transactions have appended to it.
+		-- Reuse an existing part only at READ COMMITTED. At stricter levels, the snapshot might miss tasks that other transactions have
+		-- appended to the part.
 		if current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
 			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_ctid
 			from pgqueue.audit_part p

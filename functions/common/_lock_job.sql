@@ -2,9 +2,9 @@
 -- is missing. Returns null if the job is not due by p_due_by, or if another session has locked it. The caller does the job's work and
 -- writes the next due time to the row.
 --
--- If the job is locked and was due more than p_overdue ago, the session that locked it counts as stalled. The caller then becomes a
--- substitute: it gets a separate row, named p_name plus " 2", " 3" or " 4", and must work in a way that is safe if the stalled session
--- resumes. If p_overdue is null, there are no substitutes.
+-- If the job is locked and was due more than p_overdue ago, the session that locked it counts as stalled. The caller then runs the job as a
+-- substitute: the function locks and returns a separate row, named p_name plus " 2", " 3" or " 4", and the caller must work in a way that
+-- is safe if the stalled session resumes. If p_overdue is null, there are no substitutes.
 create or replace function pgqueue._lock_job(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
 returns pgqueue.chore
 language plpgsql
@@ -30,7 +30,8 @@ begin
 				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
 				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			exception when lock_not_available then
-				-- Another session has inserted the row and not yet committed. Its due time is invisible, so assume that it is stalled.
+				-- Another session has inserted the row and not yet committed. The row's due time is invisible, so assume that the session
+				-- is stalled.
 				v_due := '-infinity';
 			end;
 		end if;

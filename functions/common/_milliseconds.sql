@@ -1,5 +1,5 @@
--- Converts an interval to whole milliseconds. Returns null if it has months, years or a fraction of a millisecond, or so many days that
--- they could overflow a timestamp, even if negative hours offset them.
+-- Converts an interval to whole milliseconds. Returns null if it has months, years or a fraction of a millisecond, or a million days or
+-- more in its days field. That many days could overflow a timestamp, even if a negative hours field makes the total small.
 create or replace function pgqueue._milliseconds(p_value interval)
 returns bigint
 language sql

@@ -2,8 +2,9 @@
 -- fits.
 --
 -- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So in a value
--- of more than 4000 bytes, such numbers are measured first. In a smaller value they do little harm, and searching for them would cost more
--- than the conversion. #> '{}' decompresses the value, so that pg_column_size reports its full size.
+-- of more than 4000 bytes, the text length of such numbers is added up first, and the conversion is skipped if they alone exceed
+-- p_max_bytes. In a smaller value they do little harm, and searching for them would cost more than the conversion. #> '{}' decompresses the
+-- value, so that pg_column_size reports its full size.
 create or replace function pgqueue._size_error(p_what text, p_value jsonb, p_max_bytes integer default 1048576)
 returns text
 language plpgsql

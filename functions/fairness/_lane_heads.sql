@@ -1,6 +1,6 @@
 -- Converts the ranges of a position into a start point for each lane of one queue and priority, for _lock_round. A start point has the due
--- time and ID at which to scan the lane (infinity if it has only single-task ranges), and the IDs of the lane's single-task ranges. It
--- omits the timer lane, and ranges that start after p_now. Returns null if p_ranges is null.
+-- time and ID from which to scan the lane, and the IDs of the tasks in the lane's single-task ranges. Its due time is infinity if the lane
+-- has only single-task ranges. The timer lane and ranges that start after p_now are omitted. Returns null if p_ranges is null.
 create or replace function pgqueue._lane_heads(p_ranges pgqueue._claim_range[], p_queue text, p_priority integer, p_now timestamptz)
 returns pgqueue._lane_start[]
 language plpgsql

@@ -1,5 +1,6 @@
--- Whether task_claim_idx has the column lane. An upgrade adds it only after it has installed the functions, so claims must work without it.
--- The function is declared immutable so that the planner evaluates it. Replacing the index invalidates the plans that used the result.
+-- Whether task_claim_idx has the column lane. An upgrade installs the new functions before it adds that column to the index, so claims must
+-- also work with the old index. The function is declared immutable so that plans contain its result as a constant. Replacing the index
+-- invalidates the plans that used the result.
 create or replace function pgqueue._lanes_indexed()
 returns boolean
 language plpgsql

@@ -14,12 +14,13 @@ coalesce(
 --
 -- p_heads: the lanes to visit and where to start in each, or null to find them by a loose index scan.
 -- p_turns: how many turns each lane gets in this round.
--- p_served: when resuming a lane's unfinished turn, the number of tasks that it has already had. Otherwise 0.
+-- p_served: when resuming a lane's unfinished turn, the number of tasks already claimed in that turn. Otherwise 0.
 -- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
 --
 -- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
--- lane, served: the new cursor: the lane of the last task, and how many tasks it has had in its turn (null if the turn is complete).
--- heads: where to continue in the lanes that used their whole share, and so may have more tasks.
+-- lane, served: the new round-robin cursor: the lane of the last task, and how many tasks that lane has contributed in its current turn
+-- (null if the turn is complete).
+-- heads: where to continue in the lanes that contributed as many tasks as they were allowed, and so may have more tasks.
 -- total_weight: the sum of the weights of the lanes in heads.
 create or replace function pgqueue._lock_round(
 	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,

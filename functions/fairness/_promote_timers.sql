@@ -15,10 +15,10 @@
 -- p_rotation: the claim's round-robin cursor, which also names the queue and priority. p_limit: how many tasks the claim still needs.
 -- p_since: the due time at which to start reading the timer lane.
 --
--- Moved tasks stay locked until the caller commits, and other claims cannot take them. So it ranks the oldest p_limit + 100 due tasks in
--- round-robin order, and moves only the p_limit that this claim could take. If more tasks are due than it ranks, it also moves the next
--- 1000 (or p_limit, if larger), so that claims reach the keys further back in the timer lane. It then moves the newest 100 too, so that a
--- task which has just become due does not wait for the whole backlog to be moved.
+-- Moved tasks stay locked until the caller commits, and other claims cannot take them. So the function ranks the oldest p_limit + 100 due
+-- tasks in round-robin order, and moves only the first p_limit, which this claim could take. If the timer lane has more due tasks than were
+-- ranked, it also moves the oldest 1000 unranked ones (or p_limit, if larger), so that claims reach the fairness keys further back in the
+-- lane. In that case it moves the 100 most recently due tasks too, so that they do not wait for the whole backlog to be moved.
 create or replace function pgqueue._promote_timers(
 	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_since timestamptz)

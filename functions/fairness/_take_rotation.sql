@@ -3,10 +3,10 @@
 -- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
 -- row of the table rotation, and says which lane was served last. Its used_at is null if it has not been saved yet.
 --
--- Concurrent claims use different cursors, numbered by slot, and each takes the lowest free slot. Each cursor cycles through all lanes, so
--- the fairness keys get their shares however the claims are spread over the cursors. The reservation is an advisory lock, because even SKIP
--- LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock keys per slot, which bounds the number of locks that a
--- claim from many queues takes.
+-- Concurrent claims use different cursors, which are numbered by the column slot. Each claim takes the lowest number that is not reserved.
+-- Each cursor cycles through all lanes, so the fairness keys get their shares however the claims are spread over the cursors. The
+-- reservation is an advisory lock, because even SKIP LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock
+-- keys per slot, which bounds the number of locks that a claim from many queues takes.
 create or replace function pgqueue._take_rotation(p_namespace text, p_queue text, p_priority integer, p_task_names text[])
 returns pgqueue.rotation
 language plpgsql

@@ -3,7 +3,8 @@
 -- also check the lost leases that were closed in the last hour, which takes a scan of the namespace's closed leases.
 --
 -- Only transactions that are at least half a lease length old count. Workers send a heartbeat every third of that length, so a frozen
--- worker's transaction began at most that long after its last heartbeat, and is old enough by the time the lease expires.
+-- worker's transaction began at most a third of a lease length after the last heartbeat. It is therefore old enough by the time the lease
+-- expires.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -35,8 +36,9 @@ begin
 			on right(replace(l.id::text, '-', ''), 16) = lpad(to_hex(k.classid::bigint), 8, '0') || lpad(to_hex(k.objid::bigint), 8, '0')
 		join pg_stat_activity a on a.pid = k.pid and a.datname = current_database()
 		where k.locktype = 'advisory' and k.objsubid = 1 and k.pid <> pg_backend_pid()
-			-- pg_locks and pg_stat_activity are read at different moments, so the session may have ended its transaction by now, and then
-			-- does not match. If its state is hidden or not tracked, the transaction's age is unknown, and counts as old enough.
+			-- pg_locks and pg_stat_activity are read at different moments, so the session may have ended its transaction in between. The
+			-- age test then excludes it. If the session's state is hidden or not tracked, the transaction's age is unknown, and counts as
+			-- old enough.
 			and (p_now - a.xact_start >= l.length / 2 or coalesce(a.state, 'disabled') = 'disabled'));
 end
 $$;

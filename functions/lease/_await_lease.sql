@@ -1,6 +1,6 @@
--- For close_lease: locks a lease, which waits for the claims in progress under it. It then waits for the transactions that have locked the
--- lease's running tasks, such as outcomes in progress, except for the tasks in p_keep. It leaves no task locked. Each wait gives up after
--- 500 ms, without an error.
+-- For close_lease: locks a lease's row, and so waits for the claims in progress under that lease. It then waits until the lease's running
+-- tasks, except those in p_keep, are no longer locked by other transactions, such as outcomes in progress. It leaves no task locked. Each
+-- wait gives up after 500 ms, without an error.
 --
 -- If p_keep is not empty, the wait for the lease uses the session's lock_timeout instead, and a timeout is an error. Such a caller wants to
 -- release the tasks of a claim whose result it never received, and cannot see them until that claim has committed.

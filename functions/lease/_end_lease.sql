@@ -7,11 +7,13 @@
 --
 -- It deletes a closed lease if nothing needs the row any more (see _unused_leases).
 --
--- A claim locks the lease but does not update it, so a transaction whose snapshot misses a claim gets no serialization failure, and could
--- overlook that claim's tasks. Above READ COMMITTED, a lease is therefore closed only if it was fenced before the snapshot. The setting
--- pgqueue.fenced_in_snapshot lists the leases that this transaction fenced itself, which it must not close.
+-- A claim locks the lease's row but does not update it. So if a claim commits after this transaction's snapshot, locking the row here
+-- raises no serialization failure, and the claim's tasks would be overlooked. Above READ COMMITTED, a lease is therefore closed only if it
+-- was fenced before the snapshot was taken. The setting pgqueue.fenced_in_snapshot lists the leases that this transaction fenced itself,
+-- and so must not close.
 --
--- p_expired_by: do nothing if the lease expires after this time. p_force: end it even if a task or a claim is still running under it.
+-- p_expired_by: do nothing if the lease expires after this time. p_force: end an open lease even if a task or a claim is still running
+-- under it.
 create or replace function pgqueue._end_lease(
 	p_namespace text, p_lease_id uuid, p_now timestamptz, p_expired_by timestamptz, p_force boolean)
 returns void

@@ -1,6 +1,7 @@
--- Returns whether an expired or ended lease has tasks that can be reclaimed now. If so, it locks the lease (unless that is closed), so that
--- a concurrent heartbeat waits until the caller's transaction ends. A heartbeat that already holds the lock gets 100 ms to commit, and if
--- it renews the lease, the result is false. If it takes longer, its session counts as stalled, and the result is true without the lock.
+-- Returns whether an expired or ended lease has tasks that can be reclaimed now. If so, and the lease is not closed, it locks the lease's
+-- row, so that a concurrent heartbeat waits until the caller's transaction ends. A heartbeat that has already locked the row gets 100 ms to
+-- commit. If that heartbeat renews the lease in time, the result is false. If it takes longer, its session counts as stalled, and the
+-- result is true although the row was not locked.
 -- p_heartbeat_age: see _lock_running.
 create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_heartbeat_age interval)
 returns boolean

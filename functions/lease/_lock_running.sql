@@ -1,8 +1,8 @@
 -- Locks up to p_limit running tasks of a lease in ID order, and returns their IDs, or null if there are none. It skips the tasks that
 -- another transaction has locked, and those in p_except.
 --
--- p_heartbeat_age: the time since the lease's last heartbeat. A task is also skipped if its policy has a minimum lease that is longer than
--- this. Pass null to ignore minimum leases.
+-- p_heartbeat_age: the time since the lease's last heartbeat. A task is also skipped if its own minimum lease length ("lease" in
+-- task.policy) is longer than this time. Pass null to ignore these minimums.
 create or replace function pgqueue._lock_running(
 	p_namespace text, p_lease_id uuid, p_heartbeat_age interval, p_limit bigint, p_except uuid[])
 returns uuid[]

@@ -1,9 +1,9 @@
 -- Returns a lease row for each closed or deleted lease under which tasks are still RUNNING. Schema version 13 and manual changes can leave
 -- such tasks. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The table lease is not changed.
 --
--- It reads task_lease_idx only in the gaps between the IDs of unclosed leases. Those gaps are empty once the closed leases' tasks are
--- archived. It stops after 5000 tasks. If it read over 2000 entries and found nothing, as it can under an old snapshot, it updates the row
--- 'orphans' in chore so that calls in the next minute skip the search.
+-- The search reads task_lease_idx only in the gaps between the IDs of unclosed leases, and stops after 5000 tasks. Those gaps are empty
+-- once the closed leases' tasks are archived. Under an old snapshot, they can hold many dead index entries. So if a search reads over 2000
+-- entries and finds no running task, it updates the row 'orphans' in chore, which makes calls in the next minute skip the search.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

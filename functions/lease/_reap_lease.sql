@@ -1,8 +1,8 @@
 -- Reclaims up to p_limit running tasks of a lease that has expired or ended, and calls _end_lease if none is left. Returns the tasks' new
 -- statuses.
 --
--- If the lease expired, the tasks' attempts count as lost (_reap_tasks). If its worker closed it in time, the remaining tasks are those
--- that close_lease skipped because they were locked, and they are handed back without using up an attempt.
+-- If the lease expired, the tasks' attempts count as lost (_reap_tasks). If its worker called close_lease before the expiry, the remaining
+-- tasks are those that close_lease skipped because they were locked, and they are handed back without using up an attempt.
 create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
 returns pgqueue.task_status[]
 language plpgsql

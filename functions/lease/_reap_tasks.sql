@@ -1,13 +1,14 @@
--- Reclaims running tasks of a lost lease, which the caller has locked, and returns their new statuses. It records a LOST attempt for each.
--- A task becomes READY, or LOST if it has no attempt left, unless _end_tasks discards it.
+-- Reclaims running tasks of a lost lease, and returns their new statuses. The caller has locked the tasks. A LOST attempt is recorded for
+-- each. A task becomes READY, or LOST if it has no attempt left, unless _end_tasks discards it.
 --
--- Any of the tasks may have crashed the worker, so all become suspects: each gets a crash_limit, the maximum number of suspects that may
--- run together under its lease. After a task's first crash its limit is 1000000, which restricts nothing. Each further crash sets it to a
--- quarter of the number of suspects in that crash, and it is 1 before a last attempt. So the task that causes the crashes eventually runs
--- and fails without other suspects.
+-- Any of the tasks may have crashed the worker, so all become suspects: each gets a crash_limit, the maximum number of suspects, including
+-- itself, that may run together under a lease that runs it. After a task's first crash its limit is 1000000, which restricts nothing. Each
+-- further crash sets the limit to a quarter of the number of reclaimed tasks that were already suspects. If the task has only one attempt
+-- left, the limit is 1. So the task that causes the crashes eventually runs and fails without other suspects.
 --
--- For the tasks of a batch handler, the limit drops to a quarter of their number from the first crash on. Their attempt is refunded unless
--- the limit was already 1. Each refund lowers the task's limit, so refunds cannot repeat forever.
+-- For the tasks of a batch handler, every crash, including the first, sets the limit to a quarter of the number of such tasks or of the
+-- previous limit, whichever is lower. The lost attempt does not count against such a task (it is refunded) unless its limit was already 1.
+-- Each refund lowers the task's limit, so refunds cannot repeat forever.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]
 language plpgsql

@@ -1,8 +1,8 @@
 -- Returns how many of the given tasks could start now within the limits of their resource keys. p_tasks: a JSON array in claim order, whose
 -- elements are the arrays of each task's resource keys. It may stop counting at p_target.
 --
--- A task with several keys is assumed to use a slot of each, even if it does not start, unless one of its keys was full from the beginning.
--- So the result can be too low, but is 0 only if no task can start.
+-- A task with several keys is assumed to use a slot of each, even if one of them has no slot left for it. Only a task with a key that had
+-- no free slot to begin with uses none. So the result can be too low, but is 0 only if no task can start.
 create or replace function pgqueue._count_within_limits(p_namespace text, p_tasks jsonb, p_target bigint, p_now timestamptz)
 returns bigint
 language plpgsql

@@ -6,7 +6,7 @@
 -- cut_off: the sample reached p_limit tasks or lanes, so there may be more due tasks.
 --
 -- A LIMIT does not bound how many dead index entries a scan reads. So this function loads and saves a position, as a claim for all types on
--- these queues would, and shares it with such claims. See "Positions" in README.md.
+-- these queues would, and shares that position with such claims. See "Positions" in README.md.
 create or replace function pgqueue._sample_due(
 	p_namespace text, p_queues text[], p_limit integer, p_now timestamptz, out unlimited bigint, out limited jsonb, out cut_off boolean)
 returns record
@@ -39,8 +39,8 @@ begin
 			not pgqueue._past_expiry(t.expires_at, p_now)
 				and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true as startable
 		from (
-			-- Read each range in two passes. The first takes an equal share of each range, so that one fairness key's tasks cannot fill the
-			-- sample when their resource keys are full. The second continues after that share.
+			-- Read the ranges in two passes. The first takes up to v_share tasks from each range, so that one fairness key's tasks cannot
+			-- fill the sample when their resource keys are full. The second pass reads the tasks that follow that share.
 			select o.*, p.skipped, p.taken
 			from (values (0, v_share), (v_share, p_limit)) p (skipped, taken)
 			cross join unnest(v_ranges) o

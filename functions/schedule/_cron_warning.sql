@@ -1,4 +1,5 @@
--- Returns a warning if a cron expression and zone are valid but probably unintended, or null. p_cron is null for an interval schedule.
+-- Returns a warning if a step in a cron expression exceeds its field, as in */90, or if the zone has no effect. Otherwise returns null.
+-- p_cron is null for an interval schedule.
 create or replace function pgqueue._cron_warning(p_cron text, p_zone text)
 returns text
 language plpgsql

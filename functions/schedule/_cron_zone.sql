@@ -1,4 +1,5 @@
--- Trims a time zone name and maps the aliases of UTC to UTC. PostgreSQL ignores the case of other names. _next_tick validates the result.
+-- Trims a time zone name and maps the aliases of UTC to UTC. Other names keep their letter case, which PostgreSQL ignores. _next_tick
+-- validates the result.
 create or replace function pgqueue._cron_zone(p_zone text)
 returns text
 language sql

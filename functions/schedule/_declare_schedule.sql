@@ -1,6 +1,6 @@
--- Creates or updates a schedule, and returns its next run time as next_tick. An update keeps that time unless it changes the cron
--- expression, zone or interval. changed: false if the schedule already had this definition. Raises an error if the schedule is invalid or
--- belongs to another owner.
+-- Creates or updates a schedule, and returns its next run time as next_tick. An update keeps the existing next run time unless the cron
+-- expression, zone or interval changes. changed: false if the schedule already had this definition. Raises an error if the schedule is
+-- invalid or belongs to another owner.
 create or replace function pgqueue._declare_schedule(
 	p_schedule pgqueue.schedule, p_now timestamptz, out next_tick timestamptz, out changed boolean)
 returns record
@@ -16,7 +16,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	-- @every and CRON_TZ= are stored in the columns every and zone, where all clients expect them.
+	-- If the cron expression uses @every or CRON_TZ=, move the interval or time zone to the column every or zone, where all clients expect
+	-- them.
 	v_parts := pgqueue._cron_parts(s.cron);
 	if v_parts[3] is not null then
 		s.every := pgqueue._cron_every(v_parts[3]);

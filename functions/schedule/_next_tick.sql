@@ -1,5 +1,6 @@
 -- Returns the first time after p_after (default now) that matches a cron expression in a time zone, or raises an error if either is
--- invalid. It implements next_tick, but without the length limit, so that a longer expression stored by an earlier release keeps running.
+-- invalid. It implements next_tick, but without that function's limit of 1000 bytes on the expression, so that a longer expression stored
+-- by an earlier release keeps running.
 create or replace function pgqueue._next_tick(p_cron text, p_zone text, p_after timestamptz)
 returns timestamptz
 language plpgsql

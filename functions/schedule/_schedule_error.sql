@@ -1,4 +1,5 @@
--- Validates a schedule. Returns the error message, or null if it is valid. _next_tick validates the cron expression and the zone.
+-- Validates a schedule. Returns the error message, or null if it is valid. The syntax of the cron expression and the zone are not checked
+-- here, but by _next_tick.
 create or replace function pgqueue._schedule_error(p_schedule pgqueue.schedule)
 returns text
 language plpgsql

@@ -2,8 +2,8 @@
 -- which is sorted, and p_minutes.
 --
 -- When daylight saving time starts or ends, a tick at a fixed hour still occurs once: a skipped time is shifted forward by the length of
--- the gap, and a repeated time counts once. With p_every_hour (the hour field starts with *, 0/ or 00/), ticks follow the wall clock
--- instead: a skipped time has no tick, and a repeated time has two.
+-- the gap, and a repeated time has a tick only at its second occurrence. With p_every_hour (the hour field starts with *, 0/ or 00/), ticks
+-- follow the wall clock instead: a skipped time has no tick, and a repeated time has two.
 create or replace function pgqueue._tick_of_day(
 	p_day date, p_hours integer[], p_minutes integer[], p_zone text, p_after timestamptz, p_every_hour boolean)
 returns timestamptz
@@ -14,8 +14,8 @@ as $$
 declare
 	v_now timestamp := p_after at time zone p_zone;
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
-	-- Only the hours from that of p_after (v_hour, or -1 if it is before this day) to the next one in p_hours need to be searched. On a day
-	-- that does not have 24 hours, the search extends two more hours in both directions.
+	-- v_hour is the hour of p_after, or -1 if p_after is before this day. Only the hours from v_hour to the next hour in p_hours (v_next)
+	-- need to be searched. On a day that does not have 24 hours, the search extends two more hours in both directions.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
 	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone
 		= interval '24 hours'

@@ -1,9 +1,9 @@
--- Inserts rows in resource_key for keys that have none, with the fencing token p_fence, and returns the requests whose keys it inserted. It
--- records the requesting tasks as holders before they are admitted. Most of them will start, and the others use no slot, because only
--- RUNNING holders count.
+-- Inserts rows in resource_key for keys that have none, with the fencing token p_fence, and returns the requests whose keys it inserted. A
+-- request is a key and the claimed tasks that need it. Those tasks are recorded as the key's holders before _admit has decided which of
+-- them start. Most will start, and the others use no slot, because only RUNNING holders count.
 --
--- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. The list is then bisected, so
--- that only the contended keys are omitted.
+-- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. After a timeout, the function
+-- calls itself for each half of p_requests, so that in the end only the contended keys are omitted.
 create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint,
 	p_lock_timeout text default '50ms')
 returns pgqueue._asking[]

@@ -34,16 +34,16 @@ begin
 	-- Read the keys in a later statement than the one that locked them, so that the snapshot includes the commits of the claims that held
 	-- the locks before.
 	--
-	-- A key's write counter schedules its upkeep. From 8 writes on, its state is in resource_state (_save_holders). Its floors, the
-	-- positions at which scans for its waiting tasks start, are raised on every 4th write (_move_floors), and turned on or off on every
-	-- 128th (_check_floors).
+	-- Each key counts the writes of its state in the column writes, which triggers periodic work. From 8 writes on, the state is kept in
+	-- resource_state (_save_holders). The key's floors, the due times at which scans for its waiting tasks start, are raised on every 4th
+	-- write (_move_floors), and turned on or off on every 128th (_check_floors).
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),
 		bool_or(r.floors is not null), bool_or(r.writes % 4 = 3), bool_or(r.writes % 128 = 127)
 	into v_capacities, v_contended, v_rate_limited, v_fence, v_min_writes, v_max_writes, v_floored, v_raise_floors, v_check_floors
 	from pgqueue._resource_capacity(p_namespace, v_keys.taken, p_now) r;
-	-- Usually all tasks fit, and need not be checked one by one.
+	-- Usually every key has enough free slots, and the tasks need not be checked one by one.
 	if v_contended or cardinality(v_keys.taken) < cardinality(v_requests) then
 		v_blocking := pgqueue._blocking_keys(p_namespace, p_tasks, v_capacities);
 		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(t.full_key) into v_waiting, v_waiting_ids,

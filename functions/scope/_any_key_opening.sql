@@ -1,5 +1,5 @@
--- Whether a task of these queues and types (null for all) waits for a resource key that has free capacity, or will have within a second.
--- Tasks in the paused queues p_paused do not count.
+-- Whether a task of these queues and types (null for all) waits for a resource key that has free capacity, or whose closure or exhausted
+-- rate limit ends within a second. Tasks in the paused queues p_paused do not count.
 create or replace function pgqueue._any_key_opening(
 	p_namespace text, p_queues text[], p_paused text[], p_task_names text[], p_now timestamptz)
 returns boolean

@@ -1,6 +1,7 @@
--- Records in resource_start how many tasks start at each rate-limited resource key, in buckets of 1% of the rate's period, and deletes
--- buckets that are older than two periods. A key with floors (see _move_floors) keeps its buckets. Floors indicate an old snapshot, under
--- which deleting would only leave dead index entries for every later claim to read.
+-- For each rate-limited resource key in p_capacities, records in resource_start how many tasks start now (the field asking). It counts them
+-- in time buckets of 1% of the rate's period, and deletes buckets that are older than two periods. A key with floors (see _move_floors)
+-- keeps its buckets. Floors indicate an old snapshot, under which deleting would only leave dead index entries for every later claim to
+-- read.
 create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql
@@ -16,7 +17,7 @@ begin
 		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
 	into v_keys, v_times, v_starts, v_old
 	from unnest(p_capacities) r
-	-- In seconds, so that a day does not depend on the time zone.
+	-- Convert the period to seconds, because the length of a day would depend on the session's time zone.
 	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length)
 	where r.per is not null;
 	insert into pgqueue.resource_start as s (namespace, key, started_at, tasks, last_at)

@@ -1,10 +1,10 @@
--- Reserves slots for a task that needs several busy resource keys, and could starve because they are all free at the same time only by
--- chance. Of such tasks that a claim has blocked and that have been due for a minute, each key stores the first in claim order as its
--- first_id. Tasks that come later in claim order then leave one slot of the key free. That order is the same for all keys, so two
--- reservations cannot block each other.
+-- Reserves slots for tasks that need several resource keys. Such a task could otherwise starve, because busy keys are rarely all free at
+-- the same time. The candidates are the tasks with several keys that this claim has blocked and that have been due for a minute. Each key
+-- stores its first candidate in claim order as first_id, unless it is already reserved for an earlier task. Tasks that come later in claim
+-- order then leave one slot of the key free. That order is the same for all keys, so two reservations cannot block each other.
 --
--- The reservation expires after a minute unless another claim renews it, because no worker may be left to run the task, or another of its
--- keys may be closed for a long time.
+-- The reservation expires after a minute unless another claim renews it, because the task might not start for a long time: its workers may
+-- have stopped, or another of its keys may be closed.
 create or replace function pgqueue._reserve_slots(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,5 +1,10 @@
--- Returns the limits of resource keys, and how many more tasks may start at each. The tasks in p_requests are not admitted yet, so they use
--- no slot. The result is exact only if the caller locked the keys' rows in an earlier statement.
+-- Returns a row for each resource key in p_requests, with its limits and current state. The main fields are:
+-- free: how many more tasks may start. The requesting tasks (returned in asking) are not admitted yet, so they use no slot.
+-- opens_at: when the key's closure ends or its exhausted rate limit allows a start again, or null.
+-- holders: the other running tasks with the key. waiting: whether any task waits for the key.
+-- first_id, first_priority, first_due: the task for which a slot is reserved, if any. place: the ctid of the row with the key's state.
+--
+-- The result is exact only if the caller locked the keys' rows in an earlier statement.
 create or replace function pgqueue._resource_capacity(p_namespace text, p_requests pgqueue._asking[], p_now timestamptz)
 returns setof pgqueue._room
 language sql
@@ -26,7 +31,7 @@ cross join lateral (
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
 	offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 ) l (capacity, rate, per, closed_until)
--- In seconds, because the length of a day would depend on the session's time zone.
+-- Convert the rate's period to seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
 	-- writes tells the caller which table the ctid belongs to: resource_state if it is at least 8, and otherwise resource_key.
@@ -51,8 +56,8 @@ cross join lateral (
 		where t.status = 'RUNNING' and a.key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
 	offset 0
 ) h (holders)
--- The task for which a slot is reserved (see _reserve_slots). It loses the slot if it has since been delayed, or given other keys or
--- dependencies.
+-- The task for which a slot is reserved (see _reserve_slots). The reservation is ignored if the task has since been delayed, or given other
+-- keys or dependencies.
 left join lateral (
 	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
 	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1
@@ -81,11 +86,12 @@ left join lateral (
 ) w on true
 cross join lateral (
 	-- The number of starts within the rate's period, and the earliest of them. If a start is recorded more than a period after p_now,
-	-- _record_starts may have deleted some that count. The number is then the maximum integer, so that nothing starts.
+	-- _record_starts may already have deleted starts that fall within the period before p_now. The number is then reported as the maximum
+	-- integer, so that nothing starts.
 	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
-	-- started_at is the end of a bucket, whose width depends on the rate's period at that time. That period may have been much longer than
-	-- the current one, so use the bucket's last actual start if it is earlier.
+	-- started_at is the end of a bucket, whose width depends on the rate's period when the bucket was written. That period may have been
+	-- much longer than the current one, so use the time of the bucket's last actual start (last_at) if it is before started_at.
 	cross join lateral (select least(o.started_at, o.last_at) as at) e
 	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
 ) r (tasks, since)

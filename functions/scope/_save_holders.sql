@@ -2,7 +2,7 @@
 -- The caller has locked the keys' rows.
 --
 -- A key's eighth write moves its state from resource_key to resource_state. That write also updates the row in resource_key, so a
--- transaction whose snapshot lacks the move fails to lock the key.
+-- transaction whose snapshot is older than the move cannot lock the key and then use its outdated state.
 -- p_min_writes, p_max_writes: the lowest and highest write counter in p_capacities, to skip statements that would change nothing.
 create or replace function pgqueue._save_holders(
 	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)

@@ -1,4 +1,5 @@
--- Locks the rows of resource keys, and inserts the missing ones. It skips keys that another transaction has locked.
+-- Locks the rows in resource_key for the keys of p_requests, and inserts the missing rows. It skips keys that another transaction has
+-- locked.
 -- p_tasks: the number of claimed tasks, which get consecutive fencing tokens.
 -- taken: the requests whose keys it locked or inserted.
 -- fence: the last task's token. The tokens start above both the current time in microseconds and the keys' stored tokens, so they exceed
