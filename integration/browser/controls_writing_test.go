@@ -46,7 +46,10 @@ var taskChanges = []struct {
 
 // groupChanges need two tasks, because their fields are hidden for one.
 var groupChanges = map[string]change{
-	"run": {"delayed", map[string]string{"spread": "20m"}, "run_now", "t.run_after between now() + interval '9 minutes' and now() + interval '10 minutes'"},
+	"run": {"delayed", map[string]string{"spread": "20m"}, "run_now",
+		// Either task can be first, because IDs from one millisecond have no order.
+		`(select min(c.run_after) <= now() and max(c.run_after) between now() + interval '9 minutes' and now() + interval '10 minutes'
+			from pgqueue.task c where c.name = t.name)`},
 	"copy": {"retrying", map[string]string{"patch": `{"n": 1}`, "discard_original": "false"}, "copy_task",
 		`t.status = 'READY' and (select count(*) from pgqueue.task c where c.name = t.name and c.payload = '{"order": "7", "n": 1}') = 2`},
 }
