@@ -58,7 +58,9 @@ begin
 		where t.namespace = p_lease.namespace and t.ctid = r.row_id;
 	end if;
 	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
-	if p_lease.suspects is not null then -- record the suspects of this crash for _diagnose_crashes
+	-- lease.suspects lists the suspects that were started under this lease. For _diagnose_crashes, replace it with the reclaimed tasks that
+	-- were already suspects before this crash.
+	if p_lease.suspects is not null then
 		perform from pgqueue.lease l where l.namespace = p_lease.namespace and l.id = p_lease.id for no key update skip locked;
 		if found then
 			update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id;

@@ -16,8 +16,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	-- If the cron expression uses @every or CRON_TZ=, move the interval or time zone to the column every or zone, where all clients expect
-	-- them.
+	-- Move an @every interval from the cron expression to s.every, and a CRON_TZ= time zone to s.zone, because all clients expect them in
+	-- those columns.
 	v_parts := pgqueue._cron_parts(s.cron);
 	if v_parts[3] is not null then
 		s.every := pgqueue._cron_every(v_parts[3]);
