@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -23,7 +24,9 @@ func TestQ6_Client(t *testing.T) {
 		"errors":  auditClientErrors,
 		"bulk": func(t *testing.T, e *env) {
 			auditClientBulk(t, e.newNamespace(), atLevel(readCommitted))
-			auditClientBulk(t, e.newNamespace(), atLevel(serializable))
+			if os.Getenv(pgtest.PoolerURLEnv) == "" { // a pooler rejects a session's own isolation level
+				auditClientBulk(t, e.newNamespace(), atLevel(serializable))
+			}
 			auditClientBulk(t, e.newNamespace(), pgtest.ExecMode(pgx.QueryExecModeSimpleProtocol))
 		},
 	})
