@@ -1,6 +1,7 @@
--- Keeps suspects (see _reap_tasks) and other tasks out of the same batch, because a mixed batch would hide the cause of the next crash. It
--- does nothing unless the tasks just claimed (p_tasks) include a suspect. Then, if the batch has no earlier tasks (p_empty), it keeps the
--- suspects and unclaims the rest of p_tasks. If the batch has earlier tasks, it unclaims the suspects.
+-- Keeps suspects (tasks that were running when a worker crashed; see _reap_tasks) and other tasks out of the same batch, because a mixed
+-- batch would hide the cause of the next crash. It does nothing unless the tasks just claimed (p_tasks) include a suspect. Then, if the
+-- batch has no earlier tasks (p_empty), it keeps the suspects and unclaims the rest of p_tasks. If the batch has earlier tasks, it unclaims
+-- the suspects.
 --
 -- tasks: the tasks that stay claimed. complete: p_tasks included a suspect, so no more tasks may join the batch.
 create or replace function pgqueue._separate_suspects(

@@ -1,7 +1,10 @@
--- Turns enqueue notifications for these queues off if p_polling is true, and otherwise back on. A worker turns them off while it claims
--- every few milliseconds anyway, and back on when it has no free slots, so that other workers are notified. They are not turned off for a
--- queue if another of its workers runs a task type that the caller does not. p_task_names: the caller's types, or null for all. Usually
--- nothing changes, and no row is written.
+-- Turns enqueue notifications for p_queues off if p_polling is true, and otherwise back on, by clearing or restoring queue.waiting_until. A
+-- worker turns notifications off while it claims every few milliseconds anyway. It turns them back on when it has no free slots, so that
+-- other workers are notified.
+--
+-- A queue is skipped if its row is locked, or if no worker is registered as idle on it (queue.idle_until). Notifications are not turned off
+-- for a queue if one of its workers handles a task type outside p_task_names (the calling worker's types, or null for all). Usually nothing
+-- changes, and no row is written.
 --
 -- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed the tasks that were
 -- enqueued while notifications were off.

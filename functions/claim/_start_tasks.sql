@@ -1,8 +1,11 @@
 -- Starts the tasks at p_ctids under a lease: marks them RUNNING, counts the attempt and increases the lease number. The caller has locked
 -- the rows, so their ctids cannot change.
 --
--- Returns p_claimed with the tasks appended in the order of p_ctids. The result's flags say whether any of its tasks has resource keys
--- (limited), has a crash_limit (suspects), or is on its last attempt or about to expire (last_attempts).
+-- Returns p_claimed with the tasks appended in the order of p_ctids. Each of these boolean fields of the result is true if it applies to
+-- any task in the result:
+--   - limited: the task has resource keys
+--   - suspects: it has a crash_limit (see _reap_tasks)
+--   - last_attempts: it is on its last attempt or about to expire
 create or replace function pgqueue._start_tasks(
 	p_namespace text, p_lease_id uuid, p_now timestamptz, p_ctids tid[], p_claimed pgqueue._claimed)
 returns pgqueue._claimed

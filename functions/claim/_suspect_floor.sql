@@ -1,6 +1,7 @@
--- Returns the number that a suspect's crash_limit must exceed for a lease to start it (see _reap_tasks). That is p_running, the number of
--- suspects already running under the lease. Once p_running has reached the lowest crash_limit among them (p_lowest_limit), it returns the
--- largest integer, so that no further suspect starts.
+-- A suspect is a task that was running when a worker crashed. Its crash_limit is the most suspects that may run together under its lease
+-- (see _reap_tasks). This function returns the number that a suspect's crash_limit must exceed for a lease to start it. Normally that is
+-- p_running, the number of suspects already running under the lease. If p_running has reached the lowest crash_limit of those running
+-- suspects (p_lowest_limit), the result is the largest integer, so that no further suspect starts.
 create or replace function pgqueue._suspect_floor(p_running integer, p_lowest_limit integer)
 returns integer
 language sql

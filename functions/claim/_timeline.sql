@@ -1,5 +1,5 @@
--- The server's WAL timeline, which increases whenever a standby is promoted to primary. It cannot change during a session that can write,
--- so the function is declared immutable, and plans keep its result as a constant.
+-- Returns the server's WAL timeline ID, which increases whenever a standby is promoted to primary. The timeline cannot change during a
+-- session that can write, so the function is declared immutable, and plans keep its result as a constant.
 create or replace function pgqueue._timeline()
 returns integer
 language plpgsql

@@ -3,9 +3,9 @@
 -- and all start immediately, so only the byte budget applies.
 --
 -- ids: the tasks that the caller must unclaim, or null. They are:
---   - last attempts, which a crash would use up without running them
+--   - tasks on their last attempt, because a worker crash would use up that attempt although the task never ran
 --   - tasks with resource keys, whose limits would count a start that has not happened
---   - suspects (see _reap_tasks), which would be blamed for a crash in which they did not run
+--   - suspects of an earlier crash (see _reap_tasks), which would be blamed for another crash although they were not running
 --   - tasks that expire soon
 --   - the first task that exceeds the byte budget, and all after it
 -- bytes_left: the unused part of p_bytes, negative if it was exceeded.

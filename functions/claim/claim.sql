@@ -35,7 +35,7 @@ declare
 	v_remaining integer := v_max;
 	v_now timestamptz := pgqueue._now();
 	v_queue text;
-	v_rotating boolean; -- true once the named queues are done and the claim cycles through all queues for *; null before
+	v_rotating boolean; -- null while the claim visits the named queues, and true while it rotates through all queues for '*'
 	v_retries integer;
 	v_position pgqueue.claim_position;
 	v_ranges pgqueue._claim_range[];
@@ -86,8 +86,8 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				-- Reads above the baseline v_cost count as wasted. Counting the batch's tasks was useful, so raise the baseline by the
-				-- reads expected for them.
+				-- At the end of the claim, index reads since the counter value v_cost are treated as wasted. The reads with which
+				-- _batch_due counted tasks were useful, so exclude them by adding their expected number to v_cost.
 				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks;
 			end if;
 		end if;
@@ -96,7 +96,7 @@ begin
 	v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
 	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
-	-- Visit the named queues in order. If the list includes *, then visit all queues in rotation.
+	-- Visit the named queues in order. After them, if the list includes '*', visit all queues in rotation.
 	<<queues>>
 	foreach v_queue in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_retries := 0;
@@ -164,12 +164,14 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- If tasks were unclaimed, claim from this queue again to replace them, unless the queue has no more due tasks. After too many
-			-- tries, notify the queue instead, so that another claim continues.
+			-- If tasks were unclaimed, claim from this queue again to replace them, but only if the queue may still have due tasks:
+			-- _claim_queue returned as many as requested, some tasks could not be prefetched or join the batch (v_stop_at > 0), or waiting
+			-- tasks were unblocked (v_woken). After the maximum number of tries, notify the queue instead, so that another claim continues.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
 					v_retries := v_retries + 1;
-					if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- the ranges may miss tasks that this claim requeued
+					-- This claim may have made tasks claimable outside v_ranges, so extend the ranges before the next try.
+					if v_woken is not null or v_found.promoted or v_stop_at > 0 then
 						v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 					end if;
 					continue when v_retries < {{ $maxTries }};
@@ -180,24 +182,26 @@ begin
 			v_retries := 0;
 		end loop;
 	end loop;
-	-- For a claim from *, save the last queue that had tasks, so that the next claim starts after it. Testing v_served for null first saves
-	-- other claims the cost of reading a field of v_rotation, which they have not set.
+	-- If the rotation through all queues ('*') found tasks, save the last queue that had any (v_served) in v_rotation.lane, so that the
+	-- next claim starts after that queue. The null test comes first so that claims without '*' avoid the cost of reading v_rotation.
 	if v_served is not null and v_served <> v_rotation.lane then
 		v_rotation.lane := v_served;
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
 	end if;
-	-- Reads beyond what the claimed tasks account for were wasted on dead or unusable index entries. A position would avoid them.
+	-- Set v_cost to the number of index reads that were wasted on dead or unusable entries: all reads beyond those expected for the claimed
+	-- tasks. A saved position (see "Positions" in README.md) lets later claims skip such entries.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
 	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
-		-- Save the position only if that costs less than the work it avoids: the wasted reads, or a long search for new and requeued tasks
-		-- in _load_position. Saving is estimated to cost as much as reading 50 index entries plus one per range, or as searching the tasks
-		-- that arrived during 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
+		-- Save the position only if saving costs less than the work it spares later claims. Saving is estimated to cost as much as 50 index
+		-- reads plus one per range, which is compared with the wasted reads. Saving also shortens _load_position's search for tasks created
+		-- or requeued since searched_from. It pays off if that search covers more than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
 		end if;
 	end if;
-	-- Notifications: an idle worker registers for them, and a worker that will claim again within milliseconds turns them off.
+	-- Update enqueue notifications. With a positive wait_for, a worker that claimed nothing registers for them. With a wait_for of 0, a
+	-- worker that claimed tasks or passed claim.polling turns them off if it keeps polling (v_polling), and otherwise back on.
 	if claim.wait_for is null then
 		return;
 	elsif claim.wait_for > interval '0' and v_remaining = v_max then
@@ -205,7 +209,8 @@ begin
 	elsif claim.wait_for = interval '0' and (v_remaining < v_max or claim.polling) then
 		-- The worker keeps polling if it still has a free slot. A batch claim is for one slot, which a batch of any size fills.
 		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max);
-		if claim.polling and not v_polling then -- a worker without free slots turns notifications on only if other workers need them
+		-- With claim.polling, a worker without free slots turns notifications back on only if another live worker serves its queues.
+		if claim.polling and not v_polling then
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id
 				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);

@@ -17,8 +17,9 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_unhandled', list_unhandled.namespace);
 	v_since timestamptz := pgqueue._now() - interval '5 seconds';
-	-- The lowest task ID to sample. Under an old snapshot, a search for 1000 tasks could read the dead index entries of all tasks deleted
-	-- since that snapshot began, so it is limited to the tasks created in the last 15 seconds.
+	-- The lowest task ID to sample. Normally there is no lower bound. But under an old snapshot, the search for 1000 tasks could read the
+	-- dead index entries of all tasks deleted since that snapshot began. The sample is then limited to tasks created in the last 15
+	-- seconds.
 	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._min_id_at(v_since - interval '10 seconds')
 		else '00000000-0000-0000-0000-000000000000' end;
 begin

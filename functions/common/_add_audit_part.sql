@@ -1,5 +1,5 @@
--- Inserts p_part into audit_part under a new ID, and returns that ID and the row's ctid. An audit entry is all parts with one key. If
--- p_part.key is null, the new ID becomes the key, so the part starts an entry of its own.
+-- Inserts p_part into audit_part under a new ID, and returns that ID and the row's ctid. An entry of the audit log consists of all rows
+-- (parts) with the same audit_part.key. If p_part.key is null, the new ID becomes the key, so the row starts a new entry.
 create or replace function pgqueue._add_audit_part(p_part pgqueue.audit_part, out id uuid, out row_id tid)
 returns record
 language plpgsql

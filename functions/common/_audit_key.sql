@@ -1,6 +1,7 @@
--- Computes the key of the audit entry that the call described by p_part belongs to. p_bulk identifies the bulk action or the transaction,
--- and users can choose it freely. So the hash also covers the role names, actor, action, reason and selection, which keeps a user from
--- adding to another role's entry or changing what an entry says.
+-- Returns the key of the audit entry that the call described by p_part belongs to. Calls with the same key share an entry. The key is a
+-- hash of p_bulk, which identifies the bulk action or the transaction, and of the call's role names, actor, action, reason and selection.
+-- Users can choose p_bulk freely, so the other fields are needed to keep a user from adding to another role's entry or changing what an
+-- entry says.
 create or replace function pgqueue._audit_key(p_part pgqueue.audit_part, p_bulk text)
 returns uuid
 language sql

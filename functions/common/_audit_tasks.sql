@@ -4,8 +4,8 @@
 -- The setting pgqueue.audit_<action> carries three values from one call to the next in a transaction: a random ID that stands in for a
 -- missing bulk_id, and the ctids of the part and of its last audit_task row. A transaction that reads its own rows by ctid takes no
 -- predicate lock, so SERIALIZABLE transactions do not conflict over the log. Users can forge the setting, so the function checks that both
--- rows belong to the entry. If a forged ctid names an earlier audit_task row of the right part, the next task number is already taken, so
--- the insert fails on the primary key.
+-- rows belong to the entry. If a forged ctid names an earlier audit_task row of the right part, the next audit_task.number is already
+-- taken, so the insert fails on the primary key.
 create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
 returns void
 language plpgsql

@@ -2,9 +2,9 @@
 -- is missing. Returns null if the job is not due by p_due_by, or if another session has locked it. The caller does the job's work and
 -- writes the next due time to the row.
 --
--- If the job is locked and was due more than p_overdue ago, the session that locked it counts as stalled. The caller then runs the job as a
--- substitute: the function locks and returns a separate row, named p_name plus " 2", " 3" or " 4", and the caller must work in a way that
--- is safe if the stalled session resumes. If p_overdue is null, there are no substitutes.
+-- If the job is locked and was due more than p_overdue ago, the session that locked it counts as stalled. Instead of returning null, the
+-- function then tries up to three substitute rows by the same rules, named p_name plus " 2", " 3" and " 4". A caller that gets a substitute
+-- row must do the job in a way that is safe if the stalled session resumes. If p_overdue is null, there are no substitutes.
 create or replace function pgqueue._lock_job(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
 returns pgqueue.chore
 language plpgsql

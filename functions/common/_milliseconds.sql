@@ -1,5 +1,6 @@
--- Converts an interval to whole milliseconds. Returns null if it has months, years or a fraction of a millisecond, or a million days or
--- more in its days field. That many days could overflow a timestamp, even if a negative hours field makes the total small.
+-- Converts an interval to whole milliseconds. Returns null if the interval has months, years or a fraction of a millisecond. It also
+-- returns null if the days field is a million or more, of either sign: adding that field to a timestamp could overflow, even if the hours
+-- field cancels it out.
 create or replace function pgqueue._milliseconds(p_value interval)
 returns bigint
 language sql

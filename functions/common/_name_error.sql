@@ -1,5 +1,5 @@
--- Validates a name, such as a namespace, task name, queue or worker name. Returns the error message, or null if it is valid. p_what labels
--- the name in the message. If it is 'queue', the name * is rejected too.
+-- Validates a name, such as a namespace, task name, queue or worker name. Returns the error message, or null if the name is valid. p_what
+-- labels the name in the message. If p_what is 'queue', the name '*' is rejected too.
 create or replace function pgqueue._name_error(p_what text, p_value text, p_max_bytes integer)
 returns text
 language sql

@@ -1,5 +1,5 @@
--- The namespaces that a maintenance call processes: p_namespace or, if that is null, all that have rows. Callers loop over them, because
--- every statement must filter by a single namespace (see "Citus" in README.md).
+-- Returns the namespaces that a maintenance call processes: p_namespace or, if that is null, every namespace that has rows in one of the
+-- tables below. Callers loop over them, because every statement must filter by a single namespace (see "Citus" in README.md).
 create or replace function pgqueue._namespaces(p_namespace text)
 returns setof text
 language plpgsql
@@ -13,7 +13,7 @@ begin
 		return;
 	end if;
 	loop
-		-- A loose index scan: each primary key yields its next namespace without reading the rows in between.
+		-- A loose index scan: each subquery finds its table's next namespace in the primary key index, without reading the rows in between.
 		select min(n.namespace) into v_namespace
 		from (
 			(select t.namespace from pgqueue.task t where t.namespace > v_namespace order by t.namespace limit 1)

@@ -1,6 +1,6 @@
--- Converts an interval to a plain number of seconds, counting 30 days per month and 24 hours per day, as interval comparisons do. Arguments
--- are validated by comparison, so only this total is known to be in range. For example, '100000 years -36000000 days' compares as zero, but
--- adding its fields to a timestamp one by one overflows.
+-- Returns an equal interval without month and day fields, counting 30 days per month and 24 hours per day, as interval comparisons do.
+-- Callers validate their interval arguments with such comparisons, which bound only the total and not each field.
+-- For example, '100000 years -36000000 days' compares as zero, but adding its fields to a timestamp one by one overflows.
 create or replace function pgqueue._normalize_interval(p_value interval)
 returns interval
 language plpgsql

@@ -1,6 +1,6 @@
 -- Returns the key of the audit entry that a call should be added to. This is p_key, unless the entry with that key is too old to accept
--- more calls (_audit_max_duration). The key is then hashed repeatedly, until it belongs to an entry that is recent enough or does not exist
--- yet.
+-- more calls (_audit_max_duration). In that case the function replaces the key with its hash, and repeats this until it reaches a key whose
+-- entry is recent enough or does not exist yet.
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

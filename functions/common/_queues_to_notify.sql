@@ -1,7 +1,7 @@
 -- Returns the queues to notify about a task in p_queue that is due at p_run_after. The candidates are p_queue and '*' (all queues). Each is
--- returned only if it is not paused and a worker will still be waiting on it when the task is due. Unnecessary notifications are avoided
--- because all notifying commits on the server serialize on one lock. For a task that is due after the workers' registration ends
--- (waiting_until), _register_waiter notifies the workers as the due time approaches.
+-- returned only if it is not paused and an idle worker is registered for its notifications (queue.waiting_until) beyond both p_now and the
+-- due time. Unnecessary notifications are avoided because all notifying commits on the server serialize on one lock. If the task is due
+-- after the registration ends, the workers are notified later, when _register_waiter extends the registration past the due time.
 --
 -- The subquery forces two index lookups. An IN list could be planned as a scan of all queues.
 create or replace function pgqueue._queues_to_notify(p_namespace text, p_queue text, p_now timestamptz, p_run_after timestamptz)

@@ -2,9 +2,9 @@
 -- fits.
 --
 -- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So in a value
--- of more than 4000 bytes, the text length of such numbers is added up first, and the conversion is skipped if they alone exceed
--- p_max_bytes. In a smaller value they do little harm, and searching for them would cost more than the conversion. #> '{}' decompresses the
--- value, so that pg_column_size reports its full size.
+-- of more than 4000 bytes, the text length of such numbers is added up first. If they alone exceed p_max_bytes, the value is rejected
+-- without converting it. A smaller value cannot hold many such numbers, and searching for them would cost more than the conversion. #> '{}'
+-- decompresses the value, so that pg_column_size reports its full size.
 create or replace function pgqueue._size_error(p_what text, p_value jsonb, p_max_bytes integer default 1048576)
 returns text
 language plpgsql
@@ -21,7 +21,8 @@ begin
 	-- next statement compares absolute values, and so is exact.
 	if pg_column_size(p_value #> '{}') > 4000 and p_value @@ '$.**{last} > 1e100 || $.**{last} < 1e-100' then
 		v_extreme := jsonb_path_query_array(p_value, '$.**{last} ? (@.abs() > 1e100 || @.abs() < 1e-100)');
-		-- Zeros are common, so their length is taken from their scale without converting each one.
+		-- Add up the lengths of the zeros, then of the other numbers. Zeros are common, so instead of converting each to text, use its
+		-- scale (the number of digits after the decimal point) as its length.
 		select least(coalesce(sum(scale(n::numeric)), 0), p_max_bytes + 1)::integer into v_bytes
 		from jsonb_array_elements(v_extreme) n
 		where n::numeric = 0;

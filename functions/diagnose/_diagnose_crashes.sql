@@ -1,5 +1,6 @@
--- Reports up to three tasks that probably crash their worker. Each was the only suspect (a task that had already been running in an earlier
--- crash) of a worker that died in the last day, and no worker has reported an outcome for it since. It reads the newest 1,000 leases.
+-- Reports up to three tasks that probably crash their worker. A suspect is a task that was running in an earlier crash (see _reap_tasks). A
+-- task is reported if it was the only suspect running on a worker that died in the last day, is READY, RUNNING or LOST, and still has a
+-- crash_limit of 1 (an outcome from a worker would have cleared it). Only the newest 1,000 leases are read.
 create or replace function pgqueue._diagnose_crashes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

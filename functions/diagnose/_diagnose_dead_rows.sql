@@ -1,6 +1,6 @@
--- Reports tables whose dead rows number at least 100,000 and ten times the autovacuum threshold, and that have not been vacuumed for ten
--- minutes. A burst of tasks can briefly cause that many dead rows. So a table is reported only if, in addition, autovacuum is off or has no
--- free worker, or the last vacuum is a day old.
+-- Reports tables whose dead rows number at least 100,000 and at least ten times the autovacuum threshold, and that have not been vacuumed
+-- for ten minutes. A burst of tasks can briefly cause that many dead rows. So a table is reported only if one of these also holds:
+-- autovacuum is off, all its workers are busy, or the table's last vacuum was more than a day ago.
 create or replace function pgqueue._diagnose_dead_rows(p_now timestamptz)
 returns setof pgqueue.finding
 language sql

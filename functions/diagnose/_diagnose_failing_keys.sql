@@ -1,6 +1,8 @@
--- Reports task types for which the tasks of one LATEST key have failed at least five times in a row, most recently within the last hour.
--- Other checks miss this case. Each new request gives the task more attempts or a follower, so it may never become FAILED. And its backoff
--- makes the failures too rare for the threshold of _diagnose_failures.
+-- Reports task types in which the tasks of one active key under the LATEST policy have failed at least five times in a row, with a backoff
+-- that ended within the last hour or is still to end. It samples 1,000 rows of the table attempt, those of the newest tasks.
+--
+-- Other checks miss this case. Each new enqueue for the key gives the task more attempts or a follower that takes over, so possibly no task
+-- ever becomes FAILED. And the backoff makes the failures too rare to reach the threshold of _diagnose_failures.
 create or replace function pgqueue._diagnose_failing_keys(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

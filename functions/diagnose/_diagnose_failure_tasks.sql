@@ -1,5 +1,5 @@
--- Reports the types of failure tasks (those that another type names in on_failure) that have FAILED or LOST tasks themselves. A single such
--- task is reported, because it means that another task's failure was never handled.
+-- Reports each task type that handles another type's failures (it is named in task_type.on_failure) and itself has FAILED or LOST tasks.
+-- Even one such task causes a finding, because it means that another task's failure was never handled.
 create or replace function pgqueue._diagnose_failure_tasks(p_namespace text)
 returns setof pgqueue.finding
 language plpgsql

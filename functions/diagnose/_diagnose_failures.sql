@@ -1,6 +1,7 @@
--- Reports task types with at least five failures and a failure rate of at least 10% in a sample of the last hour. No index finds the latest
--- attempts, so the sample is the 2,000 newest tasks. In a backlog, those may all still be waiting to run. So the sample also includes the
--- 1,000 tasks created before and the 1,000 created after the newest task that has a failed attempt.
+-- Reports task types with at least five failures and a failure rate of at least 10% in the last hour, judged from a sample of the tasks
+-- created in the last day. No index orders attempts by time, so the sample is the 2,000 newest tasks. In a backlog, those may all still be
+-- waiting to run. So the function also finds the newest task that has a failed attempt, and samples 1,000 tasks on each side of it in order
+-- of creation.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -49,9 +50,10 @@ from (
 	group by t.name
 ) n
 cross join lateral (
-	-- If successful tasks have a short retention, the sample has only failures. So add the successes that were already deleted: those in
-	-- the statistics and count_log, minus those still archived. Add all that finished since the earliest sampled attempt (n.since). If that
-	-- makes fewer than 2,000 tasks, fill up with earlier successes of the last hour.
+	-- If successful tasks have a short retention, the sample has only failures, which overstates the failure rate. So estimate how many
+	-- successes were already deleted: those counted in the table statistic or in count_log, minus those still archived. The result is the
+	-- number since the earliest sampled attempt (n.since). If that number plus n.attempted is below 2,000, earlier deleted successes of the
+	-- last hour are counted too, up to that total.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

@@ -1,4 +1,4 @@
--- Reports Citus nodes that are unreachable, or on which PUBLIC can execute functions, as it can after citus_add_node.
+-- Reports Citus nodes that are unreachable, or on which PUBLIC can execute pgqueue's functions, which can happen after citus_add_node.
 create or replace function pgqueue._diagnose_nodes()
 returns setof pgqueue.finding
 language plpgsql

@@ -1,9 +1,10 @@
--- Reports privileges in the schema that role_grant does not account for: those of PUBLIC, and those that were granted manually. It also
--- reports the reverse, rows of role_grant that were restored without their privileges.
+-- Reports privileges in the schema pgqueue that the table role_grant does not account for: those of PUBLIC, and those that were granted
+-- manually. It also reports the reverse: roles that are listed in role_grant but have no USAGE on the schema, as after a restore that
+-- omitted privileges.
 --
--- EXECUTE on pending_holder is not reported, because it may be granted manually to the role that _fresh_read connects as through dblink,
--- which needs no other function. An old function definition that an upgrade kept as _retired_<name>_<number> is treated like the function
--- <name>.
+-- A role's EXECUTE on pending_holder is not reported. _fresh_read calls that function through dblink, and the role of that connection needs
+-- no other function, so an administrator may grant it just this one manually. An old function definition that an upgrade kept as
+-- _retired_<name>_<number> is treated like the function <name>.
 create or replace function pgqueue._diagnose_privileges()
 returns setof pgqueue.finding
 language sql
@@ -40,7 +41,7 @@ with privilege as (
 		when p.object ~ '^view' then p.privilege_type = 'SELECT' and exists (
 			select from pgqueue._grants() g
 			where g.role_name = r.rolname and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
-		when p.object = 'table task_live' then p.privilege_type = 'MAINTAIN' -- lets a worker vacuum it
+		when p.object = 'table task_live' then p.privilege_type = 'MAINTAIN' -- granted so that workers can vacuum task_live
 		else false
 	end)
 	group by r.rolname, p.grantee

@@ -1,5 +1,6 @@
--- Reports publications that make updates of the queue fail, or that would give a subscriber an incomplete or wrong copy of it. Completeness
--- is checked only for publications that include unique_lock. Any other publication is assumed to publish selected tables on purpose.
+-- Reports logical replication publications that make updates of pgqueue's tables fail, or that would give a subscriber an incomplete or
+-- wrong copy of those tables. Missing tables and operations are reported only for a publication that includes the table unique_lock, which
+-- is taken as a sign that it is meant to replicate the whole queue. Any other publication is assumed to publish selected tables on purpose.
 create or replace function pgqueue._diagnose_publications(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql

@@ -1,6 +1,8 @@
 -- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
--- It samples the first 100 tasks of each queue. A worker that has not declared its queues may serve any, so the tasks that only such a
--- worker can run get a finding with severity OK, which replaces the check's ok_message (see _checks).
+-- It samples the first 100 claimable tasks of each queue, and the first 100 without a fairness key in the queue's highest priority.
+--
+-- A worker that has not declared its queues might serve any queue, so it is unknown whether tasks that only such a worker can run will be
+-- claimed. They get at most one finding, with severity OK, which diagnose shows instead of the check's ok_message (see _checks).
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -28,10 +30,11 @@ begin
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
-				order by t.priority desc -- and then in the order of task_claim_idx
+				order by t.priority desc -- the scan of task_claim_idx returns tasks of equal priority in index order
 				limit 100)
 				union all
-				-- Tasks without a fairness key sort after all tasks with one, even those that are not due, so sample them separately.
+				-- Within a priority, task_claim_idx puts tasks without a fairness key after all tasks with a key, due or not. The sample
+				-- above may therefore miss the tasks without a key, so sample them separately.
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = {{ template "unkeyed lane" }}
