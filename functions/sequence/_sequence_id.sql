@@ -1,5 +1,5 @@
--- Hashes a sequence key to its key in sequence_lock and sequence_entry, or returns null for null. Task names are never empty, so the result
--- cannot equal the hash of an active key.
+-- Hashes a sequence key to its key in sequence_lock and sequence_entry, or returns null for null. It hashes the key like an active key, but
+-- with an empty task name. Real task names are never empty, so the result cannot equal the hash of an active key.
 create or replace function pgqueue._sequence_id(p_sequence_key text)
 returns uuid
 language sql

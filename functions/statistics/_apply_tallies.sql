@@ -15,7 +15,8 @@ begin
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,
 			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks,
 			sum(e.kept) as kept,
-			-- Days are summed separately, because an interval would overflow at about 2,900 tasks that were due in the year 1.
+			-- The whole days of the wait times are summed separately, as a number. A task whose run_after is in the year 1 has waited 2,000
+			-- years, and about 2,900 such waits would overflow a sum of type interval.
 			sum(date_part('day', w.waited)) as waited_days, sum(w.waited - date_trunc('day', w.waited)) as waited_sum,
 			sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
 		from unnest(p_tallies) e

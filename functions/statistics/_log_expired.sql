@@ -1,5 +1,5 @@
--- Appends the number of tasks that have just expired, by queue and type, to count_log. Maintenance later moves the counts to the table
--- statistic, and count_expired reads both tables.
+-- Counts the tasks p_task_ids, which have just expired, by queue and type, and appends the counts to count_log. Maintenance later moves the
+-- counts to the table statistic, and the public function count_expired reads both tables.
 create or replace function pgqueue._log_expired(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns void
 language plpgsql

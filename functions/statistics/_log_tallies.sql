@@ -1,5 +1,5 @@
--- Appends tallies (see _new_tally) to count_log, from which maintenance later adds them to the statistics. Readers include the log, so
--- their counts are exact as soon as the caller commits.
+-- Appends tallies (see _new_tally) to count_log, from which maintenance later adds them to the statistics. Queries of the statistics also
+-- read count_log, so their counts are exact as soon as the caller commits.
 create or replace function pgqueue._log_tallies(p_namespace text, p_tallies pgqueue._tally[])
 returns void
 language plpgsql

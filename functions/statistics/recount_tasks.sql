@@ -19,7 +19,8 @@ begin
 	if not exists (select from pgqueue._miscounted(v_namespace)) then
 		return bigint '0';
 	end if;
-	-- The row lock serializes concurrent recounts, which would otherwise both apply the same correction.
+	-- This upsert locks the row 'recount' in the table chore. That lock serializes concurrent recounts, which would otherwise both apply
+	-- the same correction.
 	insert into pgqueue.chore (namespace, name, due_at) values (v_namespace, 'recount', v_now)
 	on conflict on constraint chore_pkey do update set due_at = excluded.due_at;
 	select array_agg(row(m.queue, m.name, m.status, m.missing, null, null, null, null)::pgqueue._tally),

@@ -3,8 +3,8 @@
 -- the task. The task keeps running until that snooze.
 --
 -- p_length: the duration of the sleep, or the timeout.
--- p_signals: the signals of await_any_signal, whose timeout ends only this wait. If null, a SIGNAL wait is for the signal named p_name,
--- which can no longer be sent after a timeout.
+-- p_signals: for await_any_signal, the names of the signals, any of which ends the wait. They can still be sent after it has timed out. If
+-- p_signals is null, a SIGNAL wait is for the signal named p_name, which can no longer be sent after a timeout.
 -- p_group_id, p_until: for a wait for children, their group and the condition.
 create or replace function pgqueue._await(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval,

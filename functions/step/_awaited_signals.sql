@@ -1,4 +1,4 @@
-{{- /* A subquery for the signal waits at which a task is suspended, except those whose signal or timeout is stored. */ -}}
+{{- /* A subquery for the signal waits at which a task is suspended, except those that have a matching row in the table signal. */ -}}
 {{- /* Its argument is an SQL expression for the task ID. The function that includes it must declare v_namespace. */ -}}
 {{- define "signal waits of" -}}
 (

@@ -1,8 +1,9 @@
--- Evaluates a wait for children from a single snapshot. met: whether its condition holds. outcomes: what the wait stores if it ends now.
+-- Evaluates a wait for children from a single snapshot. The output "met" is true if the condition p_until holds or no child is pending. The
+-- output "outcomes" is the result that the wait stores if it ends now.
 --
--- In outcomes, "first" is the item number of the child that met a FIRST or FIRST_SUCCESS condition. "others" has the ID, status and error
--- of each child that has not succeeded, by item number. Successful children need no copy, because their outcome cannot change. The errors
--- are truncated to 1,000,000 characters in total.
+-- In that result, "first" is the item number of the child that met a FIRST or FIRST_SUCCESS condition. "others" has the ID, status and
+-- error of each child that has not succeeded, by item number. Successful children need no copy, because their outcome cannot change. The
+-- errors are truncated to 1,000,000 characters in total.
 create or replace function pgqueue._child_outcomes(
 	p_namespace text, p_group_id uuid, p_until pgqueue.child_condition, out met boolean, out outcomes jsonb)
 returns record

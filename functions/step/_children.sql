@@ -1,6 +1,6 @@
 -- Returns the children in the group of one spawn_children step, with a row for each item that was passed to that call. It reads each
--- child's status from task, because group_member.state can lag behind. A superseded child is shown as READY until its follower has replaced
--- it in the group.
+-- child's status from the table pgqueue.task, because group_member.state can lag behind. A superseded child is shown as READY until its
+-- follower has replaced it in the group.
 -- p_results: whether to include the results. ended_at: null for a pending child.
 -- result_lost: the child succeeded, but was deleted without its result being copied to the group.
 create or replace function pgqueue._children(p_namespace text, p_group_id uuid, p_results boolean)

@@ -1,5 +1,5 @@
--- Whether the children in a group meet the condition p_until of a wait. It agrees with the output met of _child_outcomes, but is cheaper,
--- because it stops at the first child that decides the result.
+-- Whether a wait for the children in a group is over: they meet its condition p_until, or no child is pending. It agrees with the output
+-- "met" of _child_outcomes, but is cheaper, because it stops at the first child that decides the result.
 create or replace function pgqueue._children_ready(p_namespace text, p_group_id uuid, p_until pgqueue.child_condition)
 returns boolean
 language plpgsql

@@ -12,7 +12,7 @@ declare
 begin
 	select array_agg(w.step) filter (where w.kind = 'SLEEP' or not p_only_sleeps), bool_or(w.decided) into v_names, v_decided
 	from pgqueue._open_waits(p_namespace, p_task_id) w;
-	if v_decided then -- the wait is over, so the task now counts as delayed and not as suspended
+	if v_decided then -- a wait is over, so the task is no longer suspended and only waits for its new due time
 		update pgqueue.task_live t set suspended_in = null where t.namespace = p_namespace and t.id = p_task_id;
 	end if;
 	update pgqueue.step s set deadline = p_due where s.namespace = p_namespace and s.task_id = p_task_id and s.name = any (v_names);

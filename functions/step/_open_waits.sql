@@ -1,6 +1,7 @@
--- Returns the waits at which a task is suspended. step: the wait's name in the table step. name: the name to display, which is the same
--- except that a wait of await_any_signal lists its signals, as in "a or b".
--- decided: the signal or its timeout is stored, or the condition on the children is met.
+-- Returns the waits at which a task is suspended. The column "step" is the wait's name in pgqueue.step. The column "name" is for display,
+-- and has the same value except that a wait of await_any_signal lists its signals, as in "a or b".
+-- "decided" is true if pgqueue.signal has a row for an awaited signal (it was sent or has timed out), or if _children_ready finds a wait
+-- for children to be over.
 create or replace function pgqueue._open_waits(p_namespace text, p_task_id uuid)
 returns table (kind pgqueue.step_kind, name text, deadline timestamptz, decided boolean, step text)
 language plpgsql

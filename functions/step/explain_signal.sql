@@ -30,7 +30,7 @@ begin
 		from pgqueue.signal g
 		where g.namespace = v_namespace and g.task_id = explain_signal.task_id and g.generation = v_generation
 			and g.name = explain_signal.name;
-		if not found then -- the wait may be past its deadline, although the handler has not run again to record the timeout
+		if not found then -- check for a wait that is past its deadline, but whose timeout the handler has not yet recorded
 			perform from pgqueue.step s
 			where s.namespace = v_namespace and s.task_id = explain_signal.task_id and s.name = explain_signal.name
 				and s.kind = 'SIGNAL' and s.signals is null and s.deadline <= v_now;

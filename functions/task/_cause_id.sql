@@ -1,4 +1,5 @@
--- Returns the ID of an error's cause: a short hash of its pattern (see _error_pattern), which needs no quoting in a shell or a URL.
+-- Returns the ID of an error's cause: a short hash of the error's pattern (see _error_pattern). Unlike the pattern, the ID needs no quoting
+-- in a shell or a URL.
 create or replace function pgqueue._cause_id(p_pattern text)
 returns text
 language sql

@@ -1,4 +1,5 @@
--- Normalizes an error text for grouping, by replacing numbers and IDs with #.
+-- Normalizes an error text for grouping, by putting its first 300 characters on one line and replacing numbers and IDs with #.
+-- Returns 'no text' for a null or blank error.
 create or replace function pgqueue._error_kind(p_error text)
 returns text
 language sql

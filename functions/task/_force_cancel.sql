@@ -1,5 +1,6 @@
 -- Locks a task for a forced cancel, and records its attempt as DISCARDED if it is RUNNING. The caller then ends the task. It raises PQ009
--- after waiting 2 seconds for the lock, because a stuck handler may never end a transaction in which it called guard.
+-- after waiting 2 seconds for the lock, because a stuck handler may never end a transaction in which it called the function guard, which
+-- locks the task.
 create or replace function pgqueue._force_cancel(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

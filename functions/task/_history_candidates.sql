@@ -1,6 +1,7 @@
--- Returns the IDs of the archived tasks that find_tasks must check, newest first, if the index on the active key or the one on queue, type
--- and status narrows them down to a small set. Otherwise it returns null, and the search scans by ID. Those indexes are not in ID order, so
--- every page of results reads all their matches again, which is too slow for a large set.
+-- Returns the IDs of the archived tasks that find_tasks must check, newest first, if an index narrows them down to a small set: at most
+-- v_max_by_key tasks by active key, or at most v_max_by_type tasks by queue, type and status. Otherwise it returns null, and the search
+-- scans by ID. Those indexes are not in ID order, so every page of results reads all their matches again, which is too slow for a large
+-- set.
 create or replace function pgqueue._history_candidates(
 	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
 returns uuid[]

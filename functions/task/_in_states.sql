@@ -1,4 +1,5 @@
--- Whether a task has one of these statuses, or is READY and in one of the derived states RETRYING, SCHEDULED and BLOCKED.
+-- Whether a task is in one of the states p_states. These can be statuses, or RETRYING, SCHEDULED and BLOCKED, which are derived from the
+-- other columns of a READY task.
 -- p_attempt: task.attempt plus task.earlier_failures, so that a LATEST follower that waits for an inherited backoff is RETRYING.
 create or replace function pgqueue._in_states(
 	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_suspended boolean,

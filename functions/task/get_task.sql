@@ -13,7 +13,7 @@ declare
 	v_namespace text := pgqueue._authorized('get_task', get_task.namespace);
 begin
 	return query
-	-- This repeats the columns of task_view, because the view's join may be planned as a scan of all leases.
+	-- This query returns the same columns as task_view, but does not use that view, whose join may be planned as a scan of all leases.
 	select t.namespace, t.id, t.name, t.queue, t.status, t.waits_for, t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, pgqueue._no_lease()), t.lease_number,
 		coalesce(l.worker, t.worker), l.expires_at,

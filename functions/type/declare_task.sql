@@ -103,7 +103,7 @@ begin
 		policy = excluded.policy, declared_at = excluded.declared_at
 	returning y.* into v_new;
 	v_old.declared_at := v_now;
-	if v_old *<> v_new then -- compares bytes, because jsonpath has no equality operator
+	if v_old *<> v_new then -- the operator *<> compares the rows' bytes, because jsonpath has no equality operator
 		perform pgqueue._audit(v_namespace, 'declare_task',
 			(to_jsonb(v_new) - '{namespace,name,policy,declared_at}'::text[]) || jsonb_build_object('task_name', v_new.name));
 	end if;

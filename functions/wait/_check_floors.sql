@@ -1,7 +1,8 @@
 -- Turns the floors of resource keys (see _move_floors) on or off in resource_state, every 128th time that a claim writes a key's state. The
--- key gets or keeps floors if a snapshot from before its previous check (checked_xid) still exists, because that snapshot keeps dead index
--- entries. Otherwise its floors are removed. The caller has locked the keys. p_capacities: the keys' states as they were read before
--- _save_holders counted this write.
+-- key gets or keeps floors if a snapshot still exists that is older than resource_state.checked_xid, the transaction in which this function
+-- last examined the key. Such a snapshot keeps dead index entries. If there is none, the key's floors are removed. The caller has locked
+-- the keys.
+-- p_capacities: the keys' states as they were read before _save_holders counted this write.
 create or replace function pgqueue._check_floors(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql

@@ -3,13 +3,14 @@
 -- tasks that still wait. Claims and outcomes skip those entries by reading only the queues and priorities that have a floor, starting at
 -- the floor.
 --
--- A claim calls this function, which lowers each floor to the earliest due time of that claim's tasks. Every fourth time that a claim
--- writes the key's state, the floor is also raised to the due time of the first waiting task. A raise is first stored in next_due, and
--- takes effect only at the following raise. The delay is needed because a claim that finds the key locked makes its tasks wait for the key
--- without lowering the floor. wake_step ignores floors, so it finds any task whose due time still ends up below its floor.
+-- A claim calls this function. If p_blocked is true, and on every fourth write of a key's state, it lowers each floor to the earliest due
+-- time of that claim's tasks. On every fourth write, it also raises the floor to the due time of the first task that waits or is in this
+-- claim, or to one second ago if there is none. A raise is first stored in next_due, and takes effect only at the following raise. The
+-- delay is needed because a claim that finds the key locked makes its tasks wait for the key without lowering the floor. wake_step ignores
+-- floors, so it finds any task whose due time still ends up below its floor.
 --
--- p_capacities: the keys' states as they were read before _save_holders counted this write. p_tasks: the claim's tasks. p_blocked: the
--- claim has blocked some of them on a resource key.
+-- p_capacities: the keys' states as they were read before _save_holders counted this write. p_tasks: the claim's tasks. p_blocked: whether
+-- the claim has blocked some of them on a resource key.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_capacities pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void

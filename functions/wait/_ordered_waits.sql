@@ -1,7 +1,7 @@
--- Returns a task's wait reasons without duplicates, in the order in which they are stored. Only the first reason (waits_for) is indexed. So
--- for a READY task that is a LATEST follower, the wait for its predecessor comes first, which lets _release_followers find the task.
--- Reasons for a resource key or a pause are dropped: a task gets one only when nothing else blocks it, and the next claim checks both
--- again.
+-- Removes duplicates from a task's wait reasons, and returns them sorted for storage: member, predecessor, group ('open', 'success',
+-- 'end'), sequence. But for a READY task, the wait for its LATEST predecessor comes first. That lets _release_followers find the task,
+-- because only the first reason (waits_for) is indexed. Reasons for a resource key or a pause are dropped: a task gets one only when
+-- nothing else blocks it, and the next claim checks both again.
 create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,4 @@
--- The wait reason of a task whose type or fairness key is paused. p_kind: type or fairness.
+-- The wait reason of a task whose type or fairness key is paused. p_kind: 'type' or 'fairness'. p_key: the type's name or the key.
 create or replace function pgqueue._pause_wait(p_kind text, p_key text)
 returns text
 language sql
