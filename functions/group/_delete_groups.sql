@@ -1,5 +1,5 @@
--- Deletes the rows in group_member and group_check of groups that no task waits for any more. It skips member rows that another transaction
--- has locked, such as a member's outcome, and leaves a new row in group_check so that maintenance deletes them.
+-- Deletes the rows in group_member and group_check of the groups p_group_ids, for which no task waits any more. It skips member rows that
+-- another transaction has locked, such as a member's outcome, and leaves a new row in group_check so that maintenance deletes them.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql

@@ -1,7 +1,8 @@
 -- Inserts members into group_member, normally in the state PENDING.
--- p_reused: for each member, whether its task already existed and the enqueue left it unchanged. Setting such a task's grouped flag would
--- lock its row and block its outcome. So it joins as UNTRACKED, and maintenance later sets the flag and records its state. If the task is
--- already deleted, its status comes from its row in unique_window.
+-- p_reused: for each member, whether its task already existed and the enqueue left it unchanged. A member needs the flag task.grouped,
+-- which makes its outcome update group_member. But setting the flag on an existing task would lock its row and block its outcome. So such a
+-- task joins as UNTRACKED, and maintenance later sets the flag and records the task's state. If the task is already deleted, its status
+-- comes from its row in unique_window.
 -- p_parent_ids, p_ordinals: for members that are children, their parent and their item number in spawn_children.
 create or replace function pgqueue._insert_members(
 	p_namespace text, p_members pgqueue._membership[], p_reused boolean[],
@@ -21,8 +22,8 @@ declare
 	v_statuses pgqueue.task_status[];
 begin
 	if true = any (p_reused) then
-		-- An enqueue with a window key can return a task that LATEST has superseded. Add that task's follower instead, and pin the follower
-		-- so that it cannot finish and be deleted before this transaction commits.
+		-- An enqueue with a window key can return a task that LATEST has superseded. Add that task's follower instead, and lock the
+		-- follower with _pin_tasks, so that it is not deleted before this transaction commits, even if it finishes.
 		loop
 			select array_agg(row(i.group_id, i.joined_at, coalesce(t.superseded_by, i.task_id))::pgqueue._membership order by i.ordinal),
 				array_agg(t.superseded_by) filter (where t.superseded_by is not null)

@@ -1,5 +1,6 @@
--- Counts the PENDING members of a group, up to p_limit. It scans in both directions from p_changed_member, the member that just ended,
--- because members tend to end in order, so pending ones are usually close by, with few dead index entries in between.
+-- Counts the PENDING members of a group, up to p_limit. It scans the members in joining order, in both directions from p_changed_member,
+-- the member that just ended. Members tend to end in that order, so pending members are usually close by, with few dead index entries in
+-- between.
 create or replace function pgqueue._pending_members(p_namespace text, p_changed_member pgqueue._membership, p_limit integer)
 returns bigint
 language plpgsql

@@ -12,7 +12,8 @@ as $$
 declare
 	v_all boolean := true;
 begin
-	-- A task that moves to the other partition meanwhile is visible but cannot be locked, so it is tried again.
+	-- If a task moves between task_live and task_history during the query, the locking subquery (p) misses it, but the plain subquery (m)
+	-- still sees it. The next iteration tries to lock such tasks again.
 	while p_task_ids is not null loop
 		select v_all and count(coalesce(p.id, m.id)) = count(i.id), array_agg(m.id) filter (where m.id is not null) into v_all, p_task_ids
 		from unnest(p_task_ids) i (id)

@@ -1,5 +1,6 @@
--- Copies the current state of these tasks to their rows in group_member, and returns the memberships that changed. It also sets the grouped
--- flag of UNTRACKED members that have not succeeded, and replaces a superseded task by its follower.
+-- Copies the current state of these tasks to their rows in group_member, and returns the memberships that changed. It also sets
+-- task.grouped on UNTRACKED members that have not succeeded, so that their later outcomes are recorded too. In the groups of a superseded
+-- task, it replaces that task by its follower.
 --
 -- It changes about p_limit rows at most and skips locked ones, leaving the rest to maintenance. It is idempotent. A task's rows are written
 -- only under that task's lock, so an older state never overwrites a newer one.
@@ -25,7 +26,8 @@ declare
 begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as deleted, array_agg(t.superseded_by) as followers,
 		count(t.superseded_by) as superseded,
-		-- The state to record. It is null, which records nothing, for a task that is superseded or that the query below did not lock.
+		-- The state to record, which is FAILED for a deleted task. It is null, which records nothing, for a task that is superseded, or
+		-- that exists but was not locked by the subquery t below.
 		array_agg(case when e.id is null or t.status is not null
 			and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
@@ -35,8 +37,8 @@ begin
 		select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1
 	) m
 	left join lateral (
-		-- Locking a running task would delay its outcome, so the next subquery skips it. The exception is a task that was retried after a
-		-- failure (revived), and that a group still records as FAILED.
+		-- Locking a running task would delay its outcome, so the subquery t below skips running tasks. The exception, marked by e.revived,
+		-- is a task that was retried after a failure and that a group still records as FAILED.
 		select o.id, case when o.status = 'RUNNING' then (
 			select true from pgqueue.group_member f
 			where f.namespace = p_namespace and f.task_id between i.id and i.id and f.state = 'FAILED'

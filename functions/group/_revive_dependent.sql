@@ -1,7 +1,8 @@
 -- Revives a group's task that was discarded because a member did not succeed, if that member is pending again or has succeeded since.
 -- Returns whether it revived the task, or null after a lock timeout.
 -- p_waits: the task's wait reasons, which name that member.
--- p_by_retry: an operator's retry is the cause. Only then may it wait indefinitely for the task's active key; otherwise it waits 10 ms.
+-- p_by_retry: true if an operator's retry caused this call. Lock waits, such as for the task's active key, then use the session's
+-- lock_timeout. Otherwise they time out after 10 ms.
 create or replace function pgqueue._revive_dependent(p_namespace text, p_group_id uuid, p_waits text[], p_by_retry boolean)
 returns boolean
 language plpgsql
@@ -19,7 +20,8 @@ begin
 	select m.state into v_state
 	from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_group_id and m.task_id = v_member;
-	-- _revive removes a task's wait for its members if it declines to revive the task. After that, only an operator's retry revives it.
+	-- The task stays discarded while the member is recorded as FAILED or UNTRACKED. It also stays discarded if it no longer waits for its
+	-- members, unless an operator is retrying: _revive removes that wait when it declines to revive a task.
 	if v_state in ('FAILED', 'UNTRACKED') or not p_by_retry and not pgqueue._waits_for_members(p_group_id, p_waits) then
 		return false;
 	elsif p_by_retry then

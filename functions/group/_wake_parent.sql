@@ -4,6 +4,8 @@
 -- UNDECIDED, or BUSY if the parent is locked, and _advance_groups leaves a row in group_check. Maintenance then calls this function again,
 -- which leaves the parent in step_check for _sweep_steps to examine once it is not running. So a child is not missed if it ends after the
 -- parent's handler has begun to wait, but before its worker has suspended it with a snooze.
+--
+-- If the group belongs to no step, a call from maintenance deletes the group's rows. The parameters and woken are as in _decide_group.
 create or replace function pgqueue._wake_parent(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record

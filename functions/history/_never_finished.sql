@@ -1,5 +1,6 @@
--- Whether a namespace is known to have nothing to archive or count, because none of its tasks has ever finished. Maintenance visits every
--- namespace, and takes no lock for archiving if this is true. It reads at most 1000 tasks, and returns false if there may be more.
+-- Whether a namespace is known to have nothing to archive or count, because none of its tasks has ever finished. Maintenance, which visits
+-- every namespace, then does not need to lock the archiving job. This function reads at most 1000 tasks, and returns false if there may be
+-- more.
 create or replace function pgqueue._never_finished(p_namespace text)
 returns boolean
 language plpgsql

@@ -18,8 +18,8 @@ begin
 			and t.lease_number = coalesce(p_lease_number, t.lease_number)
 		for no key update;
 		exit when found;
-		-- The locking query finds no row if the task moved to the other partition while the query waited for its lock. So try again if the
-		-- task still matches.
+		-- The locking query finds no row if the task moved between task_live and task_history while the query waited for its lock. So try
+		-- again if the task still matches.
 		perform from pgqueue.task t
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
 			and t.lease_number = coalesce(p_lease_number, t.lease_number);

@@ -1,6 +1,6 @@
 -- Hashes a request. Two requests with one window key count as the same if their fingerprints are equal. The start time is hashed as it was
--- given: run_after as an instant, and delay as a duration. Windows store the result, so a change to this function must keep the hash of
--- every request that an earlier version accepted.
+-- given: run_after as an instant, and delay as a duration. The hash is stored in unique_window, so a change to this function must keep the
+-- hash of every request that an earlier version accepted.
 --
 -- The policy (attempts, backoff, timeout, lease, expiry) is left out, because a difference there is reported as policy_drift and is not a
 -- conflict. The trace context in the metadata is left out too, because it differs each time a request is repeated.

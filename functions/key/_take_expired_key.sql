@@ -5,8 +5,9 @@
 -- running: an expired task with this key whose attempt may still be running, or null. The new task follows it, so that the two do not
 -- overlap.
 --
--- An expired READY task gives up the key permanently. Its due time is moved to its expiry. A claim that read the clock before the expiry
--- then sees the task as not yet due, and cannot start it either. As in _supersede, a task whose row is locked is treated as running.
+-- An expired READY task gives up the key permanently. A concurrent claim that read the clock before the expiry could still start that task,
+-- so this function postpones the task's run_after to its expiry, and the claim sees it as not yet due. If another transaction has locked
+-- the task's row, the task is treated as running instead, as in _supersede.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
 returns record

@@ -1,5 +1,6 @@
 -- Acquires active keys for the given task IDs, and returns the IDs that got theirs. An ID gets a key that is new or whose holder is settled
--- or deleted. If several IDs have the same key, the lowest gets it. p_wanted: for each ID, whether it needs its key; null for all.
+-- or deleted, unless another pending task inherits the key (see _transfer_key). If several IDs have the same key, the lowest gets it.
+-- p_wanted: for each ID, whether it needs its key; null for all.
 --
 -- One statement inserts or locks the row of every wanted key, in byte order. So concurrent calls cannot deadlock, even if rows are being
 -- inserted and deleted. The rows stay locked, so the rest of the transaction never has to wait for these keys.
@@ -27,7 +28,7 @@ begin
 	with taken as (
 		insert into pgqueue.unique_lock as l (namespace, key, task_id)
 		select p_namespace, i.key, i.id from unnest(v_keys, v_ids) i (key, id) order by i.key
-		-- The WHERE condition is always false, so an existing row is locked but not updated.
+		-- None of these IDs holds its key yet, so the WHERE condition is false, and an existing row is locked but not updated.
 		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id
 		returning l.task_id
 	)

@@ -1,6 +1,6 @@
 -- Transfers an active key from a holder that is settled or deleted. unique_lock.beside lists other tasks with this key, such as a running
--- task whose LATEST follower took the key. The first of them that is pending inherits it. If there is none, p_task_id gets the key, and if
--- p_task_id is null, the row keeps its holder.
+-- task whose LATEST follower took the key. The first pending task in that list inherits the key. If there is none, p_task_id gets the key,
+-- and if p_task_id is null, the row keeps its holder.
 -- Returns true if p_task_id has the key. False means that another task inherited it, or that the key or its holder changed concurrently.
 -- The caller must then read the key again.
 --

@@ -1,4 +1,5 @@
--- Hashes a window key to its key in unique_window. Returns null for a null key. See _lock_key.
+-- Hashes a task name and a window key to the value of unique_window.key. Returns null if the window key is null. _lock_key explains the
+-- separator U+0002.
 create or replace function pgqueue._window_key(p_task_name text, p_window_key text)
 returns uuid
 language sql

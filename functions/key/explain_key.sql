@@ -28,7 +28,8 @@ begin
 			t.expires_at as task_expires_at
 		into v_row
 		from (
-			-- A free key usually has no row, and no index leads to its last task. So search only the newest 5000 tasks for it.
+			-- A free key usually has no row in unique_lock. Then search for the last task that had the key, but only among the newest 5000
+			-- tasks, because no index finds a task by its key.
 			select coalesce(
 				(select u.task_id from pgqueue.unique_lock u where u.namespace = v_namespace and u.key = v_lock),
 				(

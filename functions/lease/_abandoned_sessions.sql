@@ -3,8 +3,8 @@
 -- also check the lost leases that were closed in the last hour, which takes a scan of the namespace's closed leases.
 --
 -- Only transactions that are at least half a lease length old count. Workers send a heartbeat every third of that length, so a frozen
--- worker's transaction began at most a third of a lease length after the last heartbeat. It is therefore old enough by the time the lease
--- expires.
+-- worker's transaction began at most a third of a lease length after the last heartbeat. When the lease expires, that transaction is
+-- therefore at least two thirds of a lease length old.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -14,8 +14,9 @@ declare
 	v_ids uuid[];
 	v_lengths interval[];
 begin
-	-- _end_lease may have set length to 0, in which case lost_at - renewed_at gives the original length. A lease has neither expires_at nor
-	-- lost_at if its worker closed it while one of its tasks was locked. It then counts as lost a minute after its last heartbeat.
+	-- _end_lease may have set lease.length to 0, in which case lost_at - renewed_at gives the original length. A lease is left without
+	-- expires_at, lost_at and closed_at if its worker called close_lease while one of its tasks was locked. Such a lease counts as lost a
+	-- minute after its last heartbeat.
 	select array_agg(l.id), array_agg(greatest(l.length, l.lost_at - l.renewed_at)) into v_ids, v_lengths
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.closed_at is null

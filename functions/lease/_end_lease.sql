@@ -2,10 +2,10 @@
 --
 --   open     expires_at is set.
 --   ended    expires_at is null. It cannot be renewed or start a claim, but a claim in progress may still commit.
---   fenced   length is also 0. The row was locked FOR UPDATE, so every claim under it had finished.
+--   fenced   lease.length is also 0. The row was locked FOR UPDATE, so every claim under it had finished.
 --   closed   closed_at is set. No task runs under it, and reap_lost no longer visits it.
 --
--- It deletes a closed lease if nothing needs the row any more (see _unused_leases).
+-- The function also deletes the lease once it is closed, if nothing needs the row any more (see _unused_leases).
 --
 -- A claim locks the lease's row but does not update it. So if a claim commits after this transaction's snapshot, locking the row here
 -- raises no serialization failure, and the claim's tasks would be overlooked. Above READ COMMITTED, a lease is therefore closed only if it

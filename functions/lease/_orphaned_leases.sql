@@ -2,8 +2,9 @@
 -- such tasks. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The table lease is not changed.
 --
 -- The search reads task_lease_idx only in the gaps between the IDs of unclosed leases, and stops after 5000 tasks. Those gaps are empty
--- once the closed leases' tasks are archived. Under an old snapshot, they can hold many dead index entries. So if a search reads over 2000
--- entries and finds no running task, it updates the row 'orphans' in chore, which makes calls in the next minute skip the search.
+-- once the closed leases' tasks are archived. Under an old snapshot, the gaps can still hold many dead index entries. So if a search reads
+-- over 2000 entries and finds no running task, the function sets chore.due_at of the job 'orphans' a minute ahead. Until then, calls skip
+-- the search and return no rows.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

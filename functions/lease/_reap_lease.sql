@@ -36,7 +36,8 @@ begin
 		end loop;
 	end if;
 	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
-		-- If tasks were reclaimed, force the end: the worker's next heartbeat must fail, even if the worker is stalled in a claim now.
+		-- If tasks were reclaimed, the worker's next heartbeat must fail. So pass p_force, which ends the lease even if the worker is
+		-- stalled in a claim now.
 		begin
 			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then

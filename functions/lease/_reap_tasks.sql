@@ -6,9 +6,9 @@
 -- further crash sets the limit to a quarter of the number of reclaimed tasks that were already suspects. If the task has only one attempt
 -- left, the limit is 1. So the task that causes the crashes eventually runs and fails without other suspects.
 --
--- For the tasks of a batch handler, every crash, including the first, sets the limit to a quarter of the number of such tasks or of the
--- previous limit, whichever is lower. The lost attempt does not count against such a task (it is refunded) unless its limit was already 1.
--- Each refund lowers the task's limit, so refunds cannot repeat forever.
+-- The lost attempt of a batch handler's task is refunded (it does not count), unless the task's limit was already 1. Every refund, even
+-- after a first crash, sets the limit to a quarter of the smaller of two numbers: the task's previous limit, and the number of reclaimed
+-- tasks that get a refund. So the limit falls each time, and refunds cannot repeat forever.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]
 language plpgsql

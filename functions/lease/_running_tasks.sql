@@ -1,4 +1,4 @@
--- The running tasks of a lease, in ID order.
+-- Returns the IDs of a lease's running tasks in ascending order, or an empty array if it has none.
 create or replace function pgqueue._running_tasks(p_namespace text, p_lease_id uuid)
 returns uuid[]
 language plpgsql

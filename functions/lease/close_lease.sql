@@ -33,8 +33,8 @@ begin
 		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
 	end if;
-	-- The lease stays open while a task in keep is running. Above READ COMMITTED, the snapshot may miss the claim of such a task, so the
-	-- lease stays open whenever keep is not empty.
+	-- End the lease unless a task listed in v_keep is still running. Above READ COMMITTED, the snapshot may miss the claim of such a task,
+	-- so there the lease is ended only if v_keep is empty.
 	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')
 		and not v_keep && pgqueue._running_tasks(v_namespace, close_lease.lease_id) then
 		perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now, 'infinity', true);

@@ -40,7 +40,8 @@ begin
 	) t;
 	if v_ids is not null then
 		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
-		-- Idle workers are notified even if this one had turned notifications off.
+		-- Notify the tasks' queues unconditionally, because the calling worker may have turned their notifications off (see _set_polling).
+		-- The payload '*' wakes the workers that serve all queues.
 		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken || v_queues || array['*']) q;
 	end if;
 	if v_lock_timeout is not null then
