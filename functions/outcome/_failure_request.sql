@@ -1,6 +1,7 @@
--- Builds the enqueue request for a failure task of type p_task_name, with the payload and metadata of the failed task p_failed_id.
--- steps: the failed task's steps (see _step_results).
--- error: null, or why the type rejects the payload. The request is then built without the type's resource keys and fairness key, which
+-- Builds the enqueue request for a failure task of type p_task_name, with the payload and metadata of the failed task p_failed_id. The
+-- request also has the failed task's fairness key, unless the type declares a fairness key itself. The other OUT parameters are:
+-- `steps`: the failed task's steps (see _step_results).
+-- `error`: null, or why the type rejects the payload. The request is then built without the type's resource keys and fairness key, which
 -- depend on the payload.
 --
 -- The first query below lists the settings of the type that apply to a failure task. The type's active, window and sequence keys are

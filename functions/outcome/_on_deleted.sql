@@ -1,8 +1,8 @@
--- Cleans up after deleted tasks: copies their outcomes to groups and windows, and deletes their dependent rows. Every statement that
--- deletes tasks must pass them here. Call it in a later statement than the delete, so that it sees the group memberships that were
--- committed until then (see _pin_tasks).
--- p_attempted: the IDs of the deleted tasks that may have rows in attempt, task_copy or signal. A task that has only signals may be omitted
--- if it has a row in step_check, because _sweep_steps then deletes the signals.
+-- Cleans up after deleted tasks: copies their outcomes to the group_member and unique_window rows that refer to them, and deletes their
+-- dependent rows. Every statement that deletes tasks must pass them here. Call this function in a later statement than the delete, so that
+-- it also sees the group memberships that were committed while the delete ran (see _pin_tasks).
+-- p_attempted: the IDs of the deleted tasks that may have rows in the tables `attempt`, `task_copy` or `signal`. A task that has only
+-- signals may be omitted if it has a row in step_check, because _sweep_steps then deletes the signals.
 create or replace function pgqueue._on_deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
 returns void
 language plpgsql
@@ -53,8 +53,8 @@ begin
 			select k.row_id, d.status
 			from unnest(p_tasks) d
 			cross join lateral (
-				-- Skip a locked window: another transaction is deleting it or giving it to a new task, so it does not need the deleted
-				-- task's status.
+				-- Skip a locked window: another transaction is deleting it or giving it to a new task, so the window no longer needs the
+				-- deleted task's status.
 				select o.ctid as row_id from pgqueue.unique_window o
 				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
 					and o.task_id <> '00000000-0000-0000-0000-000000000000'

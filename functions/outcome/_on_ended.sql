@@ -24,8 +24,9 @@ begin
 	into v_active_keys, v_limited_tasks, v_members
 	from unnest(p_tasks) e;
 	if v_active_keys > 0 then
-		-- Delete the rows of the active keys that still point to these tasks. This is only cleanup, because a key whose task is settled
-		-- counts as free. So a locked row is skipped, and left to the next enqueue or release_stale.
+		-- Delete the unique_lock rows that still point to these tasks. This is only cleanup, because a key whose task is settled counts as
+		-- free. So a locked row is skipped, and left to the next enqueue or release_stale. A row that lists other tasks with the same key
+		-- (l.beside) is left to _hand_over_keys.
 		with held as materialized (
 			select h.row_id
 			from unnest(p_tasks) e

@@ -1,11 +1,16 @@
 -- Makes a FAILED, LOST or DISCARDED task READY again, and is the only function that does. It reacquires the active key, withdraws the
 -- failure task, rejoins the sequence and keeps the task's dependencies. The caller must then call _advance_groups. Returns the task's ID
--- and who holds its key, or null if the task cannot be revived.
+-- and who holds its active key, or null if the task cannot be revived.
 --
--- p_cause: RETRIED if an operator retries this task. For a task that was discarded because a member of its group did not succeed, MEMBER
--- RETRIED if an operator retried that member, or else MEMBER SUCCEEDED. MEMBER SUCCEEDED involves no operator, so it does not revive the
--- task if a newer task holds its key. p_ignore_members, p_ignore_failure_task, p_ignore_expiry: the options of retry. Without the last two,
--- a task is not revived if its failure task has started or it has expired.
+-- p_cause is one of:
+-- - 'RETRIED': an operator retries this task.
+-- - 'MEMBER RETRIED': the task was discarded because a member of its group did not succeed, and an operator has now retried that member.
+-- - 'MEMBER SUCCEEDED': the task was discarded for the same reason, and the member has since succeeded or is pending again. No operator is
+--   involved, so the task is not revived if a newer task holds its active key.
+--
+-- p_ignore_members, p_ignore_failure_task, p_ignore_expiry: the options of the public function `retry`. A task is not revived if it has
+-- expired (unless p_ignore_expiry), if its failure task may have run (unless p_ignore_failure_task), or if its failure task is running. For
+-- 'RETRIED', these three cases raise an error instead of returning null.
 create or replace function pgqueue._revive(
 	p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
 	p_ignore_failure_task boolean default false, p_ignore_expiry boolean default false)
@@ -55,8 +60,9 @@ begin
 		return null;
 	elsif (case when p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then true
 			else not pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
-		-- The task stays DISCARDED, because a newer task holds its key or its failure task may have run. Remove its wait for the group's
-		-- members, so that _revive_dependent does not revive it later, for example once the key is free.
+		-- The task stays DISCARDED, because a newer task holds its active key ('MEMBER SUCCEEDED' only) or its failure task may have run.
+		-- Remove the task's wait for its group's members, so that _revive_dependent does not revive it later, for example once the key is
+		-- free.
 		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
 		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
 		return null;

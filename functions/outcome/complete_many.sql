@@ -48,7 +48,8 @@ begin
 	with item as materialized (
 		select c.row_id, u.lease_number, u.result
 		from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)
-		-- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
+		-- LIMIT 1 keeps the planner from turning the subquery into a join, so each task is looked up by index even if the table has no
+		-- statistics yet.
 		cross join lateral (select t.ctid as row_id from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
 		where pgqueue._size_error('result', u.result) is null
 		order by u.id -- every batch outcome locks in this order, to prevent deadlocks

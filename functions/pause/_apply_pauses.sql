@@ -7,8 +7,9 @@ coalesce(
 					where p.namespace = p_namespace and p.key = {{ . }}.fairness_key and p.kind = 'fairness' limit 1))
 {{- end -}}
 
-{{- /* Whether a READY task's wait reason disagrees with the table pause. Null while the task waits for another task, a group or its
-	turn in a sequence, because pauses are applied only after that wait. The template's argument is the task's table alias. */ -}}
+{{- /* Whether a READY task's wait reason is out of date: it does not name the pause that applies to the task, or names a pause although
+	none applies. Null while the task waits for another task, a group or its turn in a sequence, because pauses are applied only after
+	that wait. The template's argument is the task's table alias. */ -}}
 {{- define "pause is outdated" -}}
 case when {{ . }}.status = 'READY' and pgqueue._checked_by_claims({{ . }}.waits_for) is not false then
 			case when pgqueue._is_wait({{ . }}.waits_for,

@@ -1,4 +1,5 @@
--- Validates the target of pause_tasks or resume_tasks, and returns its value for pause.kind.
+-- Validates the arguments of pause_tasks or resume_tasks, which must name either one task type or one fairness key, and raises an error if
+-- they are invalid. Returns the matching value of the column pause.kind: 'type' or 'fairness'.
 create or replace function pgqueue._pause_kind(p_namespace text, p_task_name text, p_fairness_key text)
 returns text
 language plpgsql

@@ -11,7 +11,7 @@ begin
 		cross join lateral (
 			select o.id from pgqueue.task_live o
 			where o.namespace = p_namespace and o.waits_for = r.reason
-			order by o.queue, o.priority desc, o.run_after, o.id -- this order forces task_wait_idx
+			order by o.queue, o.priority desc, o.run_after, o.id -- makes the planner use task_wait_idx, which has this order
 			limit p_limit
 		) t
 		limit p_limit);

@@ -1,6 +1,6 @@
--- Of the tasks just claimed (p_tasks), unclaims those whose type or fairness key is paused, and blocks them until the pause ends.
--- tasks: the tasks that stay claimed. woken: the queues to notify, because it woke tasks there that were waiting for the unclaimed tasks'
--- resource keys.
+-- Of the tasks just claimed (p_tasks), unclaims those whose type or fairness key is paused, and blocks them until the pause ends. It then
+-- wakes other tasks that wait for the unclaimed tasks' resource keys.
+-- tasks: the tasks that stay claimed. woken: the queues of the woken tasks, which the caller must notify.
 create or replace function pgqueue._unclaim_paused(
 	p_namespace text, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out woken text[])
 returns record

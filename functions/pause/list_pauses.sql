@@ -26,7 +26,7 @@ begin
 			from (
 				select from pgqueue.task_live t
 				where t.namespace = v_namespace and t.waits_for = pgqueue._pause_wait(p.kind, p.key)
-				order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
+				order by t.queue, t.priority desc, t.run_after, t.id -- makes the planner use task_wait_idx, which has this order
 				limit 10000
 			) w)
 	from pgqueue.pause p

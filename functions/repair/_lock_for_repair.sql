@@ -22,8 +22,8 @@ begin
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
-	-- Write a new row version, so that a transaction whose snapshot predates the repair cannot claim the task. A non-null generation also
-	-- tells _complete_and_delete that the task may have rows in other tables to delete.
+	-- Write a new row version. Above READ COMMITTED, a transaction whose snapshot predates the repair then cannot lock the row, and so
+	-- cannot claim the task. A non-null t.generation also tells _complete_and_delete that the task may have rows in other tables to delete.
 	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end

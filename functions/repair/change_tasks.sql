@@ -1,4 +1,5 @@
-{{- /* The reason to skip the task row o, which is 'unchanged' if it already has the new values. Null if it is to be changed. */ -}}
+{{- /* Why the task with the table alias o is not to be changed, or null if it is. The result is the reason that change_tasks reports for a
+	SKIPPED task, or 'unchanged' if the task already has the new values. v_due is the new start time, or null if none is given. */ -}}
 {{- $obstacle := `case
 				when o.status = 'RUNNING' then 'running'
 				when o.status = 'SUCCESSFUL' or o.status <> 'READY' and v_due is not null then 'finished'
@@ -51,9 +52,9 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- First pass the finished tasks to _reopen, which moves archived ones back to task_live and updates the statistics. This must precede a
-	-- change of queue, so that each outcome is counted under the queue in which it happened, and the task is subtracted from that queue's
-	-- count of archived tasks.
+	-- Call _reopen for the finished tasks that will be changed, which are none if a start time (v_due) is given. _reopen moves an archived
+	-- task back to task_live and updates the statistics. It must run before the queue changes, so that each outcome is counted under the
+	-- queue in which it happened, and an archived task is subtracted from that queue's count of archived tasks.
 	v_settled := array(
 		select t.id
 		from unnest(v_ids) i (id)

@@ -37,8 +37,8 @@ begin
 			limit 1
 			for no key update skip locked
 		) l);
-	-- Only move the deadline. As after any deadline, the timeout is recorded when the handler next runs, so a signal that is being
-	-- committed now is still received.
+	-- Set the deadline of each waiting step to now, but do not mark the step TIMED_OUT. As after any deadline, the timeout is recorded when
+	-- the handler next runs, so a signal that another transaction is about to commit is still received.
 	with ended as (
 		update pgqueue.step e
 		set deadline = v_now

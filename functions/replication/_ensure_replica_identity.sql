@@ -12,8 +12,9 @@ begin
 	if not exists (select from pgqueue._root_publications()) then
 		return true;
 	end if;
-	-- Leave the table unchanged on Citus, and if a publication has a column list for it: with FULL, PostgreSQL would then reject every
-	-- update. diagnose reports the missing replica identity.
+	-- Leave task_live unchanged on Citus. Also leave it unchanged if a publication has a column list for task_live or its parent table,
+	-- because PostgreSQL rejects every update of a table that has both a column list and the identity FULL. The function `diagnose` reports
+	-- the missing replica identity.
 	if pgqueue._distributed()
 		or exists (select from pgqueue._publication_limits() l where l.listed is not null and l.id::text ~ '\.task(_live)?$') then
 		return true;

@@ -9,8 +9,9 @@ language plpgsql
 volatile
 as $$
 declare
-	-- Claims find new tasks by the time in their IDs or by requeued_at. If the IDs were generated more than 250 ms ago, as when the batch
-	-- has waited for a key, claims could miss the tasks by their IDs, so set requeued_at.
+	-- A claim that starts from a saved position finds newly arrived tasks through the timestamp in their IDs, or through requeued_at (see
+	-- _add_arrivals). It could miss tasks whose IDs were generated more than 250 ms ago, as when the batch has waited for a key. So set
+	-- requeued_at in that case.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,

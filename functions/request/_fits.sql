@@ -1,6 +1,6 @@
--- Whether the text form of a JSON value has at most p_max_bytes; null for a null value. If its binary form has up to 4000 bytes, it is
--- simply converted to text, which is cheaper than calling _size_error. A larger value goes to _size_error, which guards against numbers
--- that are short in binary but huge as text, such as 1e100000.
+-- Whether the text form of a JSON value has at most p_max_bytes. Returns null if p_value is SQL NULL. A value whose binary form has up to
+-- 4000 bytes is simply converted to text, which is cheaper than calling _size_error. A larger value goes to _size_error, which guards
+-- against numbers that are short in binary but huge as text, such as 1e100000.
 create or replace function pgqueue._fits(p_value jsonb, p_max_bytes integer)
 returns boolean
 language sql

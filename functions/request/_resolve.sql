@@ -9,7 +9,7 @@ is behind its own IF, and the checks here only decide whether to call _argument_
 declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	v_key text;
-	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
+	v_key_rules boolean; -- true if the request has options for which hashing r.active_key is not enough, so _resolve_keys must run
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]'
@@ -85,7 +85,7 @@ begin
 	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
-	if (r.refusal).error_code is null then -- checked first, so that no key is computed from an oversized payload
+	if (r.refusal).error_code is null then -- skip an invalid request, so that no key is computed from an oversized payload
 		r := pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
 end;

@@ -35,8 +35,9 @@ begin
 		r.window_length := y.window_length;
 		r.window_key_only := coalesce(r.window_key_only, y.window_key_only);
 	end if;
-	-- Derive the active key from the whole payload if the type's selector is '$'. If there is no active key, also derive one for BY_PAYLOAD
-	-- and for a unique enqueue. A unique enqueue that has a window key gets a derived active key only if the caller passed LATEST.
+	-- Derive the active key from the whole payload if the type's selector is '$'. Also derive it if the request has no active key, and
+	-- either the caller passed on_duplicate BY_PAYLOAD or the request is a unique enqueue (r."unique", as from enqueue_unique). A unique
+	-- enqueue that has a window key gets a derived active key only if the caller passed BY_PAYLOAD or LATEST.
 	if v_derive or r.active_key is null
 		and (p_given_on_duplicate = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_given_on_duplicate = 'LATEST')) then
 		v_derived := pgqueue._derived_key(p_namespace, r.task_name, r.queue, r.payload);

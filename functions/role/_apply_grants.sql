@@ -20,7 +20,7 @@ begin
 		select r.rolname
 		from pg_roles r
 		where r.rolname = coalesce(p_role_name, r.rolname) and exists (select from pgqueue._grants() g where g.role_name = r.rolname)
-		order by r.rolname -- so that equal databases have equal dumps
+		order by r.rolname -- pg_dump lists privileges in the order of granting, so a fixed order keeps dumps comparable
 	loop
 		execute format('grant usage on schema pgqueue to %I', v_role);
 		for v_name in

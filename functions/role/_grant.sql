@@ -1,5 +1,6 @@
--- Records a grant in role_grant and the audit log, and applies its privileges. The role name comes from the caller, so it is quoted in
--- every dynamic command.
+-- Records a grant in role_grant and, if it is new, in the audit log. It then gives the role its privileges with _apply_grants. A null
+-- p_namespace means all namespaces, and is stored as ''. The role name is untrusted input, so _apply_grants quotes it in every dynamic
+-- command.
 create or replace function pgqueue._grant(p_role_name text, p_kind pgqueue.role_kind, p_namespace text)
 returns void
 language plpgsql
