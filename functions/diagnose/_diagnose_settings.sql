@@ -1,4 +1,4 @@
--- Reports server and table settings that disable autovacuum or the statistics that it and diagnose rely on.
+-- Reports server and table settings that turn off autovacuum, or turn off statistics that autovacuum or pgqueue.diagnose needs.
 create or replace function pgqueue._diagnose_settings()
 returns setof pgqueue.finding
 language sql

@@ -1,5 +1,5 @@
 -- Reports what has kept vacuum from removing dead rows for ten minutes: open or prepared transactions, and standbys that use
--- hot_standby_feedback, with or without a replication slot. If it is unknown when a snapshot was taken, it is reported once it is a million
+-- hot_standby_feedback, with or without a replication slot. A snapshot whose start time is unknown is reported once it is a million
 -- transactions old.
 create or replace function pgqueue._diagnose_snapshots(p_now timestamptz)
 returns setof pgqueue.finding

@@ -7,7 +7,9 @@ language plpgsql
 stable
 as $$
 declare
-	v_substituted constant boolean := exists ( -- whether a substitute has replaced a stalled session (see _lock_job)
+	-- Whether, in about the last minute, another session has run the wake_step job in place of a stalled session. Such a substitute uses a
+	-- row of pgqueue.chore named "wake 2", "wake 3" or "wake 4" (see _lock_job).
+	v_substituted constant boolean := exists (
 		select from pgqueue.chore c where c.namespace = p_namespace and c.name like 'wake %' and c.due_at > p_now - interval '1 minute');
 begin
 	return query

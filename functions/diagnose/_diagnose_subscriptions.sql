@@ -20,7 +20,8 @@ begin
 	if not found then
 		return;
 	end if;
-	-- In the states i (initialize) and d (copying data), the initial copy has not committed.
+	-- Visit the queue's tables that are not subscribed to, and those whose initial copy has not committed, which is the case while
+	-- srsubstate is 'i' (initialize) or 'd' (copying data).
 	for v_table in
 		select t.id, t.id::text as name, r.srrelid is null as missing
 		from pgqueue._queue_tables() t

@@ -1,7 +1,7 @@
 -- Reports any database whose oldest transaction ID is 1.5 billion transactions old, and the tables of this database that have reached 80%
--- of the age at which autovacuum is forced to freeze them. By default, an ordinary vacuum freezes a table from 75% of that age, so these
--- tables have not been vacuumed since then. The check of tables omits shared catalogs: they are small, and only a superuser can vacuum
--- them.
+-- of the age at which autovacuum is forced to freeze them. By default, an ordinary vacuum freezes a table from 75% of that age, so a
+-- reported table has not been vacuumed since it passed 75%. The check of tables omits shared catalogs: they are small, and only a superuser
+-- can vacuum them.
 create or replace function pgqueue._diagnose_wraparound()
 returns setof pgqueue.finding
 language sql

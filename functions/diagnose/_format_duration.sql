@@ -1,4 +1,5 @@
--- Formats a duration for a message, in the largest unit that fits at least twice.
+-- Formats a duration for a message, as a whole number of days, hours, minutes or seconds, rounded down. It uses the largest unit that gives
+-- a number of at least 2, or else seconds.
 create or replace function pgqueue._format_duration(p_span interval)
 returns text
 language sql

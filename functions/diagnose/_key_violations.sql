@@ -15,7 +15,8 @@ begin
 	) l on true
 	where t.namespace = p_namespace and t.status in ('READY', 'RUNNING') and t.lock_key is not null
 		and (t.id = any (l.task_id || l.beside)) is not true
-		-- An expired task gives up its key (_take_expired_key).
+		-- Exempt a READY task that has expired, or will have by its due time. An enqueue may take an expired task's active key while that
+		-- task is still READY (see _take_expired_key).
 		and not (t.status = 'READY' and pgqueue._past_expiry(t.expires_at, greatest(p_now, t.run_after)))
 	union all
 	select p_namespace, 'a key points to a task that was enqueued under it', t.id,

@@ -1,5 +1,6 @@
--- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it. It
--- checks up to p_keys keys, and returns nothing unless wake_step has run recently and got through all keys that have waiting tasks.
+-- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it. The
+-- function checks up to p_keys keys, and skips keys with a rate limit or a reserved slot. It returns nothing unless wake_step has recently
+-- finished a pass over all keys that have waiting tasks.
 -- free_since: when the key's last holder finished.
 -- A task is omitted if its queue has due, claimable tasks, because one of those may have been woken for the key, and be waiting for a
 -- worker to claim it.

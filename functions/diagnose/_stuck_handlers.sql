@@ -1,6 +1,6 @@
 -- Returns the tasks of live workers that are still RUNNING after their timeout or cancellation. No index separates running from finished
--- tasks, so it reads the tasks that workers have passed to report_stuck, plus a bounded sample of each lease's tasks, because not every
--- worker calls that function. With p_thorough, it reads all tasks of each lease.
+-- tasks, so reading all tasks of a lease is expensive, and is done only with p_thorough. Otherwise the function reads the tasks that
+-- workers have passed to report_stuck, plus a bounded sample of each lease's tasks, because not every worker calls report_stuck.
 create or replace function pgqueue._stuck_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
 returns setof pgqueue.stuck_handler
 language plpgsql
@@ -44,7 +44,8 @@ begin
 		select e.cause, e.since
 		from (values
 			('timeout', t.started_at + (t.policy ->> 'timeout')::bigint * interval '1 millisecond', interval '0'),
-			-- A worker learns of a cancellation only at its next heartbeat, so allow it one lease length.
+			-- A worker learns of a cancellation only at its next heartbeat, so the handler gets one lease length (l.length) longer to stop
+			-- than after a timeout.
 			('cancellation', t.cancel_requested_at, l.length)) e (cause, since, notice)
 		where e.since + case when t.id = any (l.stuck_task_ids) then interval '0' else e.notice + interval '5 seconds' end <= p_now
 		order by e.since

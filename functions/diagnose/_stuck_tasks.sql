@@ -1,5 +1,5 @@
--- Returns due tasks that still wait although all members of their group have ended, or the task that they follow under LATEST (their
--- predecessor) has. p_limit: see _dependent_tasks.
+-- Returns due tasks that still wait although what they wait for has ended: either all members of their group, or their predecessor (the
+-- task that they follow under LATEST). p_limit: see _dependent_tasks.
 -- overdue: if true, maintenance would unblock the task, but is stalled or not running. If false, maintenance has missed the task, which is
 -- a bug.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)

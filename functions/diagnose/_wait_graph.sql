@@ -1,5 +1,6 @@
--- Builds the graph of waiting tasks for _wait_cycles. ids: its nodes. sources, targets: its edges, from a task to one that it waits for.
--- p_limit bounds the tasks and dependencies that it reads; null reads all.
+-- Builds the graph of waiting tasks for _wait_cycles.
+-- ids: the task IDs that are the graph's nodes. sources, targets: its edges, where the task sources[i] waits for the task targets[i].
+-- p_limit: bounds the number of tasks and dependencies that the function reads. Null means no bound.
 --
 -- The tasks of a sequence cannot form a cycle by themselves. So a task that waits only for its turn in a sequence is a node only if another
 -- task waits for it. Each node in a sequence gets an edge to the nearest earlier node of that sequence.

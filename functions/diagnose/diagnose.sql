@@ -22,11 +22,14 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	elsif v_database then
-		v_namespace := pgqueue._authorized('diagnose', null, null); -- these checks need a grant for all namespaces
+		-- The checks of the database and server need a grant for all namespaces. This call raises an error if the caller has none.
+		v_namespace := pgqueue._authorized('diagnose', null, null);
 		v_found := array(select f from pgqueue._diagnose_nodes() f);
 	end if;
 	if v_only is null and exists (select from unnest(v_found) f where f.severity = 'CRITICAL') then
-		return query select f.* from unnest(v_found) f; -- listing the namespaces needs every node
+		-- _diagnose_nodes has found a critical problem with a Citus node. Return only its findings, because listing all namespaces, as the
+		-- loop below does, needs every node to work.
+		return query select f.* from unnest(v_found) f;
 		return;
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop

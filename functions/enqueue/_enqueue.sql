@@ -4,9 +4,11 @@
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
 -- lock_timeout, with wait => false), it calls _guarded_enqueue, which calls this function again, inside an exception block and with
--- p_guarded set. In that call, p_fixed_snapshot is true if the isolation level is above READ COMMITTED, where reads may be out of date.
+-- p_guarded set. In that second call, p_fixed_snapshot is true if the isolation level is above READ COMMITTED, where reads may be out of
+-- date. A call on a standby also goes to _guarded_enqueue, which raises an error.
 --
--- PL/pgSQL compiles each expression again in every transaction that reaches it, so measure changes with bench/instructions.
+-- PL/pgSQL compiles each expression again in every transaction that reaches it, so even a simple expression added here can slow down every
+-- enqueue. Measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(
 	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_fixed_snapshot boolean default false)
 returns pgqueue.receipt
@@ -87,7 +89,7 @@ begin
 
 	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited. An ID contains its
 	-- creation time, so generate the ID now if there is none yet, or if it was generated at least a millisecond ago. A preassigned
-	-- r.task_id is kept.
+	-- r.task_id is kept. If this call has already taken keys (v_id_time is set), update their rows with the new ID and time.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -98,7 +100,9 @@ begin
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
 		if r.sequence_key is not null then
 			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
-			if pgqueue._now() - v_now >= interval '1 millisecond' then -- the lock may have waited for another producer
+			-- _lock_sequences may have waited for another producer. If a millisecond has passed, renew the time, the ID and the keys' rows
+			-- as above.
+			if pgqueue._now() - v_now >= interval '1 millisecond' then
 				v_now := pgqueue._now();
 				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
 				perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);

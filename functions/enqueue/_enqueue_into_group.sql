@@ -23,8 +23,8 @@ begin
 		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 	else
 		-- The group's task is in a sequence, so it cannot wait for a member that comes later in that sequence. Which task becomes the
-		-- member, and its position, are known only after the enqueue. If it does come later, raise the private error code PQP02 to roll the
-		-- enqueue back.
+		-- member, and its position, are known only after the enqueue. If the member does come later, raise the private error code PQP02 to
+		-- roll the enqueue back.
 		begin
 			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 			v_error_receipt := pgqueue._sequence_cycle_error(p_namespace, v_group, array[v_receipt]);

@@ -1,7 +1,8 @@
 -- Calls _enqueue in an exception block and returns its receipt. It is used where a concurrent transaction can make _enqueue fail: a key
 -- that changed after the snapshot at REPEATABLE READ or SERIALIZABLE, and a lock wait that exceeds lock_timeout or that p_wait forbids. The
--- block rolls back the call's writes and the error is returned in the receipt, so the caller's transaction stays usable. If the key's
--- holder has changed but _fresh_read finds that it still holds the key, the holder's receipt is returned instead of the error.
+-- block rolls back the call's writes and the error is returned in the receipt, so the caller's transaction stays usable. If the task that
+-- holds the active key was updated after the snapshot, but _fresh_read finds that the same task still holds the key, that task's receipt is
+-- returned instead of the error.
 create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql

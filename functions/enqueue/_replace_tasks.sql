@@ -2,7 +2,7 @@
 				else greatest(least(i.start, pgqueue._add_delay(t.created_at, i.at_most)), i.earliest) end` -}}
 -- Applies LATEST requests to the READY tasks that hold their active keys: overwrites their payloads and options, and deletes their saved
 -- steps. Returns the receipts of the replaced tasks, or null if there are none. It skips a holder that is not READY, has expired or is
--- locked. The keys are distinct, and the caller has locked their rows.
+-- locked. The requests' active keys must be distinct, and the caller must have locked their rows in unique_lock.
 -- p_generations: a new value of task.generation for each request. A task receives only the signals of its current generation, so signals
 -- sent for the old payload do not reach the handler of the new payload.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
@@ -54,9 +54,9 @@ begin
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
-			-- requeued_at tells claims that the task's entry in the claim index has moved. Keep it if the queue, priority, lane and due
-			-- time stay the same, so that the update is HOT. Always set it for a task that had an expiry: before this transaction commits,
-			-- claims may see the old expiry pass and move past the task's entry.
+			-- requeued_at tells claims that the task's entry in the claim index has moved. Leave requeued_at unchanged if the request gives
+			-- no start time and the queue, priority, lane and due time stay the same, so that the update is HOT. Always set it for a task
+			-- that had an expiry: before this transaction commits, claims may see the old expiry pass and move past the task's entry.
 			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))

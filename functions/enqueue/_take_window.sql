@@ -1,5 +1,6 @@
 -- For _enqueue: if the request's window is open, returns the receipt of the window's task or an error receipt (see _window_receipt).
 -- Otherwise it opens the window for p_task_id, by inserting or updating its row in unique_window, and returns null.
+-- p_fixed_snapshot: see _enqueue.
 create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql

@@ -1,6 +1,7 @@
 -- Returns the receipt for a request whose window is open, or null if the window is not open. The receipt is for the window's task, which
 -- may be settled or pruned. It is an error receipt if a different request opened the window (PQ001), if another task holds the request's
--- active key (PQ002), or if the window or the active key's holder changed after this transaction's snapshot (40001).
+-- active key (PQ002), or if the window or the active key's holder changed after this transaction's snapshot (40001). A request with
+-- window_key_only gets neither PQ001 nor PQ002, and a LATEST request never gets PQ002.
 -- p_state: the request's keys, as read by _key_states. p_fixed_snapshot: see _enqueue.
 create or replace function pgqueue._window_receipt(
 	p_namespace text, p_request pgqueue._request, p_state pgqueue._key_state, p_fixed_snapshot boolean)

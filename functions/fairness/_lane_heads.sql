@@ -1,6 +1,8 @@
--- Converts the ranges of a position into a start point for each lane of one queue and priority, for _lock_round. A start point has the due
--- time and ID from which to scan the lane, and the IDs of the tasks in the lane's single-task ranges. Its due time is infinity if the lane
--- has only single-task ranges. The timer lane and ranges that start after p_now are omitted. Returns null if p_ranges is null.
+-- For _lock_round: returns where to start reading each lane of one queue and priority. p_ranges: the index ranges of a saved claim position
+-- (see "Positions" in README.md). A range whose last_due is null is a single task.
+-- Each result has the due time and ID from which to scan its lane, and the IDs of the lane's single tasks. If the lane has only single
+-- tasks, the due time is infinity, so that the scan finds nothing. The timer lane and ranges that start after p_now are omitted. Returns
+-- null if p_ranges is null.
 create or replace function pgqueue._lane_heads(p_ranges pgqueue._claim_range[], p_queue text, p_priority integer, p_now timestamptz)
 returns pgqueue._lane_start[]
 language plpgsql

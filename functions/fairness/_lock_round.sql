@@ -16,6 +16,7 @@ coalesce(
 -- p_turns: how many turns each lane gets in this round.
 -- p_served: when resuming a lane's unfinished turn, the number of tasks already claimed in that turn. Otherwise 0.
 -- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
+-- p_task_names, p_suspect_floor: restrict which tasks may be claimed (see _claim_queue).
 --
 -- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
 -- lane, served: the new round-robin cursor: the lane of the last task, and how many tasks that lane has contributed in its current turn

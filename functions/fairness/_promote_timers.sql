@@ -13,7 +13,7 @@
 {{- end -}}
 -- Moves due tasks from the timer lane to the lanes of their fairness keys (see _lane), and returns their IDs, or null if it moved none.
 -- p_rotation: the claim's round-robin cursor, which also names the queue and priority. p_limit: how many tasks the claim still needs.
--- p_since: the due time at which to start reading the timer lane.
+-- p_since: the due time at which to start reading the timer lane. p_task_names, p_suspect_floor: see _claim_queue.
 --
 -- Moved tasks stay locked until the caller commits, and other claims cannot take them. So the function ranks the oldest p_limit + 100 due
 -- tasks in round-robin order, and moves only the first p_limit, which this claim could take. If the timer lane has more due tasks than were

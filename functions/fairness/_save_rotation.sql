@@ -1,6 +1,6 @@
--- Saves a round-robin cursor in the table rotation. The caller has reserved the cursor with _take_rotation. The cursor's row is updated, or
--- a row is inserted if the cursor is new or _prune_rotations has locked or deleted the old row. used_at, rounded to 50 ms, is part of the
--- primary key, so that a lookup under an old snapshot reads only the row versions of the last 50 ms.
+-- Saves a round-robin cursor in the table pgqueue.rotation. The caller has reserved the cursor with _take_rotation. The cursor's row is
+-- updated, or a row is inserted if the cursor is new or _prune_rotations has locked or deleted the old row. used_at, rounded to 50 ms, is
+-- part of the primary key, so that a lookup under an old snapshot reads only the row versions of the last 50 ms.
 create or replace function pgqueue._save_rotation(p_namespace text, p_rotation pgqueue.rotation, p_now timestamptz)
 returns void
 language plpgsql

@@ -1,9 +1,10 @@
 {{- /* A value of rotation.served that ends any lane's turn: a turn has as many tasks as the lane's weight, which is at most 100. */ -}}
 {{- define "turn complete" }}100{{ end -}}
 -- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
--- row of the table rotation, and says which lane was served last. Its used_at is null if it has not been saved yet.
+-- row of the table pgqueue.rotation, and says which lane was served last. If no such row exists, the result is a new cursor whose used_at
+-- is null.
 --
--- Concurrent claims use different cursors, which are numbered by the column slot. Each claim takes the lowest number that is not reserved.
+-- Concurrent claims use different cursors, which are numbered by rotation.slot. Each claim takes the lowest number that is not reserved.
 -- Each cursor cycles through all lanes, so the fairness keys get their shares however the claims are spread over the cursors. The
 -- reservation is an advisory lock, because even SKIP LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock
 -- keys per slot, which bounds the number of locks that a claim from many queues takes.
@@ -23,7 +24,9 @@ begin
 	if p_task_names is not null then
 		select coalesce(sum(hashtext(n)), 1) into v_hash from unnest(p_task_names) n;
 	end if;
-	if current_setting('citus.version', true) is not null then -- an advisory lock covers one node, so each node has its own cursors
+	if current_setting('citus.version', true) is not null then
+		-- On Citus, an advisory lock covers only one node, so nodes must not share cursors. Adding this server's start time to the hash
+		-- gives each node its own rows.
 		v_hash := v_hash + (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint;
 	end if;
 	select o.* into v_cursor

@@ -1,7 +1,7 @@
--- Makes each task of an enqueue_many call wait for the earlier items that its "after" names, by adding their tasks to its group. A REUSED
--- task gets no new members. It calls _mark_if_large for groups that may have become large, and asks maintenance to check the groups whose
--- members may all have finished already.
--- Raises an error if an item waits for a rejected item. p_receipts: the receipts of p_items, in the same order.
+-- Records the dependencies of an enqueue_many call. The field "after" of an item lists earlier items, whose tasks become members of the
+-- group that this item's task waits for. An item whose receipt is REUSED gets no new members. The function calls _mark_if_large for groups
+-- that may have become large, and asks maintenance to check the groups whose members may all have finished already. Raises an error if an
+-- item waits for a rejected item. p_receipts: the receipts of p_items, in the same order.
 create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

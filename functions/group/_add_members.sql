@@ -1,5 +1,6 @@
 -- Adds the tasks of these receipts to an open group. It skips error receipts and tasks that are already members. Raises an error if the
--- group is not open, or if it would wait for a task that comes after the group's own task in a sequence.
+-- group is not open, or if one of the tasks comes later in the same sequence than the task that waits for the group, because the two would
+-- wait for each other.
 create or replace function pgqueue._add_members(p_namespace text, p_group_id uuid, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

@@ -1,15 +1,15 @@
--- Records the current states of the tasks p_member_ids in group_member. It then calls _decide_group for the groups that this changes and
--- for those in p_group_ids. A group's task that is discarded or revived may be a member of other groups, so this repeats, one level of the
--- dependency graph at a time.
+-- Records the current states of the tasks p_member_ids in group_member. It then calls _decide_group for the groups in which a member's
+-- state changed, and for the groups in p_group_ids. A group's task that is discarded or revived may be a member of other groups, so this
+-- repeats, one level of the dependency graph at a time.
 --
 -- A call that leaves a group undecided may have missed a concurrent change, so it inserts a row in group_check, and maintenance decides the
 -- group again after the commit. If several transactions race, maintenance sees all their changes by the time it processes the row of the
 -- last one to commit. Maintenance itself needs no such row, because only one session runs it at a time.
 --
--- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (retry; p_group_ids has the retried task if it is blocked), MAINTENANCE,
--- or SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the stalled
--- session, so it does insert rows in group_check.
--- p_budget: how many memberships to process before leaving the rest to maintenance. Each level of the graph counts as 4 more.
+-- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (pgqueue.retry; p_group_ids has the retried task if it is blocked),
+-- MAINTENANCE, or SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the
+-- stalled session, so it does insert rows in group_check.
+-- p_budget: how many memberships to process before leaving the rest to maintenance. Each level of the graph also uses up 4 of the budget.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
 	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
@@ -33,10 +33,11 @@ declare
 begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
 		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- Above READ COMMITTED, leave the work to maintenance: the snapshot may lack memberships, and writing a row that changed after it
-		-- would fail the caller's transaction. A retry is the exception: it leaves the checks for maintenance, but also does the work now.
-		-- A superseded member's visible memberships still move to its follower now, because the follower may finish and be deleted before
-		-- maintenance runs.
+		-- Above READ COMMITTED, leave the work to maintenance: rows added to group_member after the snapshot are invisible, and writing a
+		-- row that changed after the snapshot would fail the caller's transaction. RETRY is the exception: it inserts the rows in
+		-- group_check too, but also does the work now.
+		-- For every caller, the visible memberships of a member that was superseded under LATEST move to its follower immediately,
+		-- because the follower may finish and be deleted before maintenance runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

@@ -1,5 +1,6 @@
 -- Decides from the states of a group's members whether the task that waits for them is unblocked, discarded, revived or keeps waiting, and
--- updates that task. If no task has the group's ID, it calls _wake_parent instead.
+-- updates that task. If no task has the group's ID, as when the members are the children of a step, the function calls _wake_parent
+-- instead.
 --
 -- p_changed_member: the group, and a member that just changed. p_caller, p_lock_timeout: see _advance_groups and _lock_group.
 -- p_retried: an operator has just retried the group's task. If a required member has not succeeded, the task then waits for that member
@@ -22,7 +23,8 @@ declare
 	v_progress record;
 	v_end record;
 	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending,
-	-- they serialize on the lock of the group's task, and the last one sees all changes.
+	-- each outcome locks the group's task, and the last transaction to get that lock sees all changes. For callers other than OUTCOME, the
+	-- number is 0.
 	v_serialize_below constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
@@ -54,7 +56,8 @@ begin
 			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);
 		end if;
 		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then
-			-- The task could not be locked, or seal_group has set sealed_in_snapshot because this transaction's snapshot may lack members.
+			-- Either a lock was not available, or this transaction has called seal_group above READ COMMITTED, which can set
+			-- pgqueue.sealed_in_snapshot, because members that joined after the snapshot are invisible.
 			verdict := 'BUSY';
 			return;
 		end if;
@@ -72,8 +75,9 @@ begin
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
 		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
-		-- The discarded task may be a member of other groups. Hide its grouped flag from _on_ended, so that the loop in _advance_groups
-		-- updates those groups, and a long chain of dependencies causes no deep recursion.
+		-- The discarded task may be a member of other groups. Pass null for e.grouped, so that _on_ended does not call _advance_groups for
+		-- those groups. The loop in the calling _advance_groups updates them instead, so a long chain of dependencies causes no deep
+		-- recursion.
 		woken := array(
 			select q
 			from unnest(v_end.ended) e
