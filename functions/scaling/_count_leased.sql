@@ -1,10 +1,10 @@
--- Counts the RUNNING tasks of these queues (null for all) under expired leases if p_expired, and otherwise under live leases. Tasks of an
+-- Counts the RUNNING tasks of p_queues (null for all) whose lease has expired or, if p_expired is false, whose lease is live. Tasks of an
 -- expired lease count only if their queue, type and fairness key are not paused.
 --
 -- task_lease_idx also lists a lease's finished tasks until they are archived, so an exact count can be expensive. The function therefore
--- falls back on an estimate: the number of expired (or live) leases that serve these queues. It reads at most p_limit tasks, and if it
--- reaches that limit, returns the larger of its count and the estimate. While an old snapshot defers archiving, it reads no tasks and
--- returns the estimate.
+-- falls back on an estimate of one task for each expired (or live) lease that serves these queues. The function reads at most p_limit
+-- tasks, and if it reaches p_limit, returns the larger of its count and the estimate. While an old snapshot defers archiving, it reads no
+-- tasks and returns the estimate.
 create or replace function pgqueue._count_leased(p_namespace text, p_queues text[], p_expired boolean, p_limit integer, p_now timestamptz)
 returns bigint
 language plpgsql

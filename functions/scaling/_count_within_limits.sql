@@ -1,8 +1,10 @@
 -- Returns how many of the given tasks could start now within the limits of their resource keys. p_tasks: a JSON array in claim order, whose
--- elements are the arrays of each task's resource keys. It may stop counting at p_target.
+-- elements are the arrays of each task's resource keys. p_target: the count that is enough for the caller. If the first p_target tasks can
+-- all start, the later tasks are not counted.
 --
--- A task with several keys is assumed to use a slot of each, even if one of them has no slot left for it. Only a task with a key that had
--- no free slot to begin with uses none. So the result can be too low, but is 0 only if no task can start.
+-- Each key's free slots are assigned to its tasks in order, and a task is counted if it gets a slot of every one of its keys. A task that
+-- gets only some of its slots is not counted, but those slots stay assigned to it. A task is assigned no slots at all if one of its keys
+-- was full from the start. So the result can be too low, but is 0 only if no task can start.
 create or replace function pgqueue._count_within_limits(p_namespace text, p_tasks jsonb, p_target bigint, p_now timestamptz)
 returns bigint
 language plpgsql
@@ -14,7 +16,8 @@ declare
 	v_free jsonb;
 	v_count bigint;
 begin
-	-- Reading a key's state is the main cost, so first try whether the first p_target tasks can all start.
+	-- Reading a key's state is the main cost, so the first iteration examines only the first p_target tasks. If some of them cannot start,
+	-- a second iteration examines all tasks.
 	foreach v_size in array array[p_target, jsonb_array_length(p_tasks)] loop
 		v_keys := array(
 			select distinct k.key

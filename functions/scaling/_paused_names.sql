@@ -1,4 +1,4 @@
--- The task types or the fairness keys that are paused. p_kind: type or fairness.
+-- Returns the paused task types if p_kind is 'type', or the paused fairness keys if it is 'fairness'.
 create or replace function pgqueue._paused_names(p_namespace text, p_kind text)
 returns text[]
 language plpgsql

@@ -3,7 +3,7 @@
 --
 -- unlimited: the number of sampled tasks that have no resource key.
 -- limited: a JSON array with an element for each sampled task that has resource keys, which is the array of those keys.
--- cut_off: the sample reached p_limit tasks or lanes, so there may be more due tasks.
+-- cut_off: true if there may be more due tasks, because the sample has at least p_limit tasks or _find_ranges stopped at p_limit ranges.
 --
 -- A LIMIT does not bound how many dead index entries a scan reads. So this function loads and saves a position, as a claim for all types on
 -- these queues would, and shares that position with such claims. See "Positions" in README.md.
@@ -39,8 +39,9 @@ begin
 			not pgqueue._past_expiry(t.expires_at, p_now)
 				and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true as startable
 		from (
-			-- Read the ranges in two passes. The first takes up to v_share tasks from each range, so that one fairness key's tasks cannot
-			-- fill the sample when their resource keys are full. The second pass reads the tasks that follow that share.
+			-- Each range is a part of task_claim_idx within one lane, and each fairness key has its own lane. Read the ranges in two
+			-- passes. The first takes up to v_share tasks from each range, so that the sample is not filled by one fairness key whose tasks
+			-- may all be blocked by resource keys. The second pass reads further tasks of each range, skipping its first v_share.
 			select o.*, p.skipped, p.taken
 			from (values (0, v_share), (v_share, p_limit)) p (skipped, taken)
 			cross join unnest(v_ranges) o
@@ -65,7 +66,8 @@ begin
 		) t
 		limit 2 * p_limit
 	) s;
-	-- Compute the index reads that a position would have avoided: all but about 2 per counted task and 50 per range.
+	-- Compute the wasted index reads: those beyond the expected 2 per counted task and 50 per range. Save a position if the waste is high,
+	-- or if saved ranges already exist (searched_from is set) and may need updating. A read-only transaction cannot save one.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
 	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null)
 		and not current_setting('transaction_read_only')::boolean then

@@ -1,5 +1,6 @@
--- Finds up to about p_limit tasks that still wait for a resource key although it has free capacity again, because nothing has woken them
--- yet. Returns a JSON array with the resource keys of each. p_queues: null for all.
+-- Finds up to about p_limit tasks of p_queues (null for all) that still wait for a resource key, although the key has free capacity again,
+-- because nothing has woken them yet. Expired and paused tasks are left out. Returns a JSON array in claim order, whose elements are the
+-- arrays of each task's resource keys.
 create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_limit integer, p_now timestamptz)
 returns jsonb
 language plpgsql
@@ -15,8 +16,9 @@ declare
 	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
-		-- Under an old snapshot, a search for keys with waiting tasks would read every dead entry of task_wait_idx. Use the keys from
-		-- _wake_step's latest search, and add the first 1000 keys of resource_key in case that list is out of date.
+		-- Deferred cleanup indicates an old snapshot, under which a search for keys with waiting tasks would read every dead entry of
+		-- task_wait_idx. Use the keys from _wake_step's latest search, and add the first 1000 keys of resource_key in case that list is out
+		-- of date.
 		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
 		v_keys := array(
 			select unnest(v_keys) collate "C"

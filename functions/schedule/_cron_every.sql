@@ -11,7 +11,8 @@ declare
 		when p_text ~ '^[^:]*[0-9.]$' then 'its last number has no unit'
 		when p_text ~ '^[^:]*:[^:]*$' then 'it could be hours and minutes, or minutes and seconds'
 		when p_text ~ '^[^PpHh]*[0-9.] ?M(?![A-Za-z])(?! ?[0-9.]+ ?[Ss])' then 'M could mean minutes or months'
-		when p_text ~ '-' then 'it must not have a minus sign' -- IntervalStyle decides which fields a leading minus applies to
+		-- A minus sign is ambiguous: the setting IntervalStyle decides whether a leading minus applies to all fields or only the first.
+		when p_text ~ '-' then 'it must not have a minus sign'
 	end;
 begin
 	begin

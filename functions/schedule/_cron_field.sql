@@ -33,7 +33,8 @@ begin
 			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_min, p_names)
 			when v_part[1] is null then p_max
 			when v_part[3] is null then v_from
-			when v_weekdays then greatest(v_from, 6) -- mon/2 ends on Saturday, as in robfig/cron
+			-- A weekday with a step but no end, such as mon/2, runs to Saturday (6) and not to Sunday (7), as in Go's robfig/cron.
+			when v_weekdays then greatest(v_from, 6)
 			else p_max
 		end;
 		if v_part is null or v_part[3]::integer = 0 or (v_from between p_min and v_to and v_to <= p_max) is not true then

@@ -1,5 +1,6 @@
--- Returns a warning if a step in a cron expression exceeds its field, as in */90, or if the zone has no effect. Otherwise returns null.
--- p_cron is null for an interval schedule.
+-- Returns a warning if a step in a cron expression is larger than the number of values in its field, as in */90 for minutes. It also warns
+-- of a time zone that has no effect, because the schedule is an interval or because a CRON_TZ= prefix overrides p_zone. Otherwise returns
+-- null. p_cron is null for an interval schedule.
 create or replace function pgqueue._cron_warning(p_cron text, p_zone text)
 returns text
 language plpgsql

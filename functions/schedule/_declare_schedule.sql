@@ -1,6 +1,6 @@
 -- Creates or updates a schedule, and returns its next run time as next_tick. An update keeps the existing next run time unless the cron
--- expression, zone or interval changes. changed: false if the schedule already had this definition. Raises an error if the schedule is
--- invalid or belongs to another owner.
+-- expression, zone or interval changes. The OUT parameter "changed" is false if the schedule already had this definition. Raises an error
+-- if the schedule is invalid or belongs to another owner.
 create or replace function pgqueue._declare_schedule(
 	p_schedule pgqueue.schedule, p_now timestamptz, out next_tick timestamptz, out changed boolean)
 returns record

@@ -1,6 +1,6 @@
 -- Returns the first time after p_after (default now) that matches a cron expression in a time zone, or raises an error if either is
--- invalid. It implements next_tick, but without that function's limit of 1000 bytes on the expression, so that a longer expression stored
--- by an earlier release keeps running.
+-- invalid. This is the implementation of the public function next_tick, but without that function's limit of 1000 bytes on the expression,
+-- so that a longer expression stored by an earlier release keeps running.
 create or replace function pgqueue._next_tick(p_cron text, p_zone text, p_after timestamptz)
 returns timestamptz
 language plpgsql
@@ -42,7 +42,7 @@ begin
 			cuba, egypt, eire, gb, hongkong, iceland, iran, israel, jamaica, japan, libya, nz, poland, portugal, prc, roc, rok,
 			singapore, turkey}') then
 		-- Check the zone's form here, because PostgreSQL is too lenient: it reads an abbreviation as a fixed UTC offset, and accepts almost
-		-- any text with a digit as a POSIX time zone.
+		-- any text with a digit as a POSIX time zone. The list above holds the accepted region names that have no slash.
 		raise exception using errcode = '22023',
 			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
 			hint = 'An abbreviation or offset does not say whether to follow daylight saving time.';

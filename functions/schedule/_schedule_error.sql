@@ -31,8 +31,9 @@ begin
 	if v_error is not null then
 		return v_error;
 	end if;
-	-- Use the task type only where it makes more requests valid: for its on_duplicate, and for a payload limit above the default. The
-	-- type's restrictions may change before the first run, so they are left to each run's enqueue.
+	-- Validate the task as an enqueue request. Take only two settings from its declared type, both of which can make an otherwise invalid
+	-- request valid: on_duplicate, and a payload limit above the default of 1 MiB. The type's restrictions may change before the first run,
+	-- so they are checked only when each run is enqueued.
 	r := pgqueue._parse_item(s.task, 1);
 	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
 	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);

@@ -14,8 +14,9 @@ as $$
 declare
 	v_now timestamp := p_after at time zone p_zone;
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
-	-- v_hour is the hour of p_after, or -1 if p_after is before this day. Only the hours from v_hour to the next hour in p_hours (v_next)
-	-- need to be searched. On a day that does not have 24 hours, the search extends two more hours in both directions.
+	-- v_hour is the local hour of p_after, or -1 if p_after is before p_day. v_next is the next hour in p_hours, or 23 if there is none.
+	-- Only the hours from v_hour to v_next need to be searched. If the clocks change on p_day, ticks can be shifted or repeated, so
+	-- v_dst_margin extends the search by two hours in both directions.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
 	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone
 		= interval '24 hours'

@@ -22,7 +22,8 @@ begin
 		raise exception using errcode = '22023', message = format('max_ticks is %s, it must be from 1 to 1000', v_max);
 	end if;
 	-- The session that locks a schedule's row enqueues its task. Other sessions skip the row, and see its new due time after the commit.
-	-- The rows are collected by a loop over s.* and not as whole-row values, because on a Citus node those have the shard's type.
+	-- The loop selects the columns (s.*) instead of aggregating whole rows, because on a Citus node a whole-row value has the row type of
+	-- the shard, not that of the table.
 	for v_schedule in
 		select s.*
 		from pgqueue.schedule s

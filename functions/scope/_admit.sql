@@ -17,7 +17,8 @@ declare
 		order by k);
 	v_keys constant record := pgqueue._take_resource_keys(p_namespace, v_requests, cardinality(p_tasks), p_now);
 	v_capacities pgqueue._room[];
-	v_before_admission pgqueue._room[]; -- v_capacities before the tasks that must wait are removed
+	-- A copy of v_capacities in which each key's list of requesting tasks (the field "asking") still includes the tasks that must wait.
+	v_before_admission pgqueue._room[];
 	v_blocking text[];
 	v_waiting jsonb; -- the IDs of the tasks that must wait, as object keys
 	v_waiting_ids uuid[];
@@ -34,16 +35,17 @@ begin
 	-- Read the keys in a later statement than the one that locked them, so that the snapshot includes the commits of the claims that held
 	-- the locks before.
 	--
-	-- Each key counts the writes of its state in the column writes, which triggers periodic work. From 8 writes on, the state is kept in
-	-- resource_state (_save_holders). The key's floors, the due times at which scans for its waiting tasks start, are raised on every 4th
-	-- write (_move_floors), and turned on or off on every 128th (_check_floors).
+	-- r.writes counts how often claims have written the key's state, and schedules periodic work. From the 8th write on, the state is kept
+	-- in resource_state instead of resource_key (_save_holders). The key's floors, the due times at which scans for its waiting tasks
+	-- start, are raised on every 4th write (_move_floors), and turned on or off on every 128th (_check_floors).
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),
 		bool_or(r.floors is not null), bool_or(r.writes % 4 = 3), bool_or(r.writes % 128 = 127)
 	into v_capacities, v_contended, v_rate_limited, v_fence, v_min_writes, v_max_writes, v_floored, v_raise_floors, v_check_floors
 	from pgqueue._resource_capacity(p_namespace, v_keys.taken, p_now) r;
-	-- Usually every key has enough free slots, and the tasks need not be checked one by one.
+	-- Check the tasks one by one only if some may have to wait: a key has too few free slots, a reserved slot or waiting tasks
+	-- (v_contended), or a key could not be locked. Usually none of this applies, and all tasks start.
 	if v_contended or cardinality(v_keys.taken) < cardinality(v_requests) then
 		v_blocking := pgqueue._blocking_keys(p_namespace, p_tasks, v_capacities);
 		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(t.full_key) into v_waiting, v_waiting_ids,

@@ -1,5 +1,6 @@
--- Whether a task of these queues and types (null for all) waits for a resource key that has free capacity, or whose closure or exhausted
--- rate limit ends within a second. Tasks in the paused queues p_paused do not count.
+-- Returns whether a task of p_queues and p_task_names (null for all) waits for a resource key that has free capacity, or is about to open:
+-- its closure by close_scope ends, or its exhausted rate limit allows another start, within a second. Tasks in the paused queues p_paused
+-- do not count.
 create or replace function pgqueue._any_key_opening(
 	p_namespace text, p_queues text[], p_paused text[], p_task_names text[], p_now timestamptz)
 returns boolean

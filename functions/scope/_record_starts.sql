@@ -1,7 +1,7 @@
--- For each rate-limited resource key in p_capacities, records in resource_start how many tasks start now (the field asking). It counts them
--- in time buckets of 1% of the rate's period, and deletes buckets that are older than two periods. A key with floors (see _move_floors)
--- keeps its buckets. Floors indicate an old snapshot, under which deleting would only leave dead index entries for every later claim to
--- read.
+-- For each rate-limited resource key in p_capacities, records in resource_start how many tasks start now (those in the field "asking"). It
+-- counts the starts in time buckets of 1% of the rate's period, and deletes buckets that are older than two periods. A key with floors (see
+-- _move_floors) keeps its buckets. Floors indicate an old snapshot, under which deleting would only leave dead index entries for every
+-- later claim to read.
 create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

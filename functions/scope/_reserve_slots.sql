@@ -1,7 +1,8 @@
 -- Reserves slots for tasks that need several resource keys. Such a task could otherwise starve, because busy keys are rarely all free at
--- the same time. The candidates are the tasks with several keys that this claim has blocked and that have been due for a minute. Each key
--- stores its first candidate in claim order as first_id, unless it is already reserved for an earlier task. Tasks that come later in claim
--- order then leave one slot of the key free. That order is the same for all keys, so two reservations cannot block each other.
+-- the same time. The candidates are the tasks with several keys that this claim has blocked and that have been due for a minute. For each
+-- key, the first candidate in claim order is stored in the column first_id, unless the key already has a reservation for an earlier task.
+-- Tasks that come later in claim order then leave one slot of the key free. Claim order is the same for all keys, so two reservations
+-- cannot block each other.
 --
 -- The reservation expires after a minute unless another claim renews it, because the task might not start for a long time: its workers may
 -- have stopped, or another of its keys may be closed.

@@ -1,7 +1,7 @@
 -- Returns a row for each resource key in p_requests, with its limits and current state. The main fields are:
--- free: how many more tasks may start. The requesting tasks (returned in asking) are not admitted yet, so they use no slot.
--- opens_at: when the key's closure ends or its exhausted rate limit allows a start again, or null.
--- holders: the other running tasks with the key. waiting: whether any task waits for the key.
+-- free: how many more tasks may start. The tasks in p_requests (returned in the field "asking") are not admitted yet, so they use no slot.
+-- opens_at: when the key's closure by close_scope ends or its exhausted rate limit allows a start again, or null.
+-- holders: the RUNNING tasks that hold the key, except those in p_requests. waiting: whether any task waits for the key.
 -- first_id, first_priority, first_due: the task for which a slot is reserved, if any. place: the ctid of the row with the key's state.
 --
 -- The result is exact only if the caller locked the keys' rows in an earlier statement.
@@ -34,7 +34,8 @@ cross join lateral (
 -- Convert the rate's period to seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	-- writes tells the caller which table the ctid belongs to: resource_state if it is at least 8, and otherwise resource_key.
+	-- Read the key's state from resource_state or, if it has no row there, from resource_key. The column "writes" tells the caller which
+	-- table the ctid belongs to: resource_state if the value is at least 8, and otherwise resource_key.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
 	where o.namespace = p_namespace and o.key = a.key
@@ -53,11 +54,12 @@ cross join lateral (
 		cross join lateral (
 			select t.status, t.resource_keys from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1
 		) t
-		where t.status = 'RUNNING' and a.key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
+		-- Check that the task still has this key: a LATEST enqueue may have replaced its keys after it was recorded as a holder.
+		where t.status = 'RUNNING' and a.key = any (t.resource_keys))
 	offset 0
 ) h (holders)
--- The task for which a slot is reserved (see _reserve_slots). The reservation is ignored if the task has since been delayed, or given other
--- keys or dependencies.
+-- The task for which a slot is reserved (see _reserve_slots). The reservation counts only until first_until, and only if the task is READY
+-- or in p_requests, is due and unexpired, still needs this key, and waits for nothing other than a resource key.
 left join lateral (
 	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
 	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1
@@ -85,9 +87,9 @@ left join lateral (
 	limit 1
 ) w on true
 cross join lateral (
-	-- The number of starts within the rate's period, and the earliest of them. If a start is recorded more than a period after p_now,
-	-- _record_starts may already have deleted starts that fall within the period before p_now. The number is then reported as the maximum
-	-- integer, so that nothing starts.
+	-- The number of starts within the rate's period, and the earliest of them. If this call was delayed after p_now was read, another claim
+	-- may have recorded a start more than a period after p_now. That claim's _record_starts may have deleted starts that must be counted
+	-- here. The number is then reported as the maximum integer, so that nothing starts.
 	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
 	-- started_at is the end of a bucket, whose width depends on the rate's period when the bucket was written. That period may have been

@@ -1,8 +1,8 @@
--- Adds the tasks that start (the field asking of p_capacities) to the holders of their resource keys, and stores the fencing token p_fence.
--- The caller has locked the keys' rows.
+-- Adds the tasks that start (listed in the field "asking" of each element of p_capacities) to the holders of their resource keys, and
+-- stores the fencing token p_fence. The caller has locked the keys' rows.
 --
 -- A key's eighth write moves its state from resource_key to resource_state. That write also updates the row in resource_key, so a
--- transaction whose snapshot is older than the move cannot lock the key and then use its outdated state.
+-- transaction whose snapshot is older than the move fails to lock that row, and cannot use the outdated state in it.
 -- p_min_writes, p_max_writes: the lowest and highest write counter in p_capacities, to skip statements that would change nothing.
 create or replace function pgqueue._save_holders(
 	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
@@ -22,7 +22,8 @@ begin
 		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
-			and (s.fence <> p_fence or s.holders <> r.asking); -- _add_resource_keys has usually written these values already
+			-- Skip a new key's row if _add_resource_keys has already inserted it with these holders and this token.
+			and (s.fence <> p_fence or s.holders <> r.asking);
 		if p_max_writes >= 7 then
 			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence)
 			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence

@@ -2,8 +2,8 @@
 -- locked.
 -- p_tasks: the number of claimed tasks, which get consecutive fencing tokens.
 -- taken: the requests whose keys it locked or inserted.
--- fence: the last task's token. The tokens start above both the current time in microseconds and the keys' stored tokens, so they exceed
--- those of all tasks that started with these keys before.
+-- fence: the last task's token. The tokens start above both the current time in microseconds and the tokens stored in the locked rows, so
+-- that they exceed the tokens of earlier tasks with these keys. _admit raises them further if a key has a higher token in resource_state.
 create or replace function pgqueue._take_resource_keys(
 	p_namespace text, p_requests pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
 returns record

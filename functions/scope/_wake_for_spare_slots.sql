@@ -1,5 +1,6 @@
 -- Wakes waiting tasks for the slots that a claim left unused, because the claimed tasks were blocked by another key or had to leave the
--- slots to earlier tasks. In p_capacities, asking holds the tasks that started. Returns the queues to notify, or null if no slot is left.
+-- slots to earlier tasks. In each element of p_capacities, the field "asking" lists the tasks that started. Returns the queues to notify,
+-- or null if no slot is left.
 create or replace function pgqueue._wake_for_spare_slots(p_namespace text, p_capacities pgqueue._room[])
 returns text[]
 language plpgsql

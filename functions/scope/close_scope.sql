@@ -38,7 +38,8 @@ begin
 		where s.closed_until is null or s.closed_until < excluded.closed_until;
 		v_changed := found;
 	else
-		-- The insert waits for a transaction that is closing the key for the first time, which an update would not see.
+		-- The time is not in the future, so reopen the key. Start with an upsert, because it waits for a concurrent transaction that is
+		-- inserting the key's row in order to close the key. An update alone would miss that uncommitted row.
 		insert into pgqueue.scope as s (namespace, key)
 		values (v_namespace, close_scope.key)
 		on conflict on constraint scope_pkey do update set closed_until = s.closed_until

@@ -3,7 +3,7 @@
 -- wait.
 --
 -- A task can be appended behind a task whose outcome has not committed yet. That outcome cannot see the new entry, so it sets check_at on
--- its own entry, and maintenance unblocks the new task (see _leave_sequences).
+-- the ended task's entry, and maintenance unblocks the new task (see _leave_sequences).
 create or replace function pgqueue._append_to_sequences(p_namespace text, p_sequence_keys text[], p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -39,13 +39,16 @@ begin
 	-- The insert is a separate statement, because Citus rejects an insert in a CTE that reads a table.
 	insert into pgqueue.sequence_entry (namespace, key, number, task_id, has_turn)
 	select p_namespace, i.key, i.number, i.id, i.has_turn from unnest(v_keys, v_numbers, v_ids, v_turns) i (key, number, id, has_turn)
-	on conflict do nothing; -- turns a conflict with an entry newer than the snapshot into a serialization failure
+	-- Above READ COMMITTED, an entry newer than the snapshot may have the same number. This clause makes PostgreSQL report that as a
+	-- serialization failure instead of a unique violation.
+	on conflict do nothing;
 	if v_vacant is not null then
 		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_vacant);
 	end if;
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- Since the snapshot, the sequence may have advanced past the entry that appears to be its last, and past the numbers just
-		-- inserted. Locking that entry then causes a serialization failure. FOR KEY SHARE does not block the outcome of the entry's task.
+		-- After this transaction took its snapshot, the sequence may have advanced past the entry that appears to be its last (v_lasts),
+		-- and past the numbers just inserted, so that the insert found no conflict. That entry has then been deleted, and locking it causes
+		-- a serialization failure. FOR KEY SHARE does not block the outcome of the entry's task.
 		perform from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_lasts) for key share;
 	end if;
 	return array(

@@ -1,7 +1,10 @@
 -- Maintenance for sequences whose first entry, the one that has the turn to run, no longer has a task. p_ctids: those rows of
--- sequence_entry. It passes the turn to the next task or, if there is none, has _retire_sequences mark the sequence as idle or delete it.
--- changed: how many sequences it advanced, marked or deleted. more: true if the caller should call again, because in some sequence this
--- call skipped as many entries without a task as it may (v_max_skip). woken: the queues to notify, or null if no turn was passed.
+-- sequence_entry. The function passes the turn to the next task or, if there is none, has _retire_sequences mark the sequence as idle or
+-- delete it. The OUT parameters are:
+-- woken: the queues to notify, or null if no turn was passed.
+-- more: true if the caller should call again. A call skips at most v_max_skip taskless entries per sequence, and some sequence reached
+-- that maximum.
+-- changed: how many sequences were advanced, marked or deleted.
 create or replace function pgqueue._check_sequences(
 	p_namespace text, p_ctids tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
 returns record

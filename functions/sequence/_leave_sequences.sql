@@ -1,9 +1,9 @@
 -- For _on_ended: removes ended tasks from their sequences and unblocks the next task of each. A task that halts its sequence keeps its
--- entry instead, with halts set. Returns the queues to notify.
+-- entry instead, with the column "halts" set to true. Returns the queues to notify.
 --
 -- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because a member of its group did not succeed. Any
--- other discard is deliberate and lets the sequence continue, as does discarding a task that already halts it. A task with
--- continue_sequence never halts its sequence.
+-- other discard is deliberate and lets the sequence continue. The sequence also continues if the task that is already halting it is
+-- discarded. A task with the option continue_sequence never halts its sequence.
 --
 -- This function never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot pass the turn to a
 -- next task, it keeps the ended task's entry, clears its task_id, and sets check_at so that maintenance tries again (_check_sequences).
@@ -58,7 +58,9 @@ begin
 	else
 		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 	end if;
-	if cardinality(v_passed) is distinct from cardinality(v_keys) then -- the update finds only the entries that _pass_turns did not delete
+	-- If some sequences did not advance, clear their ended tasks' entries and ask maintenance to check them. v_ctids also lists the entries
+	-- of the sequences that did advance, but _pass_turns has deleted those rows.
+	if cardinality(v_passed) is distinct from cardinality(v_keys) then
 		update pgqueue.sequence_entry e
 		set task_id = null, halts = false, check_at = v_now
 		where e.namespace = p_namespace and e.ctid = any (v_ctids);

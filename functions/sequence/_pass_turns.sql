@@ -1,7 +1,7 @@
 -- Lets the next task of each sequence run: gives its entry the turn (has_turn), removes the task's sequence wait reason, and deletes the
 -- entries before it. p_keys, p_numbers and p_ctids identify the entries that have the turn now, whose tasks have left the sequence. If the
--- next task was already discarded and halts the sequence, its entry gets the turn, but no task is unblocked.
--- It never waits: it skips a sequence whose next task is uncommitted, is locked, or follows more than 100 entries without a task.
+-- next task was already discarded and halts the sequence, its entry gets the turn, but no task is unblocked. The function never waits. It
+-- skips a sequence if the next task is uncommitted or locked, or if more than 100 taskless entries lie before that task's entry.
 -- passed: the keys of the sequences that advanced. woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_ctids tid[], p_now timestamptz, out passed uuid[], out woken text[])

@@ -3,7 +3,8 @@
 -- Returns the keys of the marked and the deleted sequences.
 --
 -- p_keys and p_numbers identify each sequence's first entry, which has no task and which the caller has locked. The sequence is empty if no
--- entry follows. A locked sequence is skipped, because a producer may have added an entry that is not visible yet.
+-- entry follows. A sequence is skipped if another transaction has locked its row in sequence_lock, because a producer may have added an
+-- entry that is not visible yet.
 create or replace function pgqueue._retire_sequences(p_namespace text, p_keys uuid[], p_numbers bigint[], p_now timestamptz)
 returns uuid[]
 language plpgsql
@@ -44,9 +45,9 @@ begin
 		where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
-	-- Increase the entry's number. A producer whose snapshot still shows a task in this entry inserts that same number, and so gets a
-	-- serialization failure. Otherwise that producer would append a task that waits for its turn, with no task ahead of it to pass the turn
-	-- on.
+	-- Mark the entry as idle, and increase its number from n to n + 1. A producer whose snapshot still shows a task in entry n tries to
+	-- insert entry n + 1, and so gets a serialization failure. Otherwise that producer would append a task that waits for its turn, with no
+	-- task ahead of it to pass the turn on.
 	update pgqueue.sequence_entry e
 	set number = e.number + 1, idle = true, check_at = v_expires_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);
