@@ -1,5 +1,5 @@
 -- Returns the IDs of up to p_max audit parts in the range [p_first, p_before), newest first. It filters by the actor if one is given, or
--- else by the action, so that each query can use an index. The caller applies the other filter.
+-- else by the action, so that each query can use an index. If both are given, the caller must filter the result by the action.
 create or replace function pgqueue._find_audit_parts(
 	p_namespace text, p_actor text, p_action text, p_first uuid, p_before uuid, p_max integer)
 returns uuid[]

@@ -1,4 +1,4 @@
--- The length of a JSON array; -1 for any other JSON value, null for null.
+-- Returns the length of a JSON array, -1 for any other JSON value (including JSON null), and null for SQL null.
 create or replace function pgqueue._array_length(p_value jsonb)
 returns integer
 language sql

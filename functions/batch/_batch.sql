@@ -18,11 +18,12 @@ volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
-	-- Above READ COMMITTED, a key's holder may be returned for a duplicate request only if it has not changed since the snapshot. Only
-	-- _enqueue checks that, so the batch then leaves duplicates to _enqueue.
+	-- Above READ COMMITTED, a duplicate request may get the task that holds its key only if that task has not changed since the snapshot.
+	-- Only _enqueue checks for such changes, so at these isolation levels the batch leaves duplicates to _enqueue.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- The lock_timeout, in milliseconds, for wait => false and for the plain insert of new keys below. It is long enough to wait for a
-	-- transaction that is already committing. With wait => false, it grows after each timeout on a lock other than a key's.
+	-- The lock_timeout, in milliseconds, while p_wait is false and during the fast path (v_all_new). At first it is long enough to wait for
+	-- a transaction that is already committing. While p_wait is false, it grows after each timeout on a lock that is not a key's, such as a
+	-- table lock.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
@@ -69,10 +70,12 @@ begin
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
-	-- Most batches have only new keys, and a plain insert of those is cheaper than looking them up first. The insert is rolled back if a
-	-- key exists or if it has to wait, because a duplicate request must not wait for a transaction that is completing the key's holder. The
-	-- loop then repeats with the four steps in the function's header. Citus never gets this fast path: it would run the insert as COPY,
-	-- which hides the error's code.
+	-- v_all_new selects a fast path. Most batches have only new keys, and a plain insert of those keys is cheaper than looking them up
+	-- first. The insert is rolled back if a key exists, or if the insert has to wait: a duplicate request must not wait for a transaction
+	-- that is completing the key's holder. The loop then repeats with the four steps in the function's header.
+	--
+	-- The fast path is not tried with window keys, sequence keys or invalid requests, above READ COMMITTED, or if the first request's key
+	-- already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the error's code.
 	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
@@ -81,8 +84,8 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- Take the keys in this subtransaction, not in a nested one. Once a nested subtransaction has ended, sessions that wait for its
-		-- rows wait for the top-level transaction, and would keep waiting even if this block rolls back.
+		-- Take the keys in the subtransaction of the exception block below, not in a nested one. Once a nested subtransaction has ended,
+		-- sessions that wait for its rows wait for the top-level transaction, and would keep waiting even if the block rolls back.
 		begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
@@ -110,7 +113,8 @@ begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
-			-- Read the clock only now, because the new tasks must be dated after any tasks that held their keys while the batch waited.
+			-- Read the clock only after taking the keys. While the batch waited for a key, another task may have held it, and the new
+			-- task's creation time must be later than that task's.
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
@@ -155,7 +159,8 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then
-			-- In a batch for a group, the remaining duplicates go through _enqueue instead, which locks their tasks against deletion.
+			-- Look for duplicates again, because the tasks from step 3 now hold their keys. A batch for a group skips this and leaves its
+			-- duplicates to _enqueue, which locks the existing tasks against deletion.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;

@@ -1,4 +1,5 @@
--- Validates an element of the resource_keys of enqueue_arrays. Returns an error receipt, or null if it is an array of strings.
+-- Validates one request's resource keys, given as an element of the argument resource_keys of enqueue_arrays. Returns null if p_value is
+-- null (SQL or JSON) or an array of strings and nulls, and otherwise an error receipt.
 create or replace function pgqueue._strings_error(p_value jsonb)
 returns pgqueue.receipt
 language plpgsql

@@ -1,8 +1,9 @@
--- For _batch: takes the window, active and sequence keys of the requests that still need a write, in the lock order. It inserts the rows of
--- new keys and locks the existing ones. If several requests have one key, the first gets it.
+-- For _batch: takes the window keys, active keys and sequence keys of the requests that still need a write, in the lock order. It inserts
+-- the rows of new keys and locks the existing rows. If several requests have the same key, the first gets it.
 -- p_create: if false, only lock the keys, and let no request create a task. p_sequenced: some requests have a sequence key.
--- p_skip_busy: skip the keys that cannot be locked within lock_timeout, and return them in busy.
--- creates: for each request, whether it got all its keys, so that the caller must insert its task. Null if no request needs a write.
+-- p_skip_busy: skip the keys that cannot be locked within lock_timeout, and return their hashes in the OUT parameter "busy".
+-- The OUT parameter "creates" says for each request whether the caller must insert its task now. That requires that the request got all its
+-- keys. The array is null if no request needs a write.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
 	p_create boolean, p_skip_busy boolean, p_sequenced boolean, out creates boolean[], out busy uuid[])
@@ -52,9 +53,9 @@ begin
 	) i
 	cross join lateral (
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
-	-- A request that creates no task now is handled in the last step of _batch, so delete the key rows that were just written for it. The
-	-- keys stay reserved, because another transaction that inserts one of them waits until this transaction ends. Above READ COMMITTED an
-	-- older row of the same key can be visible too, so match only rows with this batch's task IDs.
+	-- If a request got a key but may not create its task yet, delete the key's row again, because the last step of _batch handles that
+	-- request. The keys stay reserved, because another transaction that inserts one of them waits until this transaction ends. Above READ
+	-- COMMITTED an older row of the same key can be visible too, so match only rows with this batch's task IDs.
 	if v_unused_windows is not null then
 		delete from pgqueue.unique_window w
 		where w.namespace = p_namespace and w.ctid = any (array(

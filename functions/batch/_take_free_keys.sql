@@ -1,6 +1,7 @@
 -- Takes a batch's keys of one kind one at a time, and skips those that it cannot lock within lock_timeout. p_kind: 'window', 'active' or
 -- 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
--- taken: for each key that it got, the task ID of the first request that wants it. busy: the skipped keys.
+-- OUT taken: the task IDs of the requests that got their key. If several requests want the same key, only the first can get it.
+-- OUT busy: the hashes of the skipped keys.
 --
 -- Although lock_timeout keeps each wait short, the keys must be taken in the lock order. Otherwise a wait could briefly form a cycle with a
 -- transaction that waits for this one. If that transaction ran its deadlock check during the cycle, PostgreSQL would abort it.

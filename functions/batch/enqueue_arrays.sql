@@ -35,7 +35,7 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
--- Use a generic plan. Replanning for each array length would take longer than the batch itself.
+-- plan_cache_mode forces a generic plan, because replanning for each array length would take longer than the batch itself.
 set enable_seqscan = off
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
@@ -60,7 +60,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	-- Set-returning functions stream their rows in a select list. In FROM, each would be materialized first.
+	-- The arrays are expanded in a select list, where set-returning functions stream their rows. In FROM, each function's result would be
+	-- materialized first.
 	v_receipts := pgqueue._batch(v_namespace, array(
 		select pgqueue._new_request(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key,
 			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._to_text_array(i.resource_keys),

@@ -10,7 +10,7 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
--- Use a generic plan. Replanning for each batch would take longer than the batch itself.
+-- plan_cache_mode forces a generic plan, because replanning for each batch would take longer than the batch itself.
 set enable_seqscan = off
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan

@@ -39,7 +39,8 @@ begin
 			and (s.group_id = v_group_id) is not false
 		order by s.number, s.name
 	loop
-		-- With as_of, a child that had not succeeded when the wait ended is returned with the status and error that the wait stored.
+		-- The argument as_of names an ended wait for children. That wait stored the ID, status and error of each child that had not
+		-- succeeded by then (o.was). Return those values instead of the child's current ones.
 		return query
 		select v_step.name, c.ordinal, coalesce((o.was ->> 'task_id')::uuid, c.task_id), c.name,
 			case when o.was is null then c.status else (o.was ->> 'status')::pgqueue.task_status end,

@@ -41,9 +41,9 @@ begin
 		perform pgqueue._raise_lease_lost(spawn_children.task_id, spawn_children.lease_number);
 	end if;
 
-	-- The children's keys precede tasks in the lock order, so the parent is locked only after the enqueue. Until then, the step's
-	-- uncommitted row blocks a second call for the same step. The children's IDs are not known yet, so the step gets a placeholder result
-	-- of the same size, for _add_step to check against the size limit.
+	-- The lock order puts keys before task rows, so the parent's row is locked only after the children are enqueued. Until then, the step's
+	-- uncommitted row blocks a second call for the same step. The step's result will be the children's IDs, which are not known yet. So
+	-- pass a placeholder with as many IDs, which lets _add_step check the result against the size limit.
 	v_ids := to_jsonb(array_fill(v_group_id, array[v_count]));
 	if not pgqueue._add_step(v_namespace, spawn_children.task_id, spawn_children.lease_number, spawn_children.name, 'CHILDREN', 'DONE',
 		v_now, v_ids, p_group_id => v_group_id)

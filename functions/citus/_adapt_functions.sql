@@ -15,7 +15,7 @@ begin
 	-- distributed when the function was created.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
 	-- Choose the table whose shard _pin_shard locks. A shard move locks shards in ID order, so locking the shard with the lowest ID cannot
-	-- deadlock with a move. That shard belongs to task or, after an upgrade from schema 4, to task_live.
+	-- deadlock with a move. That shard belongs to the table "task" or, after an upgrade from schema 4, to "task_live".
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in
@@ -34,9 +34,9 @@ begin
 				format(E'\n#variable_conflict use_column\nbegin\n\treturn %s;\nend\n',
 					case when v_routine.proretset then 'query ' || v_routine.prosrc else '(' || v_routine.prosrc || ')' end));
 		elsif v_routine.proname = '_authorized' then
-			-- Make every node but the coordinator always check the caller's grants. _authorized normally skips that check unless a flag is
-			-- set, but the flag is a privilege on a type, which Citus does not copy to other nodes. A new node also lets PUBLIC execute
-			-- every function.
+			-- Make every node but the coordinator always check the caller's grants. _authorized normally checks them only if a flag says
+			-- that the check is needed. That flag is stored as a privilege on a type, which Citus does not copy to other nodes. Nor can
+			-- EXECUTE privileges replace the check there, because a new node lets PUBLIC execute every function.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
 			-- Declare these functions immutable. In a statement that writes, Citus allows columns as arguments only for immutable

@@ -1,5 +1,5 @@
--- If Citus has distributed the table task, this distributes pgqueue's remaining tables and adapts the functions (_adapt_functions). If task
--- is still local, the function first distributes it over p_shard_count shards, or does nothing if p_shard_count is null. Returns the number
+-- Distributes pgqueue's tables that are still local, and adapts the functions (_adapt_functions). If pgqueue.task is itself still local, it
+-- is distributed first, over p_shard_count shards. If it is local and p_shard_count is null, the function does nothing. Returns the number
 -- of newly distributed tables, or null without Citus.
 create or replace function pgqueue._distribute_tables(p_shard_count integer default null)
 returns integer
@@ -16,7 +16,7 @@ begin
 	elsif p_shard_count is null and not pgqueue._distributed() then
 		return v_tables;
 	end if;
-	-- Citus needs one connection per node to change both tables and functions in a transaction.
+	-- Citus can change both tables and functions in one transaction only if it uses a single connection per node, as it does in this mode.
 	perform set_config('citus.multi_shard_modify_mode', 'sequential', true);
 	if not pgqueue._distributed() then
 		execute 'select create_distributed_table(''pgqueue.task'', ''namespace'', shard_count => $1, colocate_with => ''none'')'

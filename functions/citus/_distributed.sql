@@ -1,5 +1,5 @@
--- Whether Citus has distributed the table task. Here and elsewhere, statements that need Citus use EXECUTE, so that plpgsql_check can check
--- the functions on a server without Citus.
+-- Whether Citus has distributed the table pgqueue.task. Here and elsewhere, statements that need Citus use EXECUTE, so that plpgsql_check
+-- can check the functions on a server without Citus.
 create or replace function pgqueue._distributed()
 returns boolean
 language plpgsql

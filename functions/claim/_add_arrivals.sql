@@ -3,8 +3,9 @@
 -- limit), or if the result has more than 3000 ranges.
 --
 -- For a task whose due time is p_since or later, the range of its lane is extended to include it. A task with an earlier due time gets a
--- single-task range (last_due is null) instead, because extending the lane's range that far back would add mostly dead index entries. Only
--- the 1000 single-task ranges with the earliest due times are kept. Any others are merged into their lanes' ranges.
+-- single-task range (last_due is null) instead, because extending the lane's range that far back would add mostly dead index entries. The
+-- timer lane is an exception: its range is always extended. Only the 1000 single-task ranges with the earliest due times are kept. Any
+-- others are merged into their lanes' ranges.
 create or replace function pgqueue._add_arrivals(
 	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
 	p_limit bigint)

@@ -1,8 +1,10 @@
--- For _save_position: returns p_ranges with the start of each range moved past its dead index entries, to its first due task. Ranges that
--- have no task left are dropped.
+-- For _save_position: returns p_ranges with the start of each range moved past its dead index entries, to its first due task. A range
+-- without a due task is dropped, unless it reaches past p_now: it then starts no earlier than p_now. A single-task range (last_due is null)
+-- is kept while its task is claimable.
 --
--- If the task at the start of a range is locked or is a suspect (see _reap_tasks), it is split off as a single-task range (last_due is
--- null). Claims may skip such a task for a long time, and the range could not advance past its own first task meanwhile.
+-- If the task at the start of a range is due, and is locked or is a suspect (see _reap_tasks), it is split off as a single-task range.
+-- Claims may skip such a task for a long time, and the range could not advance past its own first task meanwhile. Ranges of the timer lane
+-- are never split.
 create or replace function pgqueue._advance_ranges(
 	p_namespace text, p_task_names text[], p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns pgqueue._claim_range[]

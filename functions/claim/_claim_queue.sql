@@ -1,4 +1,4 @@
--- Claims up to p_limit due tasks of one queue under the lease p_lease_id, and returns them as _start_tasks does. The result's field tasks
+-- Claims up to p_limit due tasks of one queue under the lease p_lease_id, and returns them as _start_tasks does. The result's field "tasks"
 -- is null if no task was claimed, as when the queue is paused. The function scans each priority separately, highest first, so that each
 -- scan can stop at the first task that is not due.
 --

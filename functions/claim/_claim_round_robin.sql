@@ -66,13 +66,13 @@ begin
 	end loop;
 	if v_remaining < p_limit then
 		v_last := v_claimed.tasks[cardinality(v_claimed.tasks)];
-		-- Remember the last task if it has resource keys. If one of them then blocks it, the next claim moves on to the next lane (see
-		-- _take_rotation).
+		-- If this claim reached p_limit and its last task has resource keys, store that task's ID in the cursor. If the task is then
+		-- blocked by a resource key, the next claim moves on to the next lane instead of finishing this lane's turn (see _take_rotation).
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);
 	end if;
-	-- Other workers skipped the tasks that _promote_timers locked. If this claim has left any of them unclaimed, set the field promoted,
-	-- which makes the caller notify those workers.
+	-- Other workers skipped the tasks that _promote_timers locked. If this claim has left any of these tasks unclaimed, set
+	-- v_claimed.promoted, which makes the caller notify the workers.
 	if v_promoted is not null then
 		v_claimed.promoted := v_claimed.promoted or exists (select unnest(v_promoted) except select t.id from unnest(v_claimed.tasks) t);
 	end if;

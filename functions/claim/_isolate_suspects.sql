@@ -1,8 +1,9 @@
--- Limits how many suspects, the tasks that were running in a crash (see _reap_tasks), run together under a lease. Of the tasks just claimed
--- (p_tasks), it unclaims each suspect that would raise the number of running suspects above its own crash_limit, or above that of a running
--- suspect. The unclaimed tasks stay claimable for other workers. The IDs of the running suspects are stored in lease.suspects.
+-- Limits how many suspects run together under a lease. A suspect is a task that was running when its worker crashed (see _reap_tasks). Of
+-- the tasks just claimed (p_tasks), it unclaims each suspect that would raise the number of running suspects above its own crash_limit, or
+-- above that of a running suspect. The unclaimed tasks stay claimable for other workers. The IDs of the running suspects are stored in
+-- lease.suspects.
 --
--- tasks: the tasks that stay claimed. floor: the lease's new _suspect_floor.
+-- OUT tasks: the tasks that stay claimed. OUT floor: the lease's new _suspect_floor, which a further suspect's crash_limit must exceed.
 create or replace function pgqueue._isolate_suspects(
 	p_namespace text, p_lease_id uuid, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out floor integer)
 returns record
@@ -15,7 +16,8 @@ declare
 	v_task record;
 	v_unclaimed uuid[];
 begin
-	-- Serialize concurrent claims under this lease. The wait cannot deadlock, because the row's other writer, a renewal, locks no task.
+	-- Lock the lease's row to serialize concurrent claims under this lease. The wait cannot deadlock, because the row's other writer, a
+	-- lease renewal, locks no task.
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
 	select s.ids, s.lowest into v_running, v_lowest
 	from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;

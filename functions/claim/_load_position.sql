@@ -1,6 +1,6 @@
 -- Returns the newest saved position for claims on these queues and types (see "Positions" in README.md), extended to cover its arrivals:
--- the tasks that were created or requeued since it was saved. It writes nothing. If there is no usable position, the field ranges is null,
--- and the claim must scan task_claim_idx from the front.
+-- the tasks that were created or requeued since it was saved. It writes nothing. If there is no usable position, the result's field
+-- "ranges" is null, and the claim must scan task_claim_idx from the front.
 --
 -- The field searched_from is the time from which arrivals were searched for. It is null if no ranges were saved, and -infinity if the
 -- position has expired or become invalid.
@@ -16,7 +16,8 @@ declare
 	v_bits bigint;
 	v_since timestamptz;
 begin
-	foreach v_queue in array p_queues loop -- a sum, so that the order of the queues does not matter
+	-- The position's key is a hash of the types and queues. The queues' hashes are added up, so that their order does not matter.
+	foreach v_queue in array p_queues loop
 		v_key := v_key + coalesce(hashtextextended(v_queue, 0) >> 20, 0);
 	end loop;
 	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
@@ -27,12 +28,14 @@ begin
 		p.searched_from := null;
 		return p;
 	end if;
-	-- Arrivals are found by their timestamps, which the writing transaction read from the clock. That transaction can stall between reading
-	-- the clock and getting its transaction ID, and until then no snapshot lists it as in progress. To find its tasks anyway, each search
-	-- starts before valid_at, the time up to which the position is complete. It usually goes back a little, and occasionally much further:
-	-- if the clock has passed a multiple of 4^n ms (up to 16 s) since valid_at, the search starts 2 * 4^n ms before valid_at. The highest
-	-- set bit in the XOR of the two times gives the largest such n. If a transaction that was in progress has ended, the search also goes
-	-- back at least twice that transaction's duration.
+	-- Choose how far back to search for arrivals. They are found by their timestamps, which the writing transaction read from the clock.
+	-- That transaction can stall between reading the clock and getting its transaction ID, and until then no snapshot lists it as in
+	-- progress. To find its tasks anyway, each search starts before p.valid_at, the time up to which the position is complete.
+	--
+	-- This margin is usually small, and occasionally large enough for a long stall. It is 2 * 4^n ms, for the largest n from 1 to 7 such
+	-- that the clock has passed a multiple of 4^n ms since p.valid_at (n is 1 if there is none). The highest set bit in v_bits, the XOR of
+	-- the two times, gives n. If a transaction in p.open_xids has ended, the search also goes back at least twice as far as the earliest
+	-- time at which that transaction may have written a task.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._record_open_transactions(p_namespace, p, p_now);

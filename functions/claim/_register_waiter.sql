@@ -1,6 +1,6 @@
--- Records in the table queue that a worker is idle on these queues, so that enqueues notify it of tasks that are due within p_wait_for. To
--- limit writes, a queue's registration is renewed only after a sixth of p_wait_for. A queue whose row is locked is skipped, on the
--- assumption that another worker is registering for it. p_ranges: see _next_due.
+-- Records in the table pgqueue.queue that a worker is idle on these queues, so that enqueues notify it of tasks that are due within
+-- p_wait_for. To limit writes, a queue's registration is renewed only after a sixth of p_wait_for. A queue whose row is locked is
+-- skipped, on the assumption that another worker is registering for it. p_ranges: see _next_due.
 --
 -- Returns the queues to notify: those whose registration it renewed and that have a task which becomes due within p_wait_for. The enqueue
 -- of such a task may have sent no notification, and without one, idle workers do not set a timer for its due time. Workers poll three times

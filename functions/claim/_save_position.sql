@@ -7,12 +7,13 @@
 	which limits the total delay to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
--- Saves a position that _load_position returned as a new row of claim_position, and deletes the row that it replaces. p_cost: the claim's
--- wasted index reads, that is, those beyond the reads expected for the tasks that it claimed (see _claim_reads). What is saved depends on
--- the position's state:
---   - Not expired: the ranges, advanced past their dead entries.
---   - New or expired: ranges from a full scan of task_claim_idx. Under an old snapshot, it may extend the old ranges' lifetime instead.
---   - Ranges would cost more than they save: null ranges. This suspends the position, so claims scan from the front until it expires.
+-- Saves p_position, which came from _load_position, as a new row of claim_position, and deletes the row that it replaces. p_cost: the
+-- claim's wasted index reads, that is, those beyond the reads expected for the tasks that it claimed (see _claim_reads). Which ranges are
+-- saved depends on the position's state:
+--   - If it has not expired: its ranges, advanced past their dead entries.
+--   - If it is new or expired: ranges from a full scan of task_claim_idx. While an old snapshot exists, the scan may be postponed, and
+--     the existing ranges get a longer lifetime instead.
+--   - If ranges would cost more than they save: none (null). This suspends the position: claims scan from the front until it expires.
 --
 -- It writes nothing above READ COMMITTED, while the position is suspended, or while an upgrade is still building task_requeued_idx.
 create or replace function pgqueue._save_position(
