@@ -37,7 +37,9 @@ begin
 		raise exception using errcode = '22023',
 			message = format('length is %s, it must be from 100 milliseconds to 30 days, in whole milliseconds', v_length);
 	end if;
-	if open_lease.details ? 'pgqueue_instance' then -- a worker that replaces its lease keeps its uptime
+	-- A worker that replaces its lease passes the same 'pgqueue_instance' again. The new lease then inherits the earliest opened_at of that
+	-- worker's open leases, so that the worker's reported uptime does not restart.
+	if open_lease.details ? 'pgqueue_instance' then
 		select min(l.opened_at) into v_opened_at
 		from pgqueue.lease l
 		where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.worker = open_lease.worker

@@ -15,8 +15,9 @@ begin
 	elsif p_operation = 'delete windows' then
 		delete from pgqueue.unique_window w where w.namespace = p_namespace and w.ctid = any (p_ctids);
 	elsif p_operation = 'delete keys' then
-		-- Check again that none of the key's tasks is pending. A call that makes a settled task READY again first locks the task's row in
-		-- unique_lock. The caller now holds those locks, so the result of this check cannot change.
+		-- release_stale chose these active keys before it locked their rows, so check again that none of a key's tasks is pending. A call
+		-- that makes a settled task READY again first locks the task's row in unique_lock. The caller now holds those locks, so the result
+		-- of this check cannot change.
 		delete from pgqueue.unique_lock l
 		where l.namespace = p_namespace and l.ctid = any (p_ctids)
 			and (

@@ -67,8 +67,8 @@ begin
 	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then
-		-- Only the session that has locked the job 'archive' itself may write the statistics. A substitute for a stalled session (see
-		-- _lock_job) locks a row with another name, and has appended its counts to count_log instead.
+		-- Only the session that has locked the row named 'archive' in chore may write the statistics. A substitute for a stalled session
+		-- (see _lock_job) locks a row with another name, and has appended its counts to count_log instead.
 		v_more := true = any (array[v_more,
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;

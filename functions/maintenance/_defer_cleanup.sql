@@ -5,7 +5,7 @@
 -- The row 'snapshot' in chore stores an allowance: the number of rows that maintenance may delete before it checks for old snapshots again.
 -- When the allowance is used up, maintenance waits until the rows that were deleted before the allowance began can be vacuumed, and then
 -- gets a new allowance. If it had to wait, the new allowance is twice as large, so that continuously overlapping snapshots, as on a busy
--- standby, cannot starve it. Otherwise the allowance is halved, down to v_min_allowance.
+-- standby, cannot keep cleanup from catching up. Otherwise the allowance is halved, down to v_min_allowance.
 create or replace function pgqueue._defer_cleanup(p_namespace text)
 returns boolean
 language plpgsql
@@ -13,8 +13,8 @@ volatile
 as $$
 declare
 	v_min_allowance constant bigint := 5000::bigint;
-	-- The stored state. allowance: its size. xid, deleted: the transaction ID and v_deleted when the allowance began. waiting: present
-	-- while cleanup is deferred.
+	-- The JSON object that is stored in the row 'snapshot'. 'allowance' is the current allowance, in rows. 'xid' and 'deleted' are the
+	-- transaction ID and the value of v_deleted when that allowance began. The key 'waiting' is present while cleanup is deferred.
 	v_state jsonb;
 	v_deleted bigint;
 	v_allowance bigint;
@@ -23,7 +23,7 @@ declare
 begin
 	select c.position::jsonb into v_state from pgqueue.chore c where c.namespace = p_namespace and c.name = 'snapshot';
 	-- Count the rows deleted so far. A finished task's row is deleted twice: from task_live when it is archived, and from task_history when
-	-- it is pruned. kept is the number of tasks that are still in task_history.
+	-- it is pruned. task_count.kept is the number of tasks that are still in task_history.
 	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
 	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
 	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then

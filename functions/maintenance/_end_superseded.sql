@@ -1,6 +1,7 @@
 -- Repairs the cases in which a task's outcome could not see or lock its LATEST follower (the newer task that waits for it). If a follower's
--- predecessor is READY again, it discards the predecessor as superseded. If the predecessor is settled or deleted, it unblocks the
--- follower. freed: whether it found a follower in either situation. woken: the queues to notify.
+-- predecessor is READY again, this function discards the predecessor as superseded, provided that the follower holds the active key and has
+-- not expired. If the predecessor is settled or deleted, it unblocks the follower. freed: whether it found a predecessor to discard or a
+-- follower to unblock. woken: the queues to notify.
 create or replace function pgqueue._end_superseded(p_namespace text, p_now timestamptz, out freed boolean, out woken text[])
 returns record
 language plpgsql

@@ -27,7 +27,9 @@ begin
 			v_more := true;
 		end if;
 	end loop;
-	if not v_more then -- totals are deleted last, because _namespaces uses them to find the namespace
+	-- Delete the totals only when no expired statistics are left. _namespaces finds an idle namespace by its rows in task_count, so without
+	-- them, maintenance might never return to delete the remaining statistics.
+	if not v_more then
 		v_ctids := array(
 			select unnest(array_agg(c.ctid))
 			from pgqueue.task_count c

@@ -1,8 +1,8 @@
 -- Deletes up to p_max expired rows from each table of the audit log, and returns whether more may be left.
 --
 -- A pass over the log starts every hour, and can take several calls. It deletes from audit_task first, and then from audit_part. Each call
--- saves its position in the job's row in chore, so a pass reads each row only once, even if the row cannot be deleted or an old snapshot
--- keeps it. The job's row is created only when the namespace's first audit entry expires.
+-- saves its position in the row 'audit' in chore, so a pass reads each row of the log only once, even if that row cannot be deleted or an
+-- old snapshot still sees it. The row in chore is created only when the namespace's first audit entry expires.
 create or replace function pgqueue._prune_audit(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -10,11 +10,12 @@ volatile
 as $$
 declare
 	v_no_id constant uuid := uuid '00000000-0000-0000-0000-000000000000';
-	-- Entries with lower IDs have expired. An ID has the entry's start time, but actions can be added to the entry for up to
-	-- _audit_max_duration afterwards, so that time is added to the retention.
+	-- Audit entries with IDs below v_before have expired. An ID encodes the time at which its entry began, but an entry accepts further
+	-- actions for up to _audit_max_duration. Entries are therefore kept for the retention plus _audit_max_duration.
 	v_before constant uuid := pgqueue._min_id_at(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_max_duration());
 	v_chore pgqueue.chore;
-	-- The saved position. task_part, number: the key of the last row read in audit_task. part: the last ID read in audit_part.
+	-- The saved position, as a JSON object. 'task_part' and 'number' are the key of the last row read in audit_task, and 'part' is the last
+	-- ID read in audit_part.
 	v_after jsonb;
 	v_task_part uuid;
 	v_number bigint;

@@ -1,4 +1,5 @@
--- Deletes up to p_max archived tasks that are past their retention, shortest retention first, and logs the changed counts in count_log.
+-- Deletes up to p_max archived tasks that are past their retention, shortest retention first, and logs the changed counts in count_log. It
+-- first calls _release_kept, so that group members that are no longer needed can be deleted too.
 -- p_exhaustive: if true, the tasks that _delete_archived keeps do not count towards p_max, and this function selects further batches to
 -- make up for rows that were kept or failed.
 -- p_overrides: see _retention_override. p_isolate: see _run_batch.

@@ -1,5 +1,5 @@
 -- Runs one round of archiving and pruning in p_namespace or, if that is null, in all namespaces. It also deletes expired audit entries and
--- stale keys. p_overrides, p_max and p_exhaustive are as in _prune, but the limit on deleted tasks applies to all namespaces together.
+-- stale keys. p_overrides, p_max and p_exhaustive are as in _prune, but p_max limits the deleted tasks of all namespaces together.
 -- pruned: the numbers of deleted tasks, windows and active keys, and the last deleted task. unfinished: more work is ready.
 create or replace function pgqueue._prune_namespaces(
 	p_namespace text, p_overrides interval[], p_max integer, p_exhaustive boolean, out pruned pgqueue.pruned, out unfinished boolean)
@@ -31,8 +31,8 @@ begin
 		pruned.windows := pruned.windows + v_part.windows;
 		pruned.last_id := coalesce(v_part.last_id, pruned.last_id);
 		unfinished := unfinished or v_part.unfinished;
-		-- Audit a call of prune that overrides the retention, because it can delete tasks that the namespace is set to keep. maintain also
-		-- accepts overrides, but does not set p_exhaustive and so is not audited.
+		-- Write an audit entry if the caller of the function "prune" overrode the retention, because such a call can delete tasks that the
+		-- namespace is set to keep. The function "maintain" also accepts overrides, but does not set p_exhaustive and so is not audited.
 		if p_exhaustive and v_part.tasks > 0 and num_nonnulls(variadic p_overrides) > 0 then
 			perform pgqueue._audit(v_namespace, 'prune', jsonb_build_object('retention', p_overrides[1], 'failed_retention', p_overrides[2],
 				'lost_retention', p_overrides[3], 'discarded_retention', p_overrides[4]), p_count => v_part.tasks);

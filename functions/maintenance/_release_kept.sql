@@ -28,7 +28,8 @@ begin
 		cross join lateral (
 			select t.ctid as row_id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for between f.id and f.id
-				and t.id <> f.id -- a task that is kept under its own ID halts a sequence (_delete_archived)
+				-- Skip a task whose kept_for is its own ID: it is kept because it halts a sequence (see _delete_archived).
+				and t.id <> f.id
 			order by t.kept_for for no key update skip locked
 		) k
 		offset v_skipped

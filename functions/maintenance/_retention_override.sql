@@ -1,5 +1,6 @@
--- Returns the retention that the caller of prune or maintain passed for p_status, or null if the configured retention applies. p_overrides
--- has the values for SUCCESSFUL, FAILED, LOST and DISCARDED, in that order. LOST and DISCARDED default to the value for FAILED.
+-- Returns the retention that the caller of pgqueue.prune or pgqueue.maintain passed for p_status, or null if the configured retention
+-- applies. p_overrides has the values for SUCCESSFUL, FAILED, LOST and DISCARDED, in that order. LOST and DISCARDED default to the value
+-- for FAILED.
 create or replace function pgqueue._retention_override(p_overrides interval[], p_status pgqueue.task_status)
 returns interval
 language sql

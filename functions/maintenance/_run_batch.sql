@@ -1,6 +1,6 @@
 -- Runs an operation of _run_operation on all of p_items together. If their data causes an error, it bisects the batch and skips the items
 -- that fail, with a warning, so that one bad row does not stop maintenance. Other errors reach the caller.
--- failed: the skipped items. The other outputs, p_numbers and p_substitute are as in _run_operation.
+-- failed: the skipped items. See _run_operation for p_numbers, p_substitute and the other outputs.
 --
 -- p_isolate: if false, the operation runs once, without a subtransaction, and every error reaches the caller.
 --

@@ -2,8 +2,8 @@
 -- p_numbers: a number for each item, used only by 'advance groups'. p_substitute: another session may be running the same job (see
 -- _lock_job), so 'archive' appends its counts to count_log, and 'advance groups' leaves a row in group_check for each undecided group.
 -- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. changed: the number of changed rows.
--- opens_at: the earliest time at which a rate limit or closure stops blocking one of the resource keys. Each operation sets only some
--- outputs.
+-- opens_at: the earliest time at which a rate limit or closure stops blocking one of the resource keys in p_items. Each operation sets only
+-- some outputs.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
@@ -39,7 +39,9 @@ begin
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
 	elsif p_operation = 'release followers' then -- items: IDs of the followers' settled predecessors
 		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
-	elsif p_operation in ('supersede', 'expire') then -- items: IDs of locked tasks, which _end_tasks discards
+	elsif p_operation in ('supersede', 'expire') then
+		-- Items: IDs of locked tasks. When READY is proposed for a task that has a LATEST follower or has expired, _end_tasks discards the
+		-- task instead.
 		v_end := pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),
 			p_now);
 		woken := array(select q from pgqueue._on_ended(p_namespace, v_end.ended) q);
@@ -50,9 +52,10 @@ begin
 		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		foreach v_id in array p_items::uuid[] loop
-			-- Write a new version of the task's row, so that a transaction whose snapshot lacks the signal cannot claim the task. Setting a
-			-- null generation to the task's ID keeps its meaning, because null stands for that ID. But a non-null generation makes
-			-- _complete_and_delete also delete the task's signals.
+			-- The task may have received a signal, so this write has two purposes. It creates a new version of the task's row, so that a
+			-- transaction whose snapshot cannot see the signal cannot claim the task. It also makes t.generation non-null, which tells
+			-- _complete_and_delete to delete the task's signals too. The task's generation stays the same, because null stands for the
+			-- task's ID.
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 		end loop;
@@ -62,7 +65,9 @@ begin
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
 	elsif p_operation = 'check sequences' then -- items: ctids in sequence_entry
 		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
-	elsif p_operation in ('wake', 'wake from floors') then -- items: resource keys
+	elsif p_operation in ('wake', 'wake from floors') then
+		-- Items: resource keys. For each key with free slots, unblock the first tasks that wait for it. 'wake' searches all of the key's
+		-- waiting tasks. 'wake from floors' starts at the index positions that claims have saved (see _move_floors), to skip dead entries.
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)
 		into v_free, v_slots, opens_at
 		from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(p_items), p_now) r;

@@ -1,4 +1,4 @@
--- The shortest retention that applies to any task of a namespace that ends with this status.
+-- Returns the shortest retention that a task can have in the namespace after ending with p_status, whatever its type and queue.
 create or replace function pgqueue._shortest_retention(p_namespace text, p_status pgqueue.task_status)
 returns interval
 language plpgsql

@@ -1,4 +1,4 @@
--- Runs one bounded step of group maintenance: it deletes a batch of rows from group_check, and passes their IDs to _advance_groups,
+-- Runs one bounded step of group maintenance: it deletes a batch of rows from group_check, and passes their task IDs to _advance_groups,
 -- together with a batch of UNTRACKED members (see _insert_members). With p_search, it also searches for pending members whose task was
 -- deleted manually.
 -- p_after: where that search resumes, as the JSON of a _membership. p_substitute: see _lock_job.

@@ -1,7 +1,7 @@
 -- Blocks the tasks that a pause applies to, and unblocks those whose pause has ended. Each call handles one batch of a pass over task_live
 -- in ID order; see "Pauses" in README.md. p_chore: the wake job's row, whose pause_* columns hold the state of the pass.
--- p_searching: whether this call may start the periodic repetition of the pass, and search for tasks that still wait for an ended pause.
--- That is expensive under an old snapshot (see _wake_step).
+-- p_searching: if false, this call neither starts a periodic pass (a repetition that catches missed tasks) nor searches for tasks that
+-- still wait for an ended pause. _wake_step sets it to false to save work under an old snapshot.
 -- chore: p_chore with the new state, for the caller to save. unfinished: more work is ready. woken: the queues to notify.
 create or replace function pgqueue._sweep_pauses(
 	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,
@@ -52,7 +52,8 @@ begin
 		woken := (pgqueue._run_batch(p_namespace, 'apply pauses', v_ids::text[], p_now)).woken;
 		c.pause_position := coalesce(v_read[cardinality(v_read)], v_after);
 		if cardinality(v_read) = v_batch then
-			-- Each full batch delays the next periodic pass, so that these passes take about 2% of the time however many tasks there are.
+			-- Each full batch delays the next periodic pass by about 50 times the time that a batch takes. So periodic passes take about 2%
+			-- of the time, however many tasks there are.
 			c.pause_rescan_at := c.pause_rescan_at + interval '0.5 seconds';
 			chore := c;
 			unfinished := true;

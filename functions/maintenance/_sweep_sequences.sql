@@ -1,7 +1,7 @@
 -- Runs one bounded step of sequence maintenance. When an outcome cannot pass a sequence's turn to the next task, it sets check_at on the
 -- ended task's row in sequence_entry. This function hands such entries to _check_sequences, newest first. With p_search, it also searches
 -- 100 sequences for a first task that was deleted manually. Without p_search, it reads only the entries whose check_at is in the last 10
--- seconds, because under an old snapshot the earlier part of that index is full of dead entries.
+-- seconds, because under an old snapshot the earlier part of the index on check_at is full of dead entries.
 -- woken: the queues to notify, or null if no task got its turn. unfinished: more work is ready.
 create or replace function pgqueue._sweep_sequences(
 	p_namespace text, p_now timestamptz, p_search boolean, out woken text[], out unfinished boolean)

@@ -67,8 +67,9 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Choose the time until the next step. It is shorter if this step unblocked tasks: that shows that outcomes are missing wake-ups, for
-	-- example by racing with enqueues, so more tasks may soon need one.
+	-- Choose the time until the next step: normally a second, but less if work or resource keys are left, or if a rate limit or closure
+	-- stops blocking a key sooner (opens_at). It is also shorter if this step unblocked tasks. That shows that outcomes failed to unblock
+	-- them, for example by racing with enqueues, so more tasks may soon be left blocked in the same way.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

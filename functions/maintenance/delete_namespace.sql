@@ -29,11 +29,12 @@ begin
 			message = format('worker %s is active in namespace %s', to_jsonb(v_worker), to_jsonb(v_namespace)),
 			hint = 'Check that this is the right database, then stop the worker or pass force => true.';
 	end if;
-	-- Wake idle workers, so that they claim again and recreate the queue rows that register them for notifications.
+	-- The rows of the table "queue", which are deleted below, register idle workers for notifications. Wake those workers, so that their
+	-- next claims register them again.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
-	-- Delete the rows of every table that has a namespace, except grants and the audit log. To avoid deadlocks, the first tables follow
-	-- "Lock order" in README.md.
+	-- Delete the namespace's rows from every table, except for grants, the audit log and unexpired leases. To avoid deadlocks, the order of
+	-- the first statements follows "Lock order" in README.md.
 	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;

@@ -34,14 +34,15 @@ begin
 		return true;
 	end if;
 
-	-- Blocked tasks are checked before claimable ones, so that a task that is unblocked between the two queries is seen by at least one of
-	-- them.
+	-- The queries below search for tasks that this lease can run: first for blocked tasks, and then for claimable ones (_find_ranges). In
+	-- that order, a task that is unblocked between the queries is seen by at least one of them.
 	if '*' = any (v_queues) then
 		v_queues := null;
 	end if;
 	v_paused := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
 	if v_wake.pause is null then
-		-- Another session is running the wake step, and may be about to unblock tasks that this lease can run.
+		-- Another session is running the wake step, and may be about to unblock or resume tasks that this lease can run. So return true if
+		-- such a task is blocked, has a row in step_check, or is a parent whose children maintenance has yet to check.
 		perform from pgqueue.task_live t
 		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
 			and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false

@@ -1,5 +1,5 @@
 -- A procedure that commits can neither be SECURITY DEFINER nor set search_path. So this procedure schema-qualifies every object, including
--- operators, and leaves the work to maintain, which has both attributes.
+-- operators, and leaves the work to the function pgqueue.maintain, which has both attributes.
 create or replace procedure pgqueue.maintain_all(
 	retention interval default null,
 	failed_retention interval default null,

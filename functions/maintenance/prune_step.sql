@@ -24,7 +24,8 @@ begin
 	if v_chore.name is null then
 		return v_pruned;
 	end if;
-	-- Archive for up to half a second, for clients that call this function every few seconds and never call archive_step.
+	-- Archive up to 10 batches if the archive job is due within half a second. This serves clients that call prune_step every few seconds
+	-- and never call archive_step.
 	for v_batch in 1 .. 10 loop
 		exit when not pgqueue._archive_step(v_namespace, v_now + interval '0.5 seconds', 5000);
 	end loop;

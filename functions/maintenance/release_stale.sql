@@ -45,7 +45,8 @@ begin
 		)
 		select array_agg(l.row_id) into v_ctids
 		from free f
-		-- LIMIT 1 and the array force index lookups. Without statistics, the planner could choose a join that scans a table for each key.
+		-- LIMIT 1 forces an index lookup for each key, and collecting the ctids in v_ctids lets the rows be deleted without a join. Without
+		-- table statistics, the planner could choose a join that scans a table for each key.
 		cross join lateral (
 			select u.ctid as row_id
 			from pgqueue.unique_lock u

@@ -46,8 +46,8 @@ begin
 		and (
 			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
 			order by t.lease_id, t.expires_at limit 1) is null then
-		-- There is nothing to do. Return without locking the job, so that maintain, which visits every namespace, writes nothing in idle
-		-- ones.
+		-- There is nothing to do. Return without locking the job, so that the function "maintain", which visits every namespace, writes
+		-- nothing in an idle namespace.
 		return interval '1 second';
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
@@ -56,7 +56,8 @@ begin
 		exit when (v_step.unfinished or v_step.more_keys) is not true;
 	end loop;
 	if v_step.pause is null then
-		-- Another session is running the step, or has just run it.
+		-- Another session is running the step, or has just run it. If a task may be blocked, or a suspended task has a row in step_check,
+		-- return the time until the next step is due, but at least 0.1 seconds. Otherwise return 1 second.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
 		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (

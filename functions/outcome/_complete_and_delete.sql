@@ -35,8 +35,8 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				-- A LOST task qualifies once its loss is in the statistics (counted). When a worker reports success for a LOST task,
-				-- complete first calls _reopen, which counts the loss.
+				-- A LOST task qualifies once its loss is in the statistics (t.counted). When a worker reports success for a LOST task, the
+				-- function "complete" first calls _reopen, which counts the loss.
 				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted)
 				and pgqueue._size_error('result', u.result) is null
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
@@ -59,7 +59,8 @@ begin
 		delete from pgqueue.task_live t
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- attempted: the task may have dependent rows (see p_attempted in _on_deleted).
+		-- The column "attempted" is true if the task may have rows in the tables attempt, task_copy or signal, which _on_deleted must then
+		-- delete.
 		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted,
 			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now,
 				t.run_after, t.started_at) as tally,

@@ -1,5 +1,5 @@
--- Deletes the steps and signals of tasks that were deleted, or are being retried with start_over. It also deletes the groups that track
--- these tasks' children, but not the children themselves.
+-- Deletes the steps and signals of tasks that were deleted, are being retried with start_over, or got a new payload through LATEST. It also
+-- deletes the groups that track these tasks' children, but not the children themselves.
 create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql

@@ -1,6 +1,6 @@
--- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status, logs expired tasks and
--- unretried failures for the statistics, and enqueues failure tasks. The caller has locked the tasks and inserted their rows in attempt,
--- whose errors the failure tasks copy.
+-- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status and enqueues failure
+-- tasks. For the statistics, it logs the tasks that expired, and those that are superseded or expire after a failed attempt. The caller has
+-- locked the tasks and inserted their rows in the table "attempt", from which the failure tasks' errors are copied.
 --
 -- p_statuses proposes a status for each task, or null to leave it unchanged. A task becomes DISCARDED instead if it was cancelled. A
 -- proposed READY also becomes DISCARDED if a LATEST follower holds the task's key, or if the task would not be due before its expiry. A
@@ -88,11 +88,12 @@ begin
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer, backoff_until = i.backoff_until,
 			counted = case when (i.tally).status is null then t.counted else true end,
-			-- Only a refunded attempt, such as a snooze, leaves the task suspended. Otherwise a signal could cut its backoff short.
+			-- Only a refunded attempt, such as a snooze, leaves the task suspended. If a task stayed suspended after a failed attempt, a
+			-- signal could resume it before its backoff ends.
 			suspended_in = case when p_refund then t.suspended_in end,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
-			-- Without p_fence, clear crash_limit, which marks a task as suspected of crashing workers: this time, the task did not end
-			-- through the loss of its worker.
+			-- crash_limit marks a task as suspected of crashing workers. Keep or replace it if the task is being taken from its worker's
+			-- lease (p_fence). Otherwise the task has ended without a crash, so clear it.
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end,
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
@@ -101,8 +102,8 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- Treat a superseded task as grouped even without the flag, because it may be an UNTRACKED member of a group (see _insert_members).
-		-- Its follower must replace it in those groups before the follower can finish.
+		-- Treat a superseded task as a group member even if t.grouped is not set, because it may have joined groups as an UNTRACKED member
+		-- (see _insert_members). Its follower must replace it in those groups before the follower can finish.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

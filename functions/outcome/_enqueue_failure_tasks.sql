@@ -1,8 +1,8 @@
 -- Enqueues a failure task for each of the locked tasks that _end_tasks has just ended, copies the failed task's error and steps to
 -- failure_record, and notifies the queues. A failure task whose type rejects the payload is created and immediately marked FAILED.
 --
--- It writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because all their payloads and
--- steps may not fit in one array.
+-- This function writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because the payloads and
+-- steps of all tasks together might be too large for one array.
 -- p_task_names: the types of the failure tasks. p_lease_numbers: the lease number of the attempt that ended each task, or null if the task
 -- ended outside an attempt.
 create or replace function pgqueue._enqueue_failure_tasks(
