@@ -22,7 +22,7 @@ declare
 	v_position text;
 begin
 	select c.position::jsonb into v_state from pgqueue.chore c where c.namespace = p_namespace and c.name = 'snapshot';
-	-- Count the rows deleted so far. A finished task's row is deleted twice: from task_live when it is archived, and from task_history when
+	-- Count the rows deleted so far. A finished task's row is deleted twice: in task_live when it is archived, and in task_history when
 	-- it is pruned. task_count.kept is the number of tasks that are still in task_history.
 	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
 	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
