@@ -65,8 +65,8 @@ func (w *Worker) executeBatch(runs []*run) {
 	w.executeRounds(kind, runs)
 }
 
-// executeRounds runs tasks until each has an outcome. The recursion ends because each repeat has fewer tasks: the task that caused an
-// interruption is not repeated, and after a panic the tasks are split in half.
+// executeRounds runs tasks until each has an outcome. If one task's cancellation or timeout interrupts the batch handler, the other tasks
+// that failed run again without it. After a panic, the tasks run again in two halves. Each repeat has fewer tasks, so the recursion ends.
 func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	if len(runs) == 0 {
 		return

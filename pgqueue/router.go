@@ -27,7 +27,8 @@ func (c *Client) txError(ctx context.Context, err error) error {
 	return err
 }
 
-// trackTx makes a failover end a guarded transaction on the old primary, where its lock no longer excludes anyone.
+// trackTx registers the connection of a transaction that has called Guard, so that it is closed after a failover. The transaction must not
+// continue on the old primary, because its lock there does not stop the new primary from giving the task to another worker.
 func (c *Client) trackTx(ctx context.Context, db DB) error {
 	tx, ok := db.(pgx.Tx)
 	if !ok || tx.Conn() == nil {

@@ -1,5 +1,5 @@
 -- Deletes the rows in group_member and group_check of the groups p_group_ids, for which no task waits any more. It skips member rows that
--- another transaction has locked, such as a member's outcome, and leaves a new row in group_check so that maintenance deletes them.
+-- another transaction has locked, for example to record a member's outcome, and adds a row to group_check so that maintenance deletes them.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql
