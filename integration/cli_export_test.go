@@ -47,8 +47,8 @@ func cliExport(t *testing.T, bin string) {
 
 	// The copy has the newest ID, but the first place in its sequence.
 	exec(t, e.pool, `select pgqueue.enqueue('event', to_jsonb(n), sequence_key => 'k', namespace => 'ordered') from generate_series(1, 9) n`)
-	exec(t, e.pool, `select pgqueue.copy_task(id, '0', discard_original => true, namespace => 'ordered')
-		from pgqueue.task_view where namespace = 'ordered' and payload = '1'`)
+	first := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = 'ordered' and payload = '1'")
+	exec(t, e.pool, "select pgqueue.copy_task($1::text::uuid, '0', discard_original => true, namespace => 'ordered')", first)
 	events := s.run(t, "", "export", "--namespace", "ordered", "--status", "READY")
 	if got := strings.Join(regexp.MustCompile(`"payload":\d`).FindAllString(events, -1), ""); strings.ReplaceAll(got, `"payload":`, "") != "023456789" {
 		t.Errorf("a sequence is exported in the order %s", got)

@@ -169,7 +169,8 @@ func TestUI_StaleFindings(t *testing.T) {
 	site.getWhenLoaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
 
 	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
-	exec(t, e.pool, "select pgqueue.retry(id, $1) from pgqueue.task where namespace = $1 and status = 'FAILED'", e.ns)
+	failed := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1 and status = 'FAILED'", e.ns)
+	exec(t, e.pool, "select pgqueue.retry($1::text::uuid, $2::text)", failed, e.ns)
 	if page := site.get(t, "/", http.StatusOK, "is halted", "operate?do=discard"); strings.Contains(page, "operate?do=retry") {
 		t.Errorf("the overview offers to retry a task that is READY:\n%s", page)
 	}

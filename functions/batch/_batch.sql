@@ -159,7 +159,7 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then
-			-- Look for duplicates again, because the tasks from step 3 now hold their keys. A batch for a group skips this and leaves its
+			-- Look for duplicates again, because the tasks of step 3 now hold their keys. A batch for a group skips this and leaves its
 			-- duplicates to _enqueue, which locks the existing tasks against deletion.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;

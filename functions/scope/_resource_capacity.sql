@@ -34,7 +34,7 @@ cross join lateral (
 -- Convert the rate's period to seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	-- Read the key's state from resource_state or, if it has no row there, from resource_key. The column "writes" tells the caller which
+	-- Read the key's state in resource_state or, if it has no row there, in resource_key. The column "writes" tells the caller which
 	-- table the ctid belongs to: resource_state if the value is at least 8, and otherwise resource_key.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
