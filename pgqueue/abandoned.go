@@ -38,8 +38,8 @@ func (w *Worker) beforeCommit(tx gen.DB) gen.DB {
 	return filtered{tx, "pg_catalog.set_config('idle_in_transaction_session_timeout', $%d::text, true) is not null", limit}
 }
 
-// endAbandoned terminates the transactions of lost leases with the worker's own role, in case reap_lost lacked the privilege. It reports
-// whether it ended any. A failure is logged.
+// endAbandoned terminates the sessions whose open transaction belongs to a lost lease, and reports whether there were any. reap_lost tries
+// the same as the schema's owner, which may lack the privilege, so this uses the worker's own role. A failure is logged.
 func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 	const waitMilliseconds = 500
 	for _, server := range []*conn.DB{w.db, w.db.Unrouted()} { // on Citus, handlers' transactions are on the coordinator

@@ -49,7 +49,8 @@ func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
 	return a.arrays
 }
 
-// item encodes the request as an item of enqueue_many. Items have no GroupID and NoWait: the caller must pass these on or reject them.
+// item encodes the request as an item of enqueue_many. An item has no fields for GroupID and NoWait, so the caller must pass those to the
+// database separately, or reject a request that sets them.
 func (r Request) item() (map[string]any, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
@@ -190,14 +191,15 @@ func intervalText(d time.Duration) string {
 	return interval(d)
 }
 
-// interval formats a duration as a PostgreSQL interval. The minutes are separate because PostgreSQL 14 rejects a field above 2^31.
+// interval formats a duration as a PostgreSQL interval. It uses minutes as well as microseconds, because PostgreSQL 14 rejects a number
+// above 2^31 in an interval's text.
 func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a
-// time that it receives as text in a batch, so the same request would have different window key fingerprints in a batch and in a single
-// call.
+// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. Otherwise the server would
+// round a time that a batch sends as text, while pgx truncates it in a single call. The same request would then get two different
+// fingerprints, which are compared when a window key is reused.
 func truncateTime(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil

@@ -57,8 +57,8 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 }
 
 // withSharedAuditEntry makes all calls with the returned context share one audit log entry, for a method that commits in batches. It
-// returns ctx unchanged if that already has a bulk action, or has no actor or reason from WithAudit: callers that do not use WithAudit must
-// not need the privilege to call set_audit_context.
+// returns ctx unchanged if ctx already comes from WithBulkAction. It also does so if ctx has no actor or reason, because sharing an entry
+// calls set_audit_context, and callers that do not use WithAudit must not need the privilege for that.
 func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")
@@ -76,7 +76,8 @@ func (a auditContext) set(ctx context.Context, db gen.DB) error {
 	})
 }
 
-// auditedCall is like call, for SQL functions that write to the audit log. It sends ctx's audit context, if any, in the same transaction.
+// auditedCall is like [call], for SQL functions that write to the audit log. If ctx has values from WithAudit or WithBulkAction,
+// it sends them in the same transaction as f's statement.
 func auditedCall[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
 	a := auditOf(ctx)
 	if a == (auditContext{}) {

@@ -43,16 +43,16 @@ type Result struct {
 	// KeyHolderID, SupersededBy and WaitingTasks are set by Retry; see retry.Result.
 	KeyHolderID, SupersededBy *pgqueue.TaskID
 	WaitingTasks              int64
-	// CopyID is the task that Copy enqueued, or the one that already has its key.
+	// CopyID is the task that Copy enqueued, or the existing task that already holds the copy's key.
 	CopyID *pgqueue.TaskID
-	// Replaced means that Signal replaced a value, or Copy the payload of a waiting LATEST task.
+	// Replaced means that Signal replaced a stored signal's value, or that Copy replaced the payload of a waiting LATEST task.
 	Replaced bool
 	// Resumed means that after changing a signal or step, the action also retried the task or ended its backoff; see SignalOptions.Retry.
 	Resumed bool
 	// Awaited are the signals that the task still waits for after Signal.
 	Awaited []string
 
-	// locked marks a task that was skipped because of another transaction, and is worth a second try.
+	// locked means that the task was skipped because another transaction has locked it, so it is worth a second try.
 	locked bool
 }
 
@@ -92,7 +92,7 @@ func IsRejection(err error) bool {
 	return server.Code == "57014" // a statement timeout
 }
 
-// wrongStatus returns a task's status if that is why an operation was rejected, and otherwise "".
+// wrongStatus returns the task status reported in err if err rejects an operation because of that status, and otherwise "".
 func wrongStatus(err error) pgqueue.TaskStatus {
 	var detail struct{ Status pgqueue.TaskStatus }
 	rejection, ok := errors.AsType[*pgqueue.Error](err)
@@ -102,7 +102,8 @@ func wrongStatus(err error) pgqueue.TaskStatus {
 	return detail.Status
 }
 
-// rejectedResult returns the result for a task whose call was rejected.
+// rejectedResult returns the result for a task whose call failed with err: Skipped if the task has the wrong status or does not exist, and
+// otherwise Rejected.
 func rejectedResult(id pgqueue.TaskID, err error) Result {
 	r := Result{ID: id, Outcome: Rejected, Err: err, Status: wrongStatus(err)}
 	if r.Status != "" || errors.Is(err, pgqueue.ErrUnknownTask) {

@@ -12,8 +12,8 @@ import (
 
 // SignalOptions control [Signal].
 type SignalOptions struct {
-	// Replace corrects a stored signal that has another value. It sends nothing to a task without one, so that a broad filter cannot
-	// invent an event.
+	// Replace overwrites a task's stored signal if its value differs. A task that has not received the signal is left unchanged (but see
+	// Named), so that a broad filter cannot send it an event that never happened.
 	Replace bool
 	// Named says that the operator gave the tasks' IDs instead of a filter. Only then does Replace also send the signal to a task whose
 	// wait for it has timed out.
@@ -22,7 +22,8 @@ type SignalOptions struct {
 	Retry bool
 }
 
-// Signal sends a signal. By default a filter selects the tasks that wait for it, or with Replace those that are failing.
+// Signal returns an action that sends a signal. By default a filter selects the tasks that wait for the signal, or with Replace the tasks
+// that are FAILED, LOST or RETRYING.
 func Signal(name string, value json.RawMessage, options SignalOptions) Action {
 	a := Action{From: append(idleStatuses(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
 	send := sendSignal
@@ -121,8 +122,8 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 	}}
 }
 
-// resume retries a task that is FAILED or LOST, or ends its backoff, and records that in r. done describes the change that was already
-// made, for the error message. Other tasks are left unchanged, so that no sleep or delay is cut short.
+// resume retries a FAILED or LOST task, or ends the backoff of a READY one, and returns r updated accordingly. Other tasks are left
+// unchanged, so that no sleep or delay is cut short. done describes the change that the caller has already made, for the error message.
 func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result, done string) (Result, error) {
 	tasks, err := c.ListTasks(ctx, []pgqueue.TaskID{id})
 	if err != nil || len(tasks) == 0 {

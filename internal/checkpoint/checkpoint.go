@@ -17,7 +17,7 @@ type Step struct {
 	Kind   gen.StepKind    `json:"kind"`
 	State  gen.StepState   `json:"state"`
 	Result json.RawMessage `json:"result"`
-	// Signals is as in Wait. Once the step is DONE, it holds only the signal that was received.
+	// Signals names the signals that an await_any_signal step waits for. Once the step is DONE, it holds only the one that was received.
 	Signals []string `json:"signals"`
 }
 
@@ -26,7 +26,7 @@ type Wait struct {
 	Kind   gen.StepKind
 	Name   string
 	Length time.Duration
-	// Signals is set for await_any_signal.
+	// Signals names the signals of an await_any_signal, any one of which ends the wait. It is nil for other waits.
 	Signals []string
 	// Children and Until are set for await_children: the name of the step that spawned the children, and the condition that ends the wait.
 	Children string
@@ -40,26 +40,29 @@ type State struct {
 	Progress   json.RawMessage
 }
 
-// Store holds the steps of one task. Save and SaveTx return the stored result.
+// Store holds the steps of one task. Save and SaveTx return the result that is stored, which is the earlier one if the step was already
+// saved.
 type Store interface {
 	Load(ctx context.Context) (State, error)
 	Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error)
 	SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error)
 	SaveError(ctx context.Context, name string, failure json.RawMessage) error
-	// DeleteErrors deletes the named steps' errors, or all if names is nil. A wait for children among names is reopened, so that it checks
-	// the children again.
+	// DeleteErrors deletes the stored errors of the named steps, or of all steps if names is nil. If a name belongs to a wait for children,
+	// that wait is reopened, so that it checks the children again.
 	DeleteErrors(ctx context.Context, names []string) error
 	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
 	Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error)
-	// Children returns the children of a wait as they were when it ended.
+	// Children returns the children that the named wait was waiting for, in the state they had when the wait ended.
 	Children(ctx context.Context, wait string) ([]gen.ChildTask, error)
 }
 
-// IsSuspension reports whether a handler's error comes from a sleep or wait, and not from Snooze. Package pgqueue sets it.
+// IsSuspension reports whether a handler's error comes from a sleep or wait, and not from Snooze. Package pgqueue assigns this variable.
 var IsSuspension func(err error) bool
 
-// Run calls the handler of a *pgqueue.Task that has no worker, with its steps in store. Package pgqueue sets it.
+// Run calls handler for task, a *pgqueue.Task that no worker is running, and keeps the task's steps in store. Package pgqueue assigns this
+// variable.
 var Run func(ctx context.Context, task any, store Store, handler func() error) error
 
-// Encode returns a value's JSON, or the error with which the client would reject it. Package pgqueue sets it.
+// Encode returns a value's JSON, or the error with which the client would reject it. what names the value in that error. Package pgqueue
+// assigns this variable.
 var Encode func(what string, value any) (json.RawMessage, error)

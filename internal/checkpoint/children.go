@@ -69,7 +69,8 @@ func (m *Memory) Finish(child *Child, status gen.TaskStatus, result json.RawMess
 	return true
 }
 
-// checkChildren records the children's outcomes for a wait, and reports whether its condition is met. It requires m.mu.
+// checkChildren copies the current state of a wait's children to m.outcomes, and reports whether the wait is over: a child meets
+// wait.Until, or all have ended. The caller must hold m.mu.
 func (m *Memory) checkChildren(wait Wait) (met bool) {
 	children, first, pending := m.children[wait.Children], -1, false
 	rows := make([]gen.ChildTask, len(children))

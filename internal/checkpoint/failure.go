@@ -2,8 +2,10 @@ package checkpoint
 
 import "github.com/pgqueue/pgqueue/gen"
 
-// SetFailure sets what Failure returns for a *pgqueue.Task that has no worker. Package pgqueue sets it.
+// SetFailure sets what the Failure method returns for task, a *pgqueue.Task that no worker is running. Package pgqueue assigns this
+// variable.
 var SetFailure func(task any, failure *gen.TaskFailure)
 
-// Declaration returns what Register declares for a pgqueue.Definition. Package pgqueue sets it.
+// Declaration returns the arguments with which Register declares taskType, a pgqueue.Definition, in the database. Package pgqueue assigns
+// this variable.
 var Declaration func(taskType any) gen.DeclareTaskParams

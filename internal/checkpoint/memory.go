@@ -19,14 +19,14 @@ import (
 	"github.com/pgqueue/pgqueue/internal/jsonb"
 )
 
-// maxTotalBytes is the database's limit for the steps of a task.
+// maxTotalBytes is the database's limit on the total size of a task's step results.
 const maxTotalBytes = 16 << 20
 
-// Memory is a Store for tests, whose clock moves only in Advance.
+// Memory is an in-memory Store for tests. Its clock moves only when Advance is called.
 type Memory struct {
 	// Pool provides the transactions of SaveTx.
 	Pool *pgxpool.Pool
-	// Progress is what Load reports.
+	// Progress is the task's saved progress, which Load returns.
 	Progress json.RawMessage
 
 	generation uuid.UUID
@@ -37,7 +37,7 @@ type Memory struct {
 	deadlines  map[string]time.Duration
 	sizes      map[string]int
 	signals    map[string]json.RawMessage
-	sent       []string // the signals' names, in order
+	sent       []string // the signals' names, in the order in which they were sent
 	children   map[string][]*Child
 	outcomes   map[string][]gen.ChildTask // the children's outcomes, by the name of the wait that saw them
 	ended      int                        // number of times that a child has ended
@@ -73,7 +73,8 @@ func (m *Memory) SaveError(_ context.Context, name string, failure json.RawMessa
 	return m.add(name, Step{Kind: gen.StepKindStep, State: gen.StepStateFailed, Result: failure})
 }
 
-// add stores a step with the same rules as pgqueue._add_step. It requires m.mu.
+// add stores a step. Like pgqueue._add_step, it keeps an existing step of that name unless that is a stored error, and fails if the task's
+// steps would exceed maxTotalBytes. The caller must hold m.mu.
 func (m *Memory) add(name string, step Step) error {
 	if old, exists := m.steps[name]; exists && old.State != gen.StepStateFailed {
 		return nil
@@ -168,7 +169,8 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 	return result, nil
 }
 
-// closed reports whether it is too late to send a signal, because an await_signal for it has passed its deadline. It requires m.mu.
+// closed reports whether it is too late to send a signal, because an await_signal for it has passed its deadline. The caller must hold
+// m.mu.
 func (m *Memory) closed(signal string) bool {
 	step := m.steps[signal]
 	return step.Kind == gen.StepKindSignal && step.Signals == nil && m.deadlines[signal] <= m.now
@@ -195,7 +197,7 @@ func (m *Memory) Advance(d time.Duration) {
 	m.now += d
 }
 
-// Names lists the steps, sleeps and waits in order.
+// Names returns the names of the steps, sleeps and waits in the order in which they were stored. Failed steps are omitted.
 func (m *Memory) Names() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

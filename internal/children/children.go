@@ -19,7 +19,7 @@ type Step struct {
 	Name string
 }
 
-// Read returns the steps that have children, in order.
+// Read returns the children of task id, grouped by the step that spawned them.
 func Read(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (steps []Step, err error) {
 	all, err := c.Children(ctx, id)
 	for _, child := range all {
@@ -34,7 +34,7 @@ func Read(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (steps []St
 	return steps, err
 }
 
-// Shown returns the children to list, with the successful ones last.
+// Shown returns up to maxShown children to display, with the successful ones last.
 func (s Step) Shown() []pgqueue.MemberResult {
 	shown := s.Unsuccessful(maxShown)
 	for _, m := range s.Members {

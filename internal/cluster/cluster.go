@@ -35,7 +35,7 @@ func Start(ctx context.Context, nodes int, settings map[string]string) (*Cluster
 	maps.Copy(c.settings, settings)
 	maps.Copy(c.settings, map[string]string{
 		"shared_preload_libraries": "citus", "max_prepared_transactions": "300", "jit": "off",
-		"max_worker_processes":               "100", // Citus runs one per database
+		"max_worker_processes":               "100", // Citus runs a background worker for each database
 		"citus.recover_2pc_interval":         "5s",
 		"citus.node_conninfo":                "sslmode=disable",
 		"citus.enable_statistics_collection": "off",
@@ -50,10 +50,10 @@ func Start(ctx context.Context, nodes int, settings map[string]string) (*Cluster
 	return c, nil
 }
 
-// URL connects to the coordinator as a superuser.
+// URL returns the URL for connecting to the coordinator as a superuser.
 func (c *Cluster) URL() string { return c.Servers[0].TCPURL }
 
-// AddNode starts a worker node and registers it. It gets no shards until a rebalance.
+// AddNode starts a worker node and registers it with the coordinator. Existing shards move to the node only in a rebalance.
 func (c *Cluster) AddNode(ctx context.Context) error {
 	return c.add(ctx, "select citus_add_node($1, $2)")
 }

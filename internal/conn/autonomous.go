@@ -12,8 +12,8 @@ import (
 // a lock. So a process that freezes or is cut off at any point of a call blocks no other session.
 //
 // An ordinary statement keeps its locks until the server has sent all rows and received the next message, and no server timeout covers
-// either wait. A cursor WITH HOLD instead executes its query within COMMIT, and its rows are sent afterwards. All of it is one round trip
-// with one Sync message, so a transaction pooler keeps it on one session.
+// either wait. So the SELECT is declared as a cursor WITH HOLD, which runs its query during COMMIT. The rows are fetched afterwards, when
+// the locks are released. All statements go in one round trip with one Sync message, so a transaction pooler keeps them on one session.
 type autonomous struct{ conn *pgx.Conn }
 
 const (
@@ -70,7 +70,7 @@ func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare b
 			batch.ExecParams(s.sql, s.values, nil, s.formats, s.results)
 			continue
 		}
-		prepared, err := a.conn.Prepare(ctx, s.sql, s.sql) // once per connection
+		prepared, err := a.conn.Prepare(ctx, s.sql, s.sql) // pgx contacts the server only the first time on each connection
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +122,7 @@ func (s *callState) shouldPrepare(sql string) bool {
 	return s.uses[sql] > unprepared && s.config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
 }
 
-// heldRows are the rows of the FETCH. Closing them finishes the batch.
+// heldRows are the rows that autonomous fetches from its cursor. Closing them also reads the remaining results of the pgconn batch.
 type heldRows struct {
 	pgx.Rows // nil if an earlier statement failed
 

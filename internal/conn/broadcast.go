@@ -31,7 +31,7 @@ func (b *broadcast) send() {
 	}
 }
 
-// until returns a child of ctx that also ends with event.
+// until returns a child of ctx that is also canceled when the context event ends.
 func until(ctx, event context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(event, cancel)

@@ -25,7 +25,8 @@ const (
 	Statement Purpose = iota
 	// Transaction is several statements on the application's pool.
 	Transaction
-	// Handler is a statement for a running task, on the application's pool. It holds no lock while the server waits for this process.
+	// Handler is a statement for a running task, on the application's pool. It runs through autonomous, so that it holds no lock while the
+	// server waits for this process.
 	Handler
 	// Worker is like Handler, on the workers' own pool. It needs a DB from ForWorker.
 	Worker
@@ -46,11 +47,11 @@ type DB struct {
 	Server
 
 	route   *failoverRoute
-	pools   *workerPools // nil unless it comes from ForWorker
+	pools   *workerPools // nil unless the DB comes from ForWorker
 	locator *locator     // nil without a Router
 }
 
-// Open checks the server of a pool.
+// Open returns a DB for pool. It queries the server for the role, the default isolation level and whether it is a standby.
 func Open(ctx context.Context, pool *pgxpool.Pool) (*DB, error) {
 	route := routeOf(pool)
 	server, err := route.checkServer(ctx, pool)
@@ -68,7 +69,8 @@ func (r *failoverRoute) checkServer(ctx context.Context, pool *pgxpool.Pool) (s 
 	return s, nil
 }
 
-// Routed returns a DB that calls the Citus node of a namespace while it is reachable.
+// Routed returns a DB that sends calls directly to the Citus node that stores namespace, or to the pool's server while that node is
+// unreachable.
 func (d *DB) Routed(ctx context.Context, router *Router, namespace string, log *slog.Logger) *DB {
 	routed := *d
 	routed.locator = &locator{router: router, namespace: namespace, outage: &Outage{
@@ -78,7 +80,7 @@ func (d *DB) Routed(ctx context.Context, router *Router, namespace string, log *
 	return &routed
 }
 
-// Unrouted returns a DB that calls the pool's own server, or nil if d always does.
+// Unrouted returns a copy of d that calls the pool's own server instead of a Citus node. It returns nil if d has no Router.
 func (d *DB) Unrouted() *DB {
 	if d.locator == nil {
 		return nil
@@ -88,7 +90,7 @@ func (d *DB) Unrouted() *DB {
 	return &unrouted
 }
 
-// ForWorker returns a DB that also has the workers' own connections, until release is called.
+// ForWorker returns a copy of d that also has the pools reserved for workers. Call release when the worker no longer needs them.
 func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) {
 	own := *d
 	if own.pools, err = connect(ctx, d.route.pool); err != nil {
@@ -129,13 +131,14 @@ func (s Server) run(ctx context.Context, conn *pgxpool.Conn, purpose Purpose, f 
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return f(tx) })
 }
 
-// Transact runs f in a transaction with the caller's options, on the application's pool. It is never routed, because f may use other
-// tables.
+// Transact runs f in a transaction with the caller's options, on the application's pool. It never goes directly to the namespace's Citus
+// node, because f may use the application's own tables.
 func (d *DB) Transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
 	return d.route.use(ctx, d.route.pool, func(conn *pgxpool.Conn) error { return pgx.BeginTxFunc(ctx, conn, options, f) })
 }
 
-// Backoff pauses after a number of consecutive failures, or until a failover. It reports whether ctx is still alive.
+// Backoff sleeps for a time that grows with failures, the number of consecutive failures. A failover ends the sleep early. It returns false
+// if ctx has ended.
 func (d *DB) Backoff(ctx context.Context, failures int) bool { return d.route.backoff(ctx, failures) }
 
 // NextFailover returns a context that ends when the primary changes or restarts.
@@ -150,7 +153,7 @@ func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// pingTimeout is how long a server may take to return a constant before it counts as unavailable.
+// pingTimeout is how long a server may take to answer Ping's trivial query before it counts as unavailable.
 const pingTimeout = 3 * time.Second
 
 // Ping returns an error if a worker cannot reach a writable server. It takes no lock, so it succeeds even if the queue is busy or blocked.

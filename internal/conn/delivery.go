@@ -77,8 +77,8 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	return expect(limited, conn, true)
 }
 
-// notifySelf reports whether a notification from the workers' pool reaches conn. If sending fails, it returns true, because that is no
-// evidence against conn.
+// notifySelf sends a test notification from the workers' pool, and reports whether it reaches conn. If sending fails, it returns true,
+// because that does not show a problem with conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
@@ -90,7 +90,8 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if notSent != nil {
 		return true, nil
 	}
-	// A server sends pending notifications before it finishes a statement, so the result does not depend on how busy either side is.
+	// The server sends pending notifications before it finishes a statement. After this ping the notification should therefore be here
+	// already, so a busy server or client cannot make the wait below time out.
 	if err := conn.Ping(ctx); err != nil {
 		return false, err
 	}

@@ -16,7 +16,8 @@ import (
 // hostTimeout is how long a host may take to accept a connection before the next one is tried. pgxpool's default is two minutes.
 const hostTimeout = 3 * time.Second
 
-// trackTimeout bounds the first query of a connection, for which the pool sets no deadline. It may have to queue at a pooler.
+// trackTimeout bounds the tracker's query on a new connection, for which the pool sets no deadline. It is long because the query may have
+// to wait for a free session at a pooler.
 const trackTimeout = 30 * time.Second
 
 // connectTimeout bounds a connection attempt whose hooks or DNS lookups hang.
@@ -35,7 +36,7 @@ func multiHost(config *pgx.ConnConfig) bool {
 	return slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 }
 
-// LimitHosts applies hostTimeout if config has several hosts and no connect_timeout.
+// LimitHosts sets the connect timeout to hostTimeout if config has several hosts and no connect_timeout.
 func LimitHosts(config *pgx.ConnConfig) {
 	if multiHost(config) {
 		config.ConnectTimeout = cmp.Or(config.ConnectTimeout, hostTimeout)
@@ -104,8 +105,9 @@ func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	})
 }
 
-// makeDialsAbortable lets the tracker end the cancel request that pgx sends for a broken connection. On an unresponsive host that request
-// would hold the connection's slot in the pool for 15 seconds.
+// makeDialsAbortable stores a function on each connection made with c, with which the tracker can close all sockets dialed for it. When a
+// connection breaks, pgx dials again to send a cancel request. On an unresponsive host, that would hold the connection's slot in the pool
+// for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
 	stop := bindSockets(c)
 	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
@@ -139,9 +141,9 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 	}
 }
 
-// withConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
-// connectTimeout bounds connecting, hooks included, unless the timeouts of the hosts add up to more. Its sockets are closed when it
-// returns, even if the server does not respond: pgx alone would keep them for 15 seconds.
+// withConn opens a tracked connection outside any pool and runs f on it, with the BeforeConnect, AfterConnect and BeforeClose hooks of
+// config. Connecting, hooks included, may take connectTimeout or the sum of the hosts' timeouts, whichever is longer. withConn closes the
+// connection's sockets before it returns, even if the server does not respond: pgx alone would keep them for 15 seconds.
 func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
 	t.configure(config)

@@ -20,9 +20,9 @@ const listenCheckInterval = 10 * time.Second
 type Subscription struct {
 	Channel  string
 	Payloads []string
-	// Wake is called for each notification with one of the payloads, and whenever some may have been missed. It must not block.
+	// Wake is called for each notification with one of the payloads, and whenever notifications may have been missed. It must not block.
 	Wake func()
-	// Direct, if not nil, replaces the pool's connection settings.
+	// Direct, if not nil, is used for the LISTEN connection instead of the pool's connection settings.
 	Direct *pgx.ConnConfig
 	Log    *slog.Logger
 }
@@ -38,8 +38,8 @@ func (d *DB) Listen(ctx context.Context, s *Subscription) {
 	d.pools.listen(ctx, s, s.Direct)
 }
 
-// listen serves s on the namespace's Citus node, and switches to the new node whenever the namespace moves, until ctx ends or the router is
-// closed.
+// listen delivers notifications from the namespace's Citus node to s, and switches to the new node whenever the namespace moves, until ctx
+// ends or the router is closed.
 func (l *locator) listen(ctx context.Context, s *Subscription) {
 	ctx, stop := until(ctx, l.router.alive)
 	defer stop()
@@ -57,7 +57,8 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 	}
 }
 
-// listen adds s to the shared listener until ctx ends. The listener starts with its first subscription and ends with its last.
+// listen adds s to the listener that is shared by all subscriptions with the same s.Direct, and removes it when ctx ends. The listener
+// starts with its first subscription and ends with its last. It connects with direct, or with the pool's settings if that is nil.
 func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
 	sharedWorkerPools.Lock()
 	shared := l.listeners[s.Direct]
@@ -97,7 +98,7 @@ type listener struct {
 
 	mu            sync.Mutex
 	subscriptions []*Subscription
-	interrupt     context.CancelFunc // ends a wait, because the subscriptions have changed
+	interrupt     context.CancelFunc // called when the subscriptions change, to end the current wait for a notification
 }
 
 func (l *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
@@ -120,8 +121,8 @@ func (l *listener) change(do func()) {
 	l.interrupt()
 }
 
-// run listens until ctx ends, and reconnects after any error. Workers keep polling, so a missed notification costs at most one poll
-// interval.
+// run listens until ctx ends, and reconnects after errors. It gives up if the connection goes through a transaction pooler. Workers keep
+// polling, so a missed notification delays a task by at most one poll interval.
 func (l *listener) run(ctx context.Context) {
 	listenerFailures := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {

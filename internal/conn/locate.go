@@ -22,13 +22,14 @@ type location struct {
 	server  Server
 }
 
-// locator tracks the node of one namespace. An outdated location is slower but correct, so calls never wait for a lookup.
+// locator tracks which Citus node stores one namespace. A call that goes to the wrong node is slower but still correct, so calls never wait
+// for a lookup.
 type locator struct {
 	router    *Router
 	namespace string
 	outage    *Outage
 
-	at    atomic.Pointer[location]  // nil for the coordinator
+	at    atomic.Pointer[location]  // the namespace's node; nil if calls go to the coordinator
 	due   atomic.Pointer[time.Time] // time of the next lookup; nil while one is running
 	moved broadcast
 }
@@ -47,7 +48,8 @@ func (l *locator) current() *location {
 	return l.at.Load()
 }
 
-// refresh looks up the namespace's node and schedules the next lookup. A failure is only logged, because it just makes calls slower.
+// refresh looks up the namespace's node and schedules the next lookup. A failed lookup is only logged, because calls still work, just more
+// slowly.
 func (l *locator) refresh(ctx context.Context) {
 	start := time.Now()
 	if err := l.lookUp(ctx); err == nil {
@@ -80,7 +82,7 @@ func (l *locator) lookUp(ctx context.Context) error {
 	return err
 }
 
-// reach checks that a node accepts connections and writes.
+// reach returns the location of the node at address, or an error if that node is unreachable or a standby.
 func (l *locator) reach(ctx context.Context, address gen.NodeAddress) (*location, error) {
 	node, err := l.router.node(ctx, address)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// firstReminder is how long an outage lasts before it is logged again. Each later pause is three times as long.
+	// firstReminder is how long an outage lasts before it is logged again. Each later interval is three times the previous one.
 	firstReminder = 10 * time.Second
 	// outageQuietPeriod is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does
 	// not flood the log.
@@ -24,11 +24,11 @@ type Outage struct {
 	failed  time.Time // when the latest call failed
 	endedAt time.Time // when the previous outage ended
 	logged  bool      // this outage has been logged
-	next    time.Time // when to log it again
+	next    time.Time // the earliest time at which a failure is logged again
 	pause   time.Duration
 }
 
-// Succeed records a successful call that began at start.
+// Succeed records a successful call that began at start. That ends the outage, unless another call has failed since start.
 func (o *Outage) Succeed(start time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings. prefix is called once, with a DB that only records
-// its statements and returns no results. They are then sent before each statement of f, in the same round trip and transaction, so a
-// transaction pooler keeps them on one session.
+// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings, which prefix sets. prefix is called once, with a DB
+// that only records statements and returns no results. The recorded statements are sent before each statement of f, in the same round trip
+// and transaction, so a transaction pooler keeps them on one session.
 func (d *DB) DoPrefixed(ctx context.Context, prefix, f func(gen.DB) error) error {
 	var first recorder
 	if err := prefix(&first); err != nil {
@@ -51,7 +51,7 @@ func (r *recorder) Query(context.Context, string, ...any) (pgx.Rows, error) {
 	return failedRows(errors.New("pgqueue: a prefix cannot return rows"))
 }
 
-// prefixed sends each statement in a batch after its prefix.
+// prefixed is a gen.DB that sends each statement in one pgx batch with the statements in prefix, which run first.
 type prefixed struct {
 	sender batchSender
 	prefix []statement
@@ -92,7 +92,7 @@ func (p *prefixed) send(ctx context.Context, sql string, args []any) error {
 	return nil
 }
 
-// finish ends the last batch. An error from its commit arrives only here.
+// finish closes the open batch, if any. An error from committing that batch is reported only by this call.
 func (p *prefixed) finish() error {
 	open := p.open
 	if p.open = nil; open == nil {
@@ -101,5 +101,5 @@ func (p *prefixed) finish() error {
 	return open.Close()
 }
 
-// failedRows returns rows that report err, as Query must.
+// failedRows returns err together with rows that also report it, because callers of Query may check only the rows' error.
 func failedRows(err error) (pgx.Rows, error) { return &heldRows{err: err, closed: true}, err }

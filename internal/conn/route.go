@@ -37,8 +37,8 @@ type failoverRoute struct {
 	pool    *pgxpool.Pool
 	tracker *tracker
 
-	failover broadcast // there is a new primary
-	rerouted broadcast // calls that are waiting for a connection should start over
+	failover broadcast // fires when there is a new primary
+	rerouted broadcast // fires when calls that are waiting for a connection should start over
 
 	spare       atomic.Pointer[pgxpool.Pool]
 	movedAt     atomic.Pointer[time.Time]
@@ -85,21 +85,21 @@ func (r *failoverRoute) move() {
 	r.failover.send()
 }
 
-// newPool returns a pool with the user's settings and hooks that follows the primary and opens connections on demand. It keeps at
-// least keep of them open.
+// newPool returns a pool with the settings and hooks of the application's pool, whose connections follow the primary. It opens up to size
+// connections on demand, and keeps at least keep of them open.
 func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
-	// pgxpool reuses the most recently released connection first, and each health check reverses that order. So the period must exceed
-	// MaxConnIdleTime, or all connections would be reused in turn and none would be idle for long enough to be closed.
+	// pgxpool reuses the most recently released connection first, and each health check reverses that order. So HealthCheckPeriod must
+	// exceed MaxConnIdleTime, or all connections would be reused in turn and none would be idle for long enough to be closed.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
 	r.tracker.configure(config)
 	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 }
 
-// use runs f on a connection from pool, which is the user's or the workers'. If a read-only server rejects f, nothing was written, so f is
-// retried once on a new connection. It is never retried after a lost reply.
+// use runs f on a connection from pool, which is the application's pool or a workers' pool. If a read-only server rejects f, nothing was
+// written, so f is retried once on a new connection. f is never retried after a lost reply, because it may have committed.
 func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) error {
 	err := r.attempt(ctx, pool, f)
 	if !readOnly(err) {
@@ -196,7 +196,7 @@ func (r *failoverRoute) acquireTracked(ctx context.Context, pool *pgxpool.Pool) 
 		if !aborted {
 			return conn, nil
 		}
-		_ = conn.Conn().Close(ctx) // the socket is closed already; this makes the pool drop it
+		_ = conn.Conn().Close(ctx) // the tracker has closed the socket; Close makes the pool drop the connection
 		conn.Release()
 	}
 }
@@ -248,11 +248,11 @@ func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration)
 	})
 }
 
-// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts the pause short. backoff reports
-// whether ctx is still alive.
+// backoff sleeps for 100 ms after the first of several consecutive failures, and twice as long after each further one, up to 10 s. A
+// failover ends the sleep early. It returns false if ctx has ended.
 func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
-		failures = 1 // the failover itself may have ended the last attempt
+		failures = 1 // the failover that just happened may have caused the last failure, so retry soon
 	}
 	const firstPause, maxPause = 100 * time.Millisecond, 10 * time.Second
 	const maxDoublings = 10 // keeps the shift from overflowing

@@ -56,7 +56,7 @@ func (r *Router) Close() {
 	}
 }
 
-// background runs f concurrently, unless the router is closed.
+// background runs f in a goroutine that Close waits for. It does nothing if the router is closed.
 func (r *Router) background(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,10 +95,10 @@ func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*workerPool
 	return node, nil
 }
 
-// redirect returns a copy of config that connects only to address, with the TLS settings of its first host.
+// redirect returns a copy of config that connects only to address, with the TLS settings of config's first host.
 func redirect(config *pgx.ConnConfig, address gen.NodeAddress) *pgx.ConnConfig {
 	c := config.Copy()
-	var hosts []*pgconn.FallbackConfig // sslmode=prefer and allow list a host twice
+	var hosts []*pgconn.FallbackConfig // sslmode=prefer and sslmode=allow list a host twice: with and without TLS
 	for _, h := range append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
 		if h.Host != config.Host || h.Port != config.Port {
 			continue

@@ -23,12 +23,12 @@ const (
 // session describes the server session behind a connection.
 type session struct {
 	server   string // the postmaster's start time, which identifies the server
-	cluster  string // shared by a primary and its standbys, but not by Citus nodes; empty if the role may not read it
+	cluster  string // system_identifier: same on a primary and its standbys, different per Citus node; empty if the role cannot read it
 	address  string
 	writable bool
 	pooled   bool // the connection goes through a pooler
 
-	abort   func() // safe to call while the connection is in use
+	abort   func() // closes the connection's socket; safe to call while the connection is in use
 	aborted bool
 }
 
@@ -41,13 +41,14 @@ func (s session) replaces(old session) bool {
 // tracker detects that another server has become the primary, and closes the connections to the previous one. It is safe for concurrent
 // use.
 //
-// A missing response alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable
-// server that has not been seen before. A restart counts too, which is harmless: it has already ended the old connections.
+// A missing response alone is never treated as a failover, because a slow query looks the same. The tracker assumes a failover only when a
+// connection reaches a writable server that it has not seen before. A restarted server also looks new, which is harmless, because the
+// restart has already ended the old connections.
 type tracker struct {
 	onMove func()
 
 	mu        sync.Mutex
-	primaries map[string]string // the cluster of each writable server seen so far
+	primaries map[string]string // maps session.server to session.cluster for each writable server seen so far
 	sessions  map[*pgconn.PgConn]session
 	reached   map[host]time.Time
 }

@@ -28,11 +28,12 @@ var sharedWorkerPools = struct {
 }{of: make(map[*pgxpool.Pool]*workerPools)}
 
 // maxWorkerConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot
-// until it is closed, which can take 15 s, and no call may wait for that.
+// until it is closed, which can take 15 s, and calls must not have to wait for a free slot meanwhile.
 const maxWorkerConnections = 1000
 
-// connect returns the workerPools for an application's pool. Workers need their own connections because handlers may hold all of that
-// pool's, and a heartbeat that waited for one would lose the lease.
+// connect returns the shared workerPools for an application's pool, creating them if needed, and counts one more worker as using them.
+// Workers need their own connections because handlers may hold every connection of the application's pool, and a heartbeat that waited for
+// one would lose the lease.
 func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, error) {
 	sharedWorkerPools.Lock()
 	defer sharedWorkerPools.Unlock()

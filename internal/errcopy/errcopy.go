@@ -14,7 +14,7 @@ import (
 	"sync"
 )
 
-// These limits keep a copy well below the size of a step's result.
+// These limits keep the JSON of a copied error well below the maximum size of a step's result, because it is stored as one.
 const (
 	maxErrors       = 40
 	maxMessageBytes = 2000
@@ -27,11 +27,11 @@ type Error struct {
 	Type    string `json:"type,omitempty"`
 	// Methods is true if the original has methods besides Error, Unwrap and Is, and so may implement an interface that the copy does not.
 	Methods bool `json:"methods,omitempty"`
-	// Fields holds the non-zero fields of a struct, or any other value under the name "". A field of type error holds an index into Causes.
-	// Fields is nil if the original cannot be restored.
+	// Fields holds the original error's non-zero struct fields by name or, if it is not a struct, its value under the name "". A field of
+	// type error holds an index into Causes. Fields is nil if the original cannot be restored.
 	Fields map[string]json.RawMessage `json:"fields"`
 	Causes []*Error                   `json:"causes,omitempty"`
-	// Matches are further targets for which errors.Is is true.
+	// Matches are the targets for which errors.Is was true on the original, but that match neither this error nor any of its Causes.
 	Matches []*Error `json:"matches,omitempty"`
 	// Types holds the results of errors.As on the original, by the target's type.
 	Types map[string]bool `json:"types,omitempty"`
@@ -47,10 +47,10 @@ type Recorder struct {
 	mu      sync.Mutex
 	matched []error
 	types   map[string]bool
-	copied  *Error // the latest copy
+	copied  *Error // built by the first call of Copy, and updated by later ones
 }
 
-// Is calls errors.Is on Err.
+// Is calls errors.Is on Err, and records target if it matches.
 func (r *Recorder) Is(target error) bool {
 	if !errors.Is(r.Err, target) {
 		return false
@@ -61,7 +61,7 @@ func (r *Recorder) Is(target error) bool {
 	return true
 }
 
-// As calls errors.As on Err.
+// As calls errors.As on Err. It records the result if that is true, or if target points to an interface.
 func (r *Recorder) As(target any) bool {
 	found := errors.As(r.Err, target)
 	r.mu.Lock()
@@ -75,8 +75,8 @@ func (r *Recorder) As(target any) bool {
 	return found
 }
 
-// standardTargets are matched by Is methods in the standard library. They are always recorded, because a handler may first test for them in
-// a later run.
+// standardTargets are the sentinel errors that Is methods in the standard library match. Copy always tests for them, because a handler may
+// first ask for one in a later run, when only the copy is left.
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
 // Copy returns a copy of Err with the results recorded so far. After the first call, it returns nil unless there are new results.
@@ -106,7 +106,7 @@ func identify(err error) *Error {
 	if e, ok := err.(*Error); ok { //nolint:errorlint // wrapped errors are copied separately
 		return &Error{Message: e.Message, Type: e.Type, Methods: e.Methods, Fields: e.Fields, Matches: slices.Clone(e.Matches)}
 	}
-	message := fmt.Sprint(err) // unlike Error, it accepts a nil pointer
+	message := fmt.Sprint(err) // unlike err.Error(), Sprint does not panic if err holds a nil pointer
 	message = strings.ReplaceAll(strings.ToValidUTF8(message[:min(len(message), maxMessageBytes)], "\ufffd"), "\x00", "\ufffd")
 	return &Error{Message: message, Type: reflect.TypeOf(err).String()}
 }
@@ -152,7 +152,7 @@ func hasOtherMethods(err error) bool {
 // but that cannot be restored from the copy.
 func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
 	e := &Error{}
-	if json.Unmarshal(text, e) != nil { // another client's format
+	if json.Unmarshal(text, e) != nil { // stored by another client in its own format, so use the whole text as the message
 		e = &Error{Message: string(text)}
 	}
 	e.prepare(func(errorType string) {
@@ -182,7 +182,8 @@ func (e *Error) Unwrap() []error {
 	return causes
 }
 
-// Is compares the type and the message, which is all that identifies a sentinel error in another process.
+// Is reports whether target has the same type name and message as e or one of e.Matches. The copy may come from another process, so
+// sentinel errors cannot be compared by identity.
 func (e *Error) Is(target error) bool {
 	t := identify(target)
 	same := func(known *Error) bool { return known.Type == t.Type && known.Message == t.Message }
@@ -193,7 +194,8 @@ func (e *Error) any(match func(*Error) bool) bool {
 	return match(e) || slices.ContainsFunc(e.Causes, func(cause *Error) bool { return cause.any(match) })
 }
 
-// As restores the original if target points to its type.
+// As rebuilds the original error in target and returns true, if target points to the original's type and the fields can be restored.
+// Otherwise it returns false, after calling e.unrestorable if the original might have matched target.
 func (e *Error) As(target any) bool {
 	v := reflect.ValueOf(target).Elem()
 	name := v.Type().String()

@@ -10,7 +10,8 @@ import (
 
 var errorType = reflect.TypeFor[error]()
 
-// fieldsOf returns settable views of the fields of an addressable struct, including unexported ones. Any other value is its own only field.
+// fieldsOf returns the fields of an addressable struct by name, as settable values, including unexported ones. If v is not a struct, it
+// returns v itself under the name "".
 func fieldsOf(v reflect.Value) map[string]reflect.Value {
 	if v.Kind() != reflect.Struct {
 		return map[string]reflect.Value{"": v}
@@ -65,7 +66,9 @@ func encodeField(field reflect.Value, causes []error) json.RawMessage {
 	return text
 }
 
-// plain reports whether a type holds only data. Pointers and interfaces may lead to live objects, which are not safe to read.
+// plain reports whether a type contains no pointers, interfaces, functions or channels. Those may lead to objects that other goroutines are
+// changing, which are not safe to read. depth is the nesting level so far, and too deeply nested slices, arrays and maps count as not
+// plain.
 func plain(t reflect.Type, depth int) bool {
 	const maxDepth = 5
 	switch t.Kind() {

@@ -35,7 +35,7 @@ func Size(text []byte) (size int, bad []byte) {
 	return size, nil
 }
 
-// stringSize measures the string that starts at text[start], and returns the index of its closing quote.
+// stringSize returns the size that PostgreSQL prints for the JSON string that starts at text[start], and the index of its closing quote.
 func stringSize(text []byte, start int) (size, end int) {
 	size = len(`""`)
 	for end = start + 1; text[end] != '"'; end++ {

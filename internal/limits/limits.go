@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// Replace calls DeclareScope and describes the limits that this removed, such as "the rate of 5 in 1m". changed is false if the key had
-// these limits already.
+// Replace sets a key's limits with DeclareScope. removed describes the limits that the key had and options omits, such as "the rate of 5 in
+// 1m". changed is false if the key already had exactly the limits in options.
 func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOptions) (removed []string, changed bool, err error) {
 	old, err := c.DeclaredScope(ctx, options.Key)
 	if err != nil {
@@ -32,8 +32,8 @@ func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOption
 
 func equal[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Close closes a key for length with CloseScope, or reopens it if length is 0. changed is false if that had no effect: the key to reopen
-// had no closure of its own, or the key to close was already closed for longer.
+// Close calls CloseScope to close a resource key for the duration length, or to reopen it if length is 0. changed is false if that had no
+// effect: the key to reopen had not itself been closed, or the key to close was already closed for longer.
 func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Duration) (changed bool, err error) {
 	before, err := c.DeclaredScope(ctx, key)
 	if err != nil {

@@ -5,9 +5,9 @@ import (
 	"syscall"
 )
 
-// Path returns an in-memory directory for the temporary server. Every test creates a database, which is many times faster there than
-// on most disks. It returns "", meaning the system's temporary directory, if TMPDIR is set or /dev/shm is not world-writable or has under 2
-// GiB free, as in containers, which get 64 MB.
+// Path returns an in-memory directory for the data of a temporary PostgreSQL server. Every test creates a database, which is many times
+// faster there than on most disks. It returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not
+// world-writable or has under 2 GiB free. Containers get only 64 MB by default.
 func Path() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {

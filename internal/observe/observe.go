@@ -17,7 +17,7 @@ type Worker struct {
 	TaskNames []string // nil for all
 }
 
-// Attempt is an outcome that the database has accepted.
+// Attempt describes how one attempt of a task ended. It is reported once the database has accepted that outcome.
 type Attempt struct {
 	Task             gen.ClaimedTask
 	Status           gen.TaskStatus
@@ -28,7 +28,7 @@ type Attempt struct {
 	Result, Progress json.RawMessage
 }
 
-// Observer receives a worker's events. Ended may be called concurrently, but not after Run has returned.
+// Observer receives a worker's events. Ended may be called concurrently, but not after Worker.Run has returned.
 type Observer interface {
 	Started(w Worker)
 	Ended(a Attempt)

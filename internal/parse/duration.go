@@ -17,7 +17,8 @@ var (
 	unitTerm  = regexp.MustCompile(`^([+-]?)` + amountPattern + ` ?(\pL+)(?:,? and |, | )?`)
 	clockTerm = regexp.MustCompile(`^([+-]?)(?:(\d+) )?(\d+):([0-5]\d)(?::([0-5]\d(?:\.\d+)?))?$`)
 	bareTerm  = regexp.MustCompile(`^[+-]?` + amountPattern + `$`)
-	// mixedSigns matches IntervalStyle sql_standard's years-months and days, as in +0-0 +1 -1:00:00.
+	// mixedSigns matches the signed years-months and days at the start of an interval that PostgreSQL prints with IntervalStyle
+	// sql_standard, as in +0-0 +1 -1:00:00.
 	mixedSigns = regexp.MustCompile(`^([+-])(\d+)-(\d+) ([+-]\d+) `)
 	// isoDuration captures the sign, then one amount for each of isoUnits.
 	isoDuration = regexp.MustCompile(strings.ReplaceAll(
@@ -91,8 +92,8 @@ func splitISO(text string) (terms []term, negative bool, err error) {
 	return terms, m[1] == "-", nil
 }
 
-// splitTerms splits a duration in Go's or PostgreSQL's spelling into terms. Go's has no spaces and one sign for the whole duration, and the
-// result negative reports whether that is a minus. In PostgreSQL's, each term has its own sign.
+// splitTerms splits a duration in Go's or PostgreSQL's format into terms. Go's format has no spaces and one sign for the whole duration,
+// and negative is true if that sign is a minus. In PostgreSQL's format, each term has its own sign and negative is false.
 func splitTerms(text string) (terms []term, negative bool, err error) {
 	for rest := text; rest != ""; {
 		if m := unitTerm.FindStringSubmatch(rest); m != nil {
@@ -123,7 +124,8 @@ func splitTerms(text string) (terms []term, negative bool, err error) {
 	return terms, negative, nil
 }
 
-// splitUnitless splits the end of a duration that has no unit names: a zero, or [days ]hours:minutes:seconds.
+// splitUnitless returns the terms for the last part of a duration, if that part has no unit names. It must be a zero, or [days
+// ]hours:minutes:seconds.
 func splitUnitless(text string) ([]term, error) {
 	if m := bareTerm.FindStringSubmatch(text); m != nil {
 		if strings.Trim(m[1], "0.") != "" {
@@ -163,7 +165,7 @@ func (t term) length() (time.Duration, error) {
 	default:
 		d, err := time.ParseDuration(t.amount + unit)
 		if err != nil {
-			return 0, errTooLong // the syntax is already checked
+			return 0, errTooLong // the syntax is already checked, so the error can only be an overflow
 		}
 		return d, nil
 	}

@@ -28,7 +28,7 @@ func Text(in io.Reader) ([]byte, error) {
 	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
 }
 
-// decode returns in as UTF-8, including any byte order mark.
+// decode returns a reader of the input as UTF-8, converting it if it starts with a UTF-16 byte order mark. The mark stays in the output.
 func decode(in io.Reader) (io.Reader, error) {
 	buffered := bufio.NewReader(in)
 	mark, err := buffered.Peek(2)
@@ -61,7 +61,7 @@ func (r *utf16Reader) Read(p []byte) (int, error) {
 	return r.out.Read(p)
 }
 
-// convert moves one character from in to out.
+// convert reads one UTF-16 character from r.in and writes it to r.out as UTF-8, or as invalidByte if it is not valid.
 func (r *utf16Reader) convert() error {
 	units, err := r.in.Peek(2)
 	if len(units) == 2 && utf16.IsSurrogate(rune(r.order.Uint16(units))) {

@@ -1,7 +1,7 @@
 // Package parse reads the values that people give to flags, files and web forms, with one parser for each kind.
 //
-// A parser accepts every spelling that has one meaning, ignoring surrounding whitespace. For an ambiguous spelling,
-// its error names the cause. Errors do not name the flag or field; the caller adds that.
+// A parser accepts every spelling that has one meaning, ignoring surrounding whitespace. It rejects an ambiguous spelling with an error
+// that explains the ambiguity. Errors do not name the flag or field; the caller adds that.
 //
 // Cron expressions and the zones of schedules are parsed in SQL, so that all clients share them.
 package parse

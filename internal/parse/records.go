@@ -10,7 +10,7 @@ import (
 	"iter"
 )
 
-// maxBuffered is the maximum size in bytes of a line of JSON Lines, and a whole file in any other format.
+// maxBuffered is the maximum size in bytes of one line in a JSON Lines file. For any other format, it limits the whole file.
 const maxBuffered = 64 << 20
 
 // ErrFormat is wrapped by the error for a file in the wrong format. Records yields that error before it has yielded any record.
@@ -19,13 +19,12 @@ var ErrFormat = errors.New("the file is neither JSON Lines nor a JSON array")
 // Record is one entry of a file. The caller validates it: a line of JSON Lines can be any text.
 type Record struct {
 	JSON []byte
-	Line int // where it starts
-	Item int // its position from 1, or 0 in JSON Lines
+	Line int // the number of the line on which the record starts
+	Item int // the record's position in the file, counted from 1; always 0 in JSON Lines
 }
 
-// Records reads JSON Lines, JSON arrays, or a sequence of indented objects as jq prints them, in the encodings of [Text].
-// JSON Lines are streamed. The syntax of the other formats is checked to the end before the first record.
-// An error ends the sequence.
+// Records reads JSON Lines, JSON arrays, or a sequence of indented objects as jq prints them, in the encodings of [Text]. JSON Lines are
+// streamed. For the other formats, the whole file's syntax is checked before the first record is yielded. An error ends the iteration.
 func Records(in io.Reader) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		if err := readRecords(in, func(r Record) bool { return yield(r, nil) }); err != nil {
@@ -104,10 +103,11 @@ func continues(line []byte, nextIndented bool) bool {
 	return nextIndented || bytes.ContainsAny(line[len(line)-1:], ",[{") || line[0] == '[' && !json.Valid(line)
 }
 
-// splitDocument splits a sequence of JSON values that starts on the given line, replacing each array with its items.
+// splitDocument returns a record for each top-level JSON value in text or, if the value is an array, for each of its items. line is the
+// line number at which text starts.
 func splitDocument(text []byte, line int) ([]Record, error) {
 	var records []Record
-	counted := 0 // the offset in text up to which line has counted the newlines
+	counted := 0 // the newlines in text[:counted] have been added to line
 	lineAt := func(offset int) int {
 		line += bytes.Count(text[counted:offset], []byte("\n"))
 		counted = offset
@@ -171,7 +171,7 @@ type lineReader struct {
 func (l *lineReader) next() (Record, bool) {
 	for l.scanner.Scan() {
 		l.number++
-		// Concatenated files have a byte order mark each.
+		// Strip a byte order mark from every line, because the input may be several concatenated files that each start with one.
 		if line := bytes.TrimSpace(bytes.TrimPrefix(l.scanner.Bytes(), []byte(byteOrderMark))); len(line) > 0 {
 			return Record{JSON: bytes.Clone(line), Line: l.number}, true
 		}

@@ -43,13 +43,13 @@ func FormatTime(t time.Time) string {
 	return strings.TrimSuffix(t.Format(layout+"-07:00:00"), ":00")
 }
 
-// Moment is a bound of a filter: a positive age or a fixed time. The zero value means no bound.
+// Moment is one end of a filter's time range: a positive age or a fixed time. The zero value means that this end is open.
 type Moment struct {
 	Age time.Duration
 	At  time.Time
 }
 
-// From returns the time of m, counting an age back from now.
+// From returns m as a time: now minus Age if that is set, and otherwise At.
 func (m Moment) From(now time.Time) time.Time {
 	if m.Age > 0 {
 		return now.Add(-m.Age)
@@ -57,8 +57,8 @@ func (m Moment) From(now time.Time) time.Time {
 	return m.At
 }
 
-// TimeOrAge parses a bound of a filter: a [Time], or a positive [Duration] with an optional "ago". A time without a zone is read in the
-// zone given by local, and a bare date is the start of that day.
+// TimeOrAge parses one end of a filter's time range: a [Time], or a positive [Duration] with an optional "ago". A time without a zone is
+// read in the zone given by local, and a bare date is the start of that day.
 func TimeOrAge(text string, local *time.Location) (Moment, error) {
 	const expected = "it must be an age such as 30m, 2h or 7d, or a time such as 2030-01-31 or 2030-01-31T09:00:00Z"
 	text = squeeze(text)
@@ -71,7 +71,8 @@ func TimeOrAge(text string, local *time.Location) (Moment, error) {
 	case ageErr == nil && age > 0:
 		return Moment{Age: age}, nil
 	case ageErr == nil && age == 0:
-		// Reject zero: as "before now", an unset number in a script could select, and then discard, every task.
+		// Reject an age of zero, which a script may pass for an unset variable. As an upper bound it would mean "before now", so the script
+		// could select, and then discard, every task.
 		return Moment{}, withCause(expected, errors.New("zero could mean now or no limit; use a positive age such as 1ms"))
 	case ageErr == nil:
 		return Moment{}, withCause(expected, errors.New("an age must be positive"))

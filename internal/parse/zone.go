@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// abbreviations gives the UTC offset, in minutes, of each time zone abbreviation that has one usual meaning. CST, CDT, IST, BST and AST
-// have several.
+// abbreviations gives the UTC offset, in minutes, of each time zone abbreviation that has one usual meaning. CST, CDT, IST, BST and AST are
+// omitted because they have several.
 var abbreviations = map[string]int{
 	"UTC": 0, "UT": 0, "UCT": 0, "GMT": 0, "Z": 0, "ZULU": 0,
 	"WET": 0, "WEST": 60, "CET": 60, "CEST": 120, "EET": 120, "EEST": 180, "MSK": 180,
@@ -39,7 +39,8 @@ func Zone(text string) (*time.Location, error) {
 		return time.FixedZone(name, minutes*60), nil
 	}
 	if m := namedOffset.FindStringSubmatch(name); m != nil {
-		// JavaScript's GMT+0100 is not a POSIX zone, so its sign is certain.
+		// In GMT+1, the sign means east in ISO 8601 but west in POSIX. JavaScript's four-digit form, GMT+0100, is not a POSIX zone, so its
+		// sign is unambiguous.
 		javaScript := len(m[1]) == len("+0100") && !strings.Contains(m[1], ":")
 		if !javaScript && strings.Trim(m[1], "+-0:") != "" {
 			return nil, fmt.Errorf("POSIX and ISO 8601 give the sign in %q opposite meanings; write only the offset, such as +02:00", text)
@@ -78,8 +79,8 @@ func digits(text string) (n int) {
 	return n
 }
 
-// instants returns the times at which a zone's clocks show the date and time of wall, earliest first. wall holds them as if in UTC. The
-// result is empty if a clock change skips that time, and has two elements if one repeats it.
+// instants returns the times at which a zone's clocks show the date and time of wall, earliest first. wall is that clock reading, stored as
+// a UTC time. The result is empty if a clock change skips the reading, and has two elements if a clock change repeats it.
 func instants(wall time.Time, zone *time.Location) []time.Time {
 	var found []time.Time
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {

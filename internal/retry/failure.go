@@ -7,8 +7,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// countLinks looks up the tasks' failure tasks and counts them in p.Compensated and p.Withdrawn. It adds to p.rejected the tasks whose
-// retry the database will reject because of such a link.
+// countLinks looks up the failure task of each task in ids, and counts it in p.Compensated if it has started, or in p.Withdrawn if it is
+// still waiting. It also adds to p.rejected each task that the database will not retry: its failure task is running, or has started and
+// IgnoreFailureTask is not set, or it is itself the failure task of a task that has been retried.
 func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
 	links, err := p.client.FailureLinks(ctx, ids)
 	for _, link := range links {

@@ -1,5 +1,5 @@
-// Package retry plans the retry of a set of tasks for package bulk. Retrying a group member also revives the tasks that were discarded
-// because of it, so the order of the calls matters.
+// Package retry plans the retry of a set of tasks for package bulk. Retrying a group member also revives (makes READY again) the tasks that
+// were discarded because it did not succeed, so the order of the retries matters.
 package retry
 
 import (
@@ -26,11 +26,11 @@ type Plan struct {
 	Superseded int
 	// Dependent counts the tasks that would wait for their group.
 	Dependent int
-	// Compensated counts the tasks whose failure task has started, which need RetryOptions.IgnoreFailureTask.
+	// Compensated counts the tasks whose failure task has started. Retrying them needs RetryOptions.IgnoreFailureTask.
 	Compensated int
-	// Withdrawn counts the tasks whose failure task has not started, and would be discarded.
+	// Withdrawn counts the tasks whose failure task has not started yet. The retry would discard that failure task.
 	Withdrawn int
-	// Expired counts the tasks that are past their expiry, which need RetryOptions.IgnoreExpiry.
+	// Expired counts the tasks that are past their expiry. Retrying them needs RetryOptions.IgnoreExpiry.
 	Expired int
 
 	client    *pgqueue.Client
@@ -39,7 +39,8 @@ type Plan struct {
 	rejected  map[pgqueue.TaskID]bool
 }
 
-// Rejects reports whether the database will reject a task because of its expiry or a failure task, unless that changes meanwhile.
+// Rejects reports whether the database is expected to reject the task's retry because of its expiry or a failure task, judging by the state
+// that Prepare read.
 func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 
 // task describes what a DISCARDED task was waiting for before the retry. The plan needs no such record for tasks in other states, which
@@ -47,11 +48,12 @@ func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 type task struct {
 	pgqueue.TaskExplanation
 
-	// depth is the length of the chain of planned retries that would revive this task.
+	// depth is the number of planned retries that must come first: 0, or 1 + the depth of the planned group member that caused this task to
+	// be discarded. IgnoreMembers reverses that order.
 	depth int
 }
 
-// Prepare reads the tasks and orders them. It changes nothing.
+// Prepare reads the tasks and returns a plan for retrying them. It changes nothing in the database.
 func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, options pgqueue.RetryOptions) (*Plan, error) {
 	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*task{}, rejected: map[pgqueue.TaskID]bool{}}
 	for page := range slices.Chunk(ids, pageSize) {
@@ -108,9 +110,9 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 	return found, err
 }
 
-// order divides the tasks into p.Rounds. A task that was discarded because of a group member comes after that member, whose retry revives
-// it. With IgnoreMembers the order is reversed: the task must get its own retry first, because after a revival it would wait for its
-// members.
+// order divides the tasks into p.Rounds. A task that was discarded because of a group member comes after that member, whose retry makes the
+// task READY again. With IgnoreMembers the order is reversed: the task must get its own retry first, because if the member's retry made it
+// READY, it would wait for its members again.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {
@@ -151,7 +153,7 @@ type Result struct {
 	SupersededBy *pgqueue.TaskID
 }
 
-// Do retries one task of the plan. A task that the retry of a member has already revived counts as retried.
+// Do retries one task of the plan. If the retry of a group member has already made the task READY again, it counts as retried.
 func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) {
 	before := p.discarded[id]
 	if before == nil {
@@ -174,16 +176,16 @@ func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) 
 func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgqueue.Retried, error) {
 	revived := pgqueue.Retried{TaskID: id}
 	if before.depth > 0 {
-		// The revived task may have run and failed again by now, and must not be retried twice. With a retention of 0 it may have been
-		// deleted.
+		// The earlier retry of a group member has probably made this task READY again, so retry it only if it is still DISCARDED. By now it
+		// may have run and failed again, and must not be retried twice. With a retention of 0 it may have been deleted.
 		now, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 		if err != nil || len(now) == 0 || now[0].Status != pgqueue.Discarded {
 			return revived, err
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// Count the task as retried if it is no longer DISCARDED: an earlier retry can also revive it indirectly, through a chain of group
-	// members that are not in the plan.
+	// Count the task as retried if it is no longer DISCARDED: an earlier retry can also have made it READY indirectly, through a chain of
+	// group members that are not in the plan.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

@@ -21,7 +21,8 @@ func Test(t testing.TB) {
 	}
 }
 
-// Long skips t except in the long run. Use it in tests and cases that compute for seconds, if other tests cover their guarantees.
+// Long skips t unless LongEnv is 1. Use it in tests and cases that compute for seconds, provided that other tests check the same
+// guarantees.
 func Long(t testing.TB) {
 	t.Helper()
 	Test(t)
@@ -30,10 +31,10 @@ func Long(t testing.TB) {
 	}
 }
 
-// IsLong reports whether this is the long run.
+// IsLong reports whether LongEnv is 1, which selects all tests at full size.
 func IsLong() bool { return os.Getenv(LongEnv) == "1" }
 
-// Size returns full in the long run, and otherwise sample.
+// Size returns full if LongEnv is 1, and otherwise sample.
 func Size[T any](sample, full T) T {
 	if IsLong() {
 		return full

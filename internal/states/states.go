@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The wait states, typed as statuses so that one list can hold both. No task has a wait state as its status.
+// The wait states, which say why a READY task has not started. They are typed as statuses so that one list can hold both, but no task has a
+// wait state as its status.
 const (
 	Retrying  = pgqueue.TaskStatus(pgqueue.Retrying)
 	Scheduled = pgqueue.TaskStatus(pgqueue.Scheduled)

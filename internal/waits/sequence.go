@@ -9,7 +9,8 @@ import (
 // countLimit is where explain_sequence stops counting.
 const countLimit = 10_000
 
-// Place describes a task's place in its sequence. If ahead is true, the text ends with "task", and the caller appends the first task's ID.
+// Place describes a task's position in its sequence. ahead is true if other tasks come before it. The text then ends with the word "task",
+// and the caller must append the ID of the sequence's first task.
 func Place(s *gen.SequenceExplanation) (text string, ahead bool) {
 	switch {
 	case s.TasksAhead == nil:

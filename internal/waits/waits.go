@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Kind is the type of a reason.
+// Kind says what sort of thing a task waits for.
 type Kind int
 
 // The kinds, with the text that each is parsed from.
@@ -95,13 +95,14 @@ func (r Reason) OfGroup() bool {
 	return r.Kind == Member || r.Kind == GroupOpen || r.Kind == GroupSuccess || r.Kind == GroupEnd
 }
 
-// HasTimeout reports whether the task's due time is the deadline of a wait, which run_now does not change.
+// HasTimeout reports whether the task waits for a signal or for children. Its due time is then the deadline of that wait, which run_now
+// does not change.
 func (r Reason) HasTimeout() bool { return r.Kind == Signal || r.Kind == Children }
 
 // NamesOtherTask reports whether ID is a task other than the waiting one.
 func (r Reason) NamesOtherTask() bool { return r.Kind == Task || r.Kind == Member }
 
-// String completes the phrase "waits for".
+// String describes the reason in words that can follow "waits for".
 func (r Reason) String() string {
 	switch r.Kind {
 	case Key:
@@ -121,8 +122,8 @@ func (r Reason) String() string {
 	}
 }
 
-// Describe says what a READY task waits for, or which member caused a task to be discarded. In other cases it returns "": a settled task
-// keeps its reasons only for a retry.
+// Describe says what a READY task waits for, or which group member caused a task to be discarded. In other cases it returns "": a task that
+// has ended waits for nothing, and keeps its waits_for value only in case it is retried.
 func (r Reason) Describe(status gen.TaskStatus) string {
 	switch {
 	case r.Kind == Member && status != gen.TaskStatusReady:
