@@ -8,7 +8,8 @@ const (
 	prefetchTarget = 20 * time.Millisecond
 	// initialPrefetch is the size at which prefetching starts, before it doubles.
 	initialPrefetch = 50
-	// maxPrefetch is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
+	// maxPrefetch is the largest prefetch size. Claiming a task uses one of its attempts, so this bounds how many tasks lose an attempt
+	// without having run if the worker crashes.
 	maxPrefetch = 1600
 	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
 	// tasks' sizes.
@@ -24,17 +25,17 @@ type prefetcher struct {
 	size       int
 	claimStart time.Time // when the last claim began
 	returned   time.Time // when the last claim returned
-	slotFreed  time.Time // when a slot was next found free; zero until then
-	taskBytes  int       // average size of the last claim's tasks
+	slotFreed  time.Time // when a slot was first found free after the last claim; zero until then
+	taskBytes  int       // average size of the payload and metadata of the last claim's tasks
 }
 
-// recordClaim notes the time and size of a claim that has just returned, for the next call of nextSize.
+// recordClaim is called when a claim returns. It stores the current time and the average size of the claimed tasks, for nextSize.
 func (a *prefetcher) recordClaim(result claimResult) {
 	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
 }
 
-// sawFreeSlot records that all tasks of the last claim have started. Only the first call counts, so that time which the worker then spends
-// on batch handlers is not mistaken for the duration of those tasks.
+// sawFreeSlot records the time at which a slot is free again, which means that all tasks of the last claim have started. Only the first
+// call after a claim counts. Otherwise, time that the worker then spends on batch handlers would make those tasks appear slow.
 func (a *prefetcher) sawFreeSlot() {
 	if a.slotFreed.IsZero() {
 		a.slotFreed = time.Now()
@@ -44,8 +45,9 @@ func (a *prefetcher) sawFreeSlot() {
 // nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked
 // for.
 func (a *prefetcher) nextSize(more bool) int {
-	// The size shrinks if the claim itself took over prefetchTimeout, or its tasks took over prefetchTarget to start. The claim has the
-	// higher limit because slow claims gain most from a large prefetch.
+	// The size drops to 0 if the last claim was not full, or its tasks took prefetchTimeout to start. It is halved if they took over
+	// prefetchTarget, or the claim query took over prefetchTimeout. It doubles if both times were under half of those two limits. The query
+	// is allowed more time than the tasks, because prefetching saves the most when claim queries are slow.
 	a.sawFreeSlot()
 	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
 	a.claimStart = time.Now()

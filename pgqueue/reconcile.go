@@ -13,8 +13,9 @@ import (
 // reconcile runs until ctx ends. After each failover, it repairs the effects of commits that the new primary, as an asynchronous standby,
 // may never have received.
 //
-// If an outcome was lost, its task is RUNNING under a live lease but has no handler, so reconcile retires the leases, which returns such
-// tasks to the queue. If a claim was lost, a handler is running a task that this worker does not hold, so reconcile cancels that handler.
+// If an outcome was lost, its task is RUNNING under a live lease but has no handler. So reconcile stops claiming under the existing leases,
+// and has the worker return their tasks without a handler to the queue. If a claim was lost, a handler is running a task that this worker
+// does not hold, so reconcile cancels that handler.
 func (l *leases) reconcile(ctx context.Context) {
 	for {
 		select {
@@ -45,8 +46,8 @@ func (l *leases) reconcile(ctx context.Context) {
 	}
 }
 
-// verifyClaims cancels the runs whose task is not running under their lease number. It returns those that it could not check, because the
-// task is locked or the database is unavailable.
+// verifyClaims checks in the database that each run's task is still RUNNING with the run's lease number, and cancels the run if it is not.
+// It returns the runs that it could not check, because the task is locked or the database is unavailable.
 func (l *leases) verifyClaims(ctx context.Context, runs []*run) (unchecked []*run) {
 	runs = slices.DeleteFunc(runs, func(r *run) bool { return r.ctx.Err() != nil })
 	unchecked, free, err := l.w.splitLocked(ctx, runs)

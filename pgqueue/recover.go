@@ -20,15 +20,15 @@ const (
 // frozenError is a copy of a handler's error whose methods run no user code, so the worker's own goroutines can use it.
 type frozenError struct {
 	text, kind string
-	directives []error // the Snooze, Discard and RetryAfter errors that the original contains
+	directives []error // copies of the original's Snooze, Discard and RetryAfter errors, and of its request to close resource keys
 	original   error
 }
 
 func (f *frozenError) Error() string   { return f.text }
 func (f *frozenError) Unwrap() []error { return f.directives }
 
-// freeze copies err. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If they panic, ok is
-// false and the copy describes the panic.
+// freeze copies err into a frozenError. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If
+// they panic, or if err wraps itself, ok is false and the copy's text describes that problem.
 func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	f = &frozenError{original: err}
 	defer func() {
@@ -78,7 +78,8 @@ func (r *run) panicked(p any) error {
 	return errors.New("panic: " + describePanic(p))
 }
 
-// describePanic formats a panic value. Package fmt recovers from one panic in an Error or String method, but not from a nested one.
+// describePanic formats a panic value, and returns a placeholder if formatting it panics. Package fmt recovers from a panic in an Error or
+// String method, but not from a second panic while it prints the value of the first.
 func describePanic(p any) (text string) {
 	defer func() {
 		if recover() != nil {
@@ -88,8 +89,8 @@ func describePanic(p any) (text string) {
 	return fmt.Sprint(p)
 }
 
-// callback runs a middleware callback and waits for it. It uses a separate goroutine so that runtime.Goexit in the callback cannot end the
-// caller's.
+// callback runs f, the middleware callback with the given name, and waits for it. It logs a panic or runtime.Goexit in f. f runs on a new
+// goroutine, so that runtime.Goexit cannot end the calling goroutine.
 func (w *Worker) callback(name string, f func()) {
 	done := make(chan struct{})
 	go func() {

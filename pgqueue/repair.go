@@ -132,7 +132,8 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 	if err := errors.Join(checkJSON("Payload", o.Payload), checkJSON("Patch", o.Patch), checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err
 	}
-	// copy_task holds the original's lock, so it returns ErrRace instead of waiting for a busy key. Retry here, where no lock is held.
+	// If an uncommitted transaction holds one of the copy's keys, copy_task returns ErrRace, because it must not wait while it has the
+	// original task locked. Retry here, where no lock is held.
 	const firstPause, maxPause = 5 * time.Millisecond, 2 * time.Second
 	for pause := firstPause; ; pause *= 2 {
 		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {

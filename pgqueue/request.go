@@ -1,6 +1,6 @@
 package pgqueue
 
-// This file holds every list of enqueue options: their fields, checks and SQL arguments.
+// This file has the code that lists the enqueue options one by one: their struct fields, their validation and their SQL arguments.
 
 import (
 	"encoding/json"
@@ -72,13 +72,14 @@ type Request struct {
 	// NoWait returns ErrRace immediately if an uncommitted transaction holds the key.
 	NoWait bool
 
-	err error // deferred until the request is sent; see TaskType.Request
-	// byPayload makes Unique apply together with a window key; see TaskOptions.UniquePayload.
+	err error // an error from building the request, which is returned when it is enqueued; see TaskType.Request
+	// byPayload makes Unique derive an active key from the payload even if the request has a window key; see TaskOptions.UniquePayload.
 	byPayload bool
 }
 
-// bind lists how each field reaches SQL: its name in a JSON item, its argument in a single call and its array in a batch. Unique, GroupID
-// and NoWait select the function or apply to the whole call, so the callers handle them too.
+// bind copies the fields of a.requests to the arguments of an SQL call. For each field, it gives three destinations, of which a.form
+// selects one: a key in a JSON item, an argument of a single enqueue, and an array of a batch. The callers handle GroupID, NoWait and, for
+// a single enqueue, Unique, because these select the SQL function or apply to the whole call.
 func (a *arguments) bind() {
 	one, many := &a.single, &a.arrays
 	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })

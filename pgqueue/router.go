@@ -18,8 +18,9 @@ import (
 // pgxpool.NewWithConfig.
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
-// txError converts the error of a call in the caller's transaction, as wrap does. It also starts a failover check if the error suggests
-// one, because an application that only makes such calls would otherwise never detect it.
+// txError converts the error of a call in the application's transaction to this package's error types. If the server was a standby or the
+// call timed out, it also starts a check for a failover. An application that only calls pgqueue in its own transactions would otherwise
+// never detect a failover.
 func (c *Client) txError(ctx context.Context, err error) error {
 	if err = wrap(err); errors.Is(err, ErrStandby) || errors.Is(err, context.DeadlineExceeded) {
 		c.db.SuspectFailover(ctx)

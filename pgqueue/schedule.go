@@ -40,7 +40,8 @@ func (t *TaskType[T]) Schedule(o ScheduleOptions, args T, options ...EnqueueOpti
 // Schedule creates a schedule for this request.
 func (r Request) Schedule(o ScheduleOptions) Schedule { return Schedule{options: o, task: r} }
 
-// item encodes the schedule's task as an enqueue item. It omits NoWait, because a scheduled enqueue never waits for a key.
+// item encodes the schedule's task as JSON, in the format of an enqueue_many item. It omits NoWait, because a scheduled enqueue never waits
+// for a key.
 func (s Schedule) item() (json.RawMessage, error) {
 	if s.task.GroupID != (TaskID{}) {
 		return nil, invalidArgument("schedule %q: GroupID (WithGroup) is set, but a scheduled task cannot join a group", s.options.Name)
@@ -103,11 +104,13 @@ func (c *Client) scheduleParams(s Schedule) (gen.DeclareScheduleParams, error) {
 	}, err
 }
 
-// logCronWarnings queries the warnings about stored schedules, because the caller's pool may drop server notices. A failure is only logged:
+// logCronWarnings asks the database for warnings about the cron expressions and zones of schedules that were just stored, and logs them. It
+// cannot rely on server notices for this, because the application's pool may drop them. If the query fails, it only logs the error, because
 // the schedules are already in effect.
 func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
 	type times struct{ cron, zone string }
-	warnings := map[times]*string{{}: nil} // an interval without a cron expression or zone has no warnings
+	// Cache the warnings. The initial entry avoids a query for schedules without a cron expression or zone, which never have a warning.
+	warnings := map[times]*string{{}: nil}
 	for _, s := range all {
 		key := times{s.options.Cron, s.options.Zone}
 		if _, queried := warnings[key]; !queried {

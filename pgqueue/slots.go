@@ -100,8 +100,9 @@ func (s *slots) start(runs []*run) {
 	s.spawn()
 }
 
-// spawn starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short
-// runs share a few goroutines and long ones get one each. It requires s.mu.
+// spawn starts a goroutine if runs are waiting, no new goroutine is about to take them, and there are fewer goroutines than slots. Each
+// goroutine calls spawn before it executes a run, in case that run is slow, and takes the next run afterward. So short runs share a few
+// goroutines, while long runs get a goroutine each. It requires s.mu.
 func (s *slots) spawn() {
 	if len(s.runs) > 0 && !s.spawning && s.goroutines < s.capacity {
 		s.spawning = true

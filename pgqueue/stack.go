@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// invoke calls f under a frame that shows r's address in a stack dump. That identifies the handler's goroutine at no cost per task.
+// invoke calls f. A stack dump shows the arguments of this call, including r's address, so handlerStacks can find the goroutine that runs
+// r's handler without any bookkeeping per task.
 //
 //go:noinline
 func (r *run) invoke(f func()) {

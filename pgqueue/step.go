@@ -60,8 +60,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 			}
 			return encodeValue("result", result)
 		})
-		// Treat a rejected commit as the step's own failure too, because f's writes can cause it, for example through a deferred
-		// constraint.
+		// Return err as the step's own failure if f failed, or if the transaction failed for a reason that f's writes may have caused, such
+		// as a deferred constraint. That excludes an unavailable database, a result that cannot be stored, and a lost lease.
 		if failure != nil || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
 			return text, err, nil
 		}
@@ -69,8 +69,9 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 	})
 }
 
-// step returns a step's stored result, and calls execute if there is none. Even a new result is decoded from JSON, so that every attempt
-// sees the same value. execute returns the step's own error as failure, and a failure to store its outcome as err.
+// step returns the result or error that an earlier run stored for the named step. If there is none, it calls execute, which runs the step's
+// function and stores the result. execute returns the function's error as failure, and an error in storing the result as err. Even a new
+// result is decoded from JSON, so that every attempt sees the same value.
 func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {
@@ -83,7 +84,8 @@ func step[R any](
 	case gen.StepStateFailed:
 		return result, steps.replay(name, saved.Result)
 	case gen.StepStateDone:
-		if err := json.Unmarshal(saved.Result, &result); err != nil { // do not discard: another version of the code may decode it
+		// Return an ordinary error instead of discarding the task, because another version of the handler may be able to decode the result.
+		if err := json.Unmarshal(saved.Result, &result); err != nil {
 			return result, fmt.Errorf("pgqueue: decode the result of step %q: %w", name, err)
 		}
 		return result, nil
@@ -105,8 +107,8 @@ func step[R any](
 	return result, nil
 }
 
-// unstorable reports whether a value was rejected by the client, or by the server as bad data (class 22) or as beyond its limits (class
-// 54).
+// unstorable reports whether err means that a value cannot be stored: the client rejected it, or the server did, as bad data (SQLSTATE
+// class 22) or as exceeding a limit (class 54).
 func unstorable(err error) bool {
 	server := serverError(err)
 	return errors.Is(err, ErrInvalidArgument) || server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54"))

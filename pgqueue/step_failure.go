@@ -20,7 +20,7 @@ type stepError struct {
 
 	name     string
 	replayed bool // Err is a copy that an earlier run stored
-	stored   bool // guarded by runSteps.mu
+	stored   bool // the error has been stored in the database; protected by runSteps.mu
 }
 
 func (e *stepError) Error() string { return fmt.Sprintf("step %q: %v", e.name, e.Err) }
@@ -29,8 +29,9 @@ func (e *stepError) Unwrap() error { return e.Err }
 // fail returns the stepError for a step whose function has failed with err, and adds it to s.failures to be stored later.
 func (s *runSteps) fail(ctx context.Context, name string, err error) error {
 	failure := &stepError{Recorder: errcopy.Recorder{Err: err}, name: name}
-	// Do not store the error if it is a snooze, which asks to run the step again. The same applies if ctx was cancelled because another
-	// goroutine of the handler was suspended, as errgroup.WithContext does. An error that wraps itself cannot be stored.
+	// Three kinds of error are not stored. A snooze asks to run the step again. The step must also run again if ctx was canceled because
+	// another goroutine of the handler was suspended, which happens with errgroup.WithContext. An error that wraps itself cannot be
+	// encoded.
 	if wrapsDeeperThan(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
 		return failure
 	}
@@ -40,7 +41,7 @@ func (s *runSteps) fail(ctx context.Context, name string, err error) error {
 	return failure
 }
 
-// replay returns the error that an earlier run stored for a step.
+// replay decodes text, the error that an earlier run stored for a step, and returns it as a stepError, which it also adds to s.failures.
 func (s *runSteps) replay(name string, text json.RawMessage) error {
 	copied := errcopy.Decode(text, func(errorType string) {
 		s.unrestored.Store(new(fmt.Errorf(
@@ -53,8 +54,9 @@ func (s *runSteps) replay(name string, text json.RawMessage) error {
 	return failure
 }
 
-// saveFailures stores the errors of this run's failed steps. An error is stored again if errors.Is or errors.As has recorded more about it
-// since, which happens when another goroutine was still inspecting it. It requires s.mu.
+// saveFailures stores the errors of the steps that have failed in this run. A stored error includes the targets that errors.Is and
+// errors.As have matched in it. So it is stored again if there are new matches, which happens if another goroutine was still inspecting it.
+// It requires s.mu.
 func (s *runSteps) saveFailures(ctx context.Context) error {
 	for _, failure := range s.failures {
 		if failure.replayed {
@@ -76,7 +78,9 @@ func (s *runSteps) saveFailures(ctx context.Context) error {
 	return nil
 }
 
-// afterSteps returns the outcome of a handler that has returned err, and decides which failed steps the next run repeats.
+// afterSteps is called when the handler has returned err. It returns the error that the run ends with, which can differ from err, for
+// example if a step could not be stored or a wait has suspended the task. It also stores or deletes the errors of failed steps: the next
+// run repeats a failed step only if its error is not stored.
 func (r *run) afterSteps(ctx context.Context, err error) error {
 	s := r.steps.Load()
 	if s == nil || r.completed || wrapsDeeperThan(err, maxErrorDepth) {
@@ -99,7 +103,9 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	snoozed, isSnooze := snoozeIn(err)
 	switch {
 	case len(s.suspensions) > 0 && (err == nil || isSnooze && snoozed.suspension):
-		for _, returned := range s.returned { // put the shortest snooze first, because the first one in err sets the delay
+		// Several goroutines of the handler may be suspended, and the task must resume when the first of them can continue. The first
+		// snooze in err sets the delay, so put the shortest snooze first.
+		for _, returned := range s.returned {
 			if other, ok := snoozeIn(returned); ok && (other.suspension || errors.Is(err, returned)) && (err == nil || other.delay < RequestedDelay(err)) {
 				err = errors.Join(returned, err)
 			}
@@ -111,9 +117,9 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	return s.afterError(ctx, err)
 }
 
-// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. It also reopens
-// the waits for children that made it fail. It returns the error that the run ends with, which is a snooze if onlyReplayed is true. It
-// requires s.mu.
+// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. If waits for
+// children made the handler fail, it resets them, so that the next run checks the children again. It returns the error that the run ends
+// with, which is a snooze if onlyReplayed is true. It requires s.mu.
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
@@ -162,7 +168,8 @@ func (s *runSteps) onlyReplayed(err error) bool {
 		slices.ContainsFunc(s.failures, func(e *stepError) bool { return wrapsOrMentions(err, e) })
 }
 
-// rerunsAfter reports whether the handler would run again in the same attempt if it returned err. s may be nil.
+// rerunsAfter reports whether the handler would run again without using an attempt if it returned err, because err comes from a step error
+// that an earlier run stored; see onlyReplayed. s may be nil.
 func (s *runSteps) rerunsAfter(err error) bool {
 	if s == nil {
 		return false

@@ -17,35 +17,36 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// The database's limits, which are checked before a step has any effect.
+// These limits are the same as the database's. The client also checks them, so that it rejects a step before the step's function has run.
 const (
 	maxSteps          = 1000
 	maxStepNameBytes  = 200
 	maxSignalsPerWait = 100
 )
 
-// runSteps tracks the steps of one run. It exists only once the handler needs it.
+// runSteps tracks the steps of one run. It is created when the handler first uses a step, sleep or wait, or reads stored progress.
 type runSteps struct {
 	run   *run
 	store checkpoint.Store
 
-	// unrestored is set if errors.As asked a stored error for a type that could not be restored. It is atomic because that call can happen
-	// while mu is held.
+	// unrestored is set if errors.As was called on a step error that an earlier run stored, with a target type that could not be rebuilt
+	// from the stored form. It is atomic because errors.As can be called while mu is held.
 	unrestored atomic.Pointer[error]
 
 	mu          sync.Mutex
-	saved       *checkpoint.State // constant once loaded
+	saved       *checkpoint.State // the steps and progress that earlier runs stored; constant once loaded
 	used        map[string]bool
 	added       int
 	suspensions []suspension
 	warned      bool
 	failures    []*stepError
 	returned    []error // errors that steps, sleeps and waits have returned to the handler
-	stopped     error   // why no further step may run: the outcome of one is not known or not stored
+	stopped     error   // if set, no further step may run, because loading or storing a step has failed
 	progressErr error   // why Progress could not load the stored value
 
-	// failedWaits are the waits for children that have returned an error since the last step began. No step depends on them yet, so if the
-	// handler fails with one of their errors or with its own, they are reopened and the next run checks the children again.
+	// failedWaits are the waits for children that have returned an error since the last step began, so no step depends on their results
+	// yet. If the handler fails with the error of such a wait, or with an error that comes from no step or wait, afterError resets the
+	// wait, and the next run checks the children again.
 	failedWaits []failedWait
 }
 
@@ -128,7 +129,8 @@ func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	permanent := errors.As(err, new(discard))
-	if permanent { // warn, because discards are normally logged as information, but the handler did not ask for this one
+	if permanent {
+		// A discard is normally logged at the Info level. Log a warning, because the handler did not ask for this discard.
 		s.warn("step result rejected, discarding the task", "error", err)
 	}
 	if s.stopped == nil || permanent {
@@ -164,9 +166,11 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 		return saved, s.stopped
 	}
 	saved, known := s.saved.Steps[w.Name]
-	if saved.State == gen.StepStateFailed && hasEffect(w.Kind) { // errors are stored without the kind of their step
+	if saved.State == gen.StepStateFailed && hasEffect(w.Kind) {
+		// A stored error does not record which kind of step failed, so assume the kind that the handler uses now.
 		saved.Kind = w.Kind
-	} else if saved.State == gen.StepStateFailed { // the code has changed and now uses the name for a wait, so ignore the stored error
+	} else if saved.State == gen.StepStateFailed {
+		// The handler's code has changed, and now uses a failed step's name for a sleep or wait. Ignore the stored error.
 		saved = checkpoint.Step{Kind: w.Kind, Signals: w.Signals}
 	}
 	switch {

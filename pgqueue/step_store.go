@@ -67,7 +67,8 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 		}
 		server := serverError(err)
 		if server != nil && server.Code == codeActiveTransaction && options.BeginQuery != "" {
-			options.BeginQuery = "" // f starts with SET TRANSACTION, which no query may precede
+			// f ran SET TRANSACTION, which PostgreSQL rejects after the query in BeginQuery. Try again with a plain BEGIN.
+			options.BeginQuery = ""
 			continue
 		}
 		if server == nil || server.Code != codeRace && !raceOnCitus(server) || try >= maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
@@ -110,8 +111,8 @@ func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait,
 	})
 }
 
-// Spawn enqueues children. If another transaction holds one of their keys, it pauses and retries instead of waiting in the database,
-// because the call may occupy one of the worker's own connections.
+// Spawn enqueues child tasks as the named step. If another transaction holds one of their keys, it pauses and retries. It does not wait in
+// the database, because the call may be using a connection of the worker's own pool, which other calls need.
 func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
 	p := gen.SpawnChildrenParams{
 		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
@@ -143,7 +144,8 @@ func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(conte
 }
 
 // onAnyPool runs f on the client's pool, whose size the application controls. Handlers may hold all of its connections, so if none is
-// available in time, f runs on the worker's own pool, one such call at a time.
+// available in time, f runs on the worker's own pool, one such call at a time. If s.purpose is not conn.Handler, it uses only the worker's
+// pool.
 func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, started := s.run.worker, false
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())

@@ -15,7 +15,8 @@ type suspension struct {
 	in  goroutine
 }
 
-// goroutine identifies a branch of a handler. Branches share their task and usually their context, so only the runtime can tell them apart.
+// goroutine holds the runtime's IDs of one of a handler's goroutines and of the goroutine that created it. A handler's goroutines share
+// their task and usually their context, so only these IDs can tell them apart.
 type goroutine struct{ id, parent string }
 
 var (
@@ -41,9 +42,11 @@ func (s *runSteps) suspend(name string, delay time.Duration) error {
 	return suspended.err
 }
 
-// checkSuspended returns the suspension's error if a handler continues after a sleep or wait, because it dropped that error or mistook it
-// for a failure. The suspended goroutine may start no further step or wait. Its parent and children may have received the error, so they
-// may start no new step. Other goroutines are unaffected. It requires s.mu.
+// checkSuspended decides whether the calling goroutine may begin the step or wait w after a sleep or wait has suspended the task. If it may
+// not, checkSuspended returns the error of that suspension. This stops a handler that ignored the error or mistook it for a failure.
+//
+// The suspended goroutine may begin no further step or wait. Its parent and child goroutines may have received the error from it, so they
+// may not begin a new step, although they may wait or replay a stored step. Other goroutines are unaffected. It requires s.mu.
 func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
 	if len(s.suspensions) == 0 {
 		return nil

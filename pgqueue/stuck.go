@@ -151,8 +151,9 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 	return stuck
 }
 
-// resolve reports a lease's stuck handlers to the database, and detaches those whose task an operator has force-cancelled. It also detaches
-// those that have been stuck for ForceAfter, after failing their attempt unless a shutdown or a lost lease interrupted them.
+// resolve reports a lease's stuck handlers to the database. It detaches a handler, which frees its slot without waiting for it, if an
+// operator has force-canceled its task or if it has been stuck for ForceAfter. In the second case it first fails the attempt, unless the
+// handler's context ended because of a shutdown or a lost lease.
 func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error {
 	w := d.w
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
@@ -161,7 +162,8 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	// Sort oldest first: if two runs of one task are stuck, its ID in the result refers to the older run, because the newer one was claimed
 	// only after an operator had ended the older one.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
-	stuck = stuck[:min(len(stuck), maxConcurrency)] // report_stuck's limit, which the tasks of batch handlers can exceed
+	// report_stuck accepts at most maxConcurrency tasks. More can be stuck, because a batch handler runs many tasks in one slot.
+	stuck = stuck[:min(len(stuck), maxConcurrency)]
 	p.TaskIDs, p.LeaseNumbers = taskRefs(stuck)
 	forced, err := workerCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
 	if err != nil {
@@ -184,11 +186,13 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	return nil
 }
 
-// force fails the attempt of a stuck handler and detaches it. If the task is locked, it leaves both to a later scan. It bypasses the
-// outcome writer, because the slot must stay taken until the attempt has ended.
+// force fails the attempt of a stuck handler, and then calls detach to free its slot. If another transaction has locked the task, it does
+// neither, and a later scan tries again. It calls the database itself instead of queuing the outcome for the outcome writer, because the
+// slot must stay taken until the attempt has ended.
 func (d *watchdog) force(ctx context.Context, r *run) error {
 	w, o := d.w, d.overdue[r]
-	// Copy only the needed fields: without an observer, the handler's goroutine may still clear r's payload concurrently.
+	// Copying the whole task would be a data race, because the handler's goroutine clears r's payload if the handler returns. With an
+	// observer, which only pgqueuetest sets, the payload is never cleared, so the observer can get the whole task.
 	task := gen.ClaimedTask{ID: r.ID, Name: r.Name, Attempt: r.Attempt, MaxAttempts: r.MaxAttempts}
 	if w.observer != nil {
 		task = r.ClaimedTask

@@ -41,7 +41,7 @@ type Task[T any] struct {
 
 	client  *Client
 	run     *run
-	failure *gen.TaskFailure // set by pgqueuetest
+	failure *gen.TaskFailure // what Failure returns in a task that pgqueuetest built
 }
 
 // currentRun returns the run that collects the handler's outcome. It creates one for a Task that a test built without a worker.
@@ -138,7 +138,9 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 		t.currentRun().completed = true
 		return nil
 	}
-	if len(t.run.ResourceKeys) > 0 { // complete also accepts a LOST task, whose resource keys other tasks may now hold
+	// The SQL function complete also accepts a LOST task, whose resource keys other tasks may hold by now. Guard rejects such a task, so
+	// that its writes cannot commit in violation of the keys' limits.
+	if len(t.run.ResourceKeys) > 0 {
 		if err := t.Guard(ctx, tx); err != nil {
 			return err
 		}
@@ -193,8 +195,9 @@ func snoozeIn(err error) (snooze, bool) {
 	return s, ok && (!s.suspension || !joinsFailure(err))
 }
 
-// joinsFailure reports whether an error that contains a snooze also joins a real failure. With errors.Join, any other error counts. With
-// several %w in fmt.Errorf, the others count only if they come from a step or from Discard, and otherwise just describe the snooze.
+// joinsFailure reports whether err, which contains a snooze, also contains a real failure. Any error that errors.Join has joined with the
+// snooze is a failure. An error that fmt.Errorf has wrapped together with the snooze, using several %w, is a failure only if it comes from
+// a step or from Discard. Otherwise it is taken as a description of the snooze.
 func joinsFailure(err error) bool {
 	_, joined := err.(interface{ Unwrap() []error })
 	formatted := joined && fmt.Sprintf("%T", err) == "*fmt.wrapErrors"

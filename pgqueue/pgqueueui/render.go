@@ -89,7 +89,8 @@ func parseTemplates() map[string]*template.Template {
 	return parsed
 }
 
-// code splits a finding's remedy into prose and `code spans`, without the backticks. The parts with an odd index are code.
+// code splits text, which is the remedy for a problem that the diagnostics found, at its `code spans`. The parts with an even index are
+// prose, and those with an odd index are code, without the backticks.
 func code(text string) (parts []string) {
 	end := 0
 	for _, at := range parse.CodeSpan.FindAllStringIndex(text, -1) {
@@ -109,7 +110,7 @@ type tasksOf struct {
 // unchanged is the query parameter that an action adds to its redirect if it had no effect. The next page then tells the user so.
 const unchanged = "unchanged"
 
-// unchangedReasons has the explanation for each value of that parameter.
+// unchangedReasons maps each value of the query parameter "unchanged" to the reason that the page shows.
 var unchangedReasons = map[string]string{"": "it had already been done", "waiting": "Run now does not end a wait that has a timeout"}
 
 // layoutData is the data of the layout template, which wraps every page.
@@ -126,7 +127,8 @@ type layoutData struct {
 	Data       any
 	// Unchanged says why the previous action had no effect. It is usually empty.
 	Unchanged string
-	// CountedAt and CountErr are the view's freshness.
+	// CountedAt is when the cached counts on the page were computed, or zero if it has none. CountErr is the error of their latest refresh,
+	// if that failed.
 	CountedAt time.Time
 	CountErr  string
 }

@@ -61,7 +61,9 @@ func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error)
 func (d *taskData) offered(steps []pgqueue.StepInfo) []action {
 	status, reason := d.Status, waits.Parse(d.WaitsFor)
 	if d.Sequence != nil && d.Sequence.Halts {
-		status = pgqueue.Failed // offer Discard even for a DISCARDED task, because discarding it again lets the halted sequence continue
+		// The task has halted its sequence. Offer the actions of a FAILED task even if it is DISCARDED, because they include Discard, and
+		// discarding it again lets the sequence continue.
+		status = pgqueue.Failed
 	}
 	return slices.DeleteFunc(actionsFor(status), func(a action) bool {
 		switch a.Name {

@@ -123,7 +123,8 @@ func (s *Handler) loadWaits(ctx context.Context, data *taskData) (err error) {
 	if data.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}
-	if data.WaitsFor == nil && len(data.Reasons) > 0 { // task_view omits sleeps and signals
+	// WaitsFor comes from task_view, where it is null for a task that sleeps or awaits a signal. ExplainTask does report those waits.
+	if data.WaitsFor == nil && len(data.Reasons) > 0 {
 		data.WaitsFor = &explained.WaitsFor[0]
 	}
 	return nil
@@ -192,7 +193,8 @@ func (s *Handler) loadDependencies(ctx context.Context, data *taskData) error {
 	return err
 }
 
-// loadRelatives loads the task's failure task or the task whose failure it handles, and its original and copies.
+// loadRelatives loads the links to related tasks: the failure task that was enqueued when this task failed, the failed task if this is
+// itself a failure task, the original if this is a copy, and any copies of this task.
 func (s *Handler) loadRelatives(ctx context.Context, data *taskData) error {
 	links, err := s.client.FailureLinks(ctx, []pgqueue.TaskID{data.ID})
 	if err != nil {
@@ -247,7 +249,7 @@ func documents(info *pgqueue.TaskInfo) []namedText {
 	}
 }
 
-// clip indents a document, or truncates it if it is too long.
+// clip prepares a JSON value for the task's page. It indents the text, or truncates it if it is longer than maxDocumentBytes.
 func clip(name string, text json.RawMessage) document {
 	if len(text) > maxDocumentBytes {
 		return document{name, string(bytes.ToValidUTF8(text[:maxDocumentBytes], nil)), len(text)}
@@ -264,7 +266,7 @@ func indented(text json.RawMessage) string {
 	return pretty.String()
 }
 
-// document sends one of a task's documents in full.
+// document serves one of a task's JSON values, such as its payload, without truncating it. The URL names the task and the value.
 func (s *Handler) document(w http.ResponseWriter, r *http.Request) {
 	id, err := taskID(r.PathValue("id"))
 	if err != nil {

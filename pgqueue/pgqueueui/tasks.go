@@ -47,14 +47,14 @@ type tasksData struct {
 	Age          string
 	Queues       []string
 	Tasks        []pgqueue.TaskSummary
-	Found        int    // matches since the user last asked for more
+	Found        int    // matches since the user started the search or last continued it manually
 	Shown        int    // matches on all pages so far
 	NextURL      string // URL that continues the search; empty at the end
 	SearchedTo   time.Time
 	AutoContinue bool // the browser requests NextURL automatically
-	// All links to the bulk actions on all matching tasks.
+	// All has a link for each bulk action, which applies to every task that matches the filter.
 	All []link
-	// Actions are offered for the selected tasks.
+	// Actions are the actions that the user can apply to the tasks that they select in the list.
 	Actions []action
 	Export  string
 }
@@ -153,5 +153,6 @@ func stateOf(t pgqueue.TaskSummary) pgqueue.TaskStatus {
 	return t.Status
 }
 
-// waitText describes what blocks a task other than its start time, or which member caused it to be discarded. It is empty otherwise.
+// waitText describes what blocks a READY task, apart from its start time. For a task that was discarded because a member of its group did
+// not succeed, it names that member. Otherwise it returns "".
 func waitText(t pgqueue.TaskSummary) string { return waits.Parse(t.WaitsFor).Describe(t.Status) }

@@ -81,7 +81,9 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	overdue := s.State == gen.StepStateWaiting && s.Deadline != nil && time.Until(*s.Deadline) <= 0
 	switch e.Step = s.Name; {
 	case s.Kind == gen.StepKindSignal && (overdue || s.State == gen.StepStateTimedOut):
-		e.Delete = "delete-step" // restarts the wait; delete-signal cannot if it is a wait for the first of several signals
+		// The wait for a signal has timed out, and deleting its step lets it start again. delete-signal would do that for AwaitSignal, but
+		// not for AwaitAnySignal.
+		e.Delete = "delete-step"
 	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
 	case s.Kind == gen.StepKindSignal:
 		e.Delete = "delete-signal"

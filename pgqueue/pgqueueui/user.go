@@ -29,7 +29,8 @@ type User struct {
 
 type userKey struct{}
 
-// identified adds the user to the request's context, or rejects the request.
+// identified is a middleware that adds the user to the request's context. If Options.Identify returns an error, it responds with status 403
+// instead.
 func (s *Handler) identified(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user := User{AllowWrite: s.options.AllowWrite}
@@ -50,8 +51,8 @@ func userOf(r *http.Request) User {
 	return user
 }
 
-// writing is like page, for a page that makes or previews a change. It requires write access, parses the form, and attributes the page's
-// database calls to the user in the audit log. After a POST, it expires the cached counts.
+// writing is like Handler.page, but for a page that makes or previews a change. It requires write access, parses the form, and attributes
+// the page's database calls to the user in the audit log. After a POST, it expires the cached counts.
 func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
 	return s.page(func(r *http.Request) (view, error) {
 		switch {
@@ -86,7 +87,7 @@ func parseForm(r *http.Request) error {
 	return nil
 }
 
-// auditOf returns the actor and reason of a submitted form.
+// auditOf returns what the audit log records about a submitted form: the user's name, and the reason that they entered.
 func auditOf(r *http.Request) pgqueue.Audit {
 	return pgqueue.Audit{Actor: cmp.Or(userOf(r).Name, anonymous), Reason: strings.TrimSpace(r.PostForm.Get("reason"))}
 }
