@@ -11,26 +11,29 @@ import (
 )
 
 const (
-	// idleAfter is how long a worker must be idle before it queries when the next task is due. A busier worker finds that task by claiming.
+	// idleAfter is how long a worker must be idle before it queries when the next task is due. A worker that is woken sooner claims again
+	// anyway, so it needs no such query.
 	idleAfter = 25 * time.Millisecond
-	// latencyMargin covers the difference in latency between a claim and the next_due query that follows it.
+	// latencyMargin is how long dueAt assumes that a next_due query takes, until it has measured a slower one.
 	latencyMargin = 5 * time.Millisecond
 )
 
-// dueTimer ends an idle worker's pause when its next scheduled task is due. It caches that time until a claim returns tasks, the worker is
-// woken or the time passes, so polling an idle queue costs no extra query.
+// dueTimer ends an idle worker's pause when its next scheduled task is due. It caches the due time until a claim returns tasks, the worker
+// is woken or the due time passes, so most polls of an idle queue need no extra query.
 type dueTimer struct {
-	// query returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
+	// query returns the time until the next task is due. since is how long ago the last claim began, and the result is 0 if a task became
+	// due in that period. A nil query disables the timer.
 	query func(ctx context.Context, since time.Duration) time.Duration
-	at    time.Time // zero if unknown
-	// batchWait is the shortest BatchConfig.Wait, or 0. The worker must query the next due time sooner than that, or a partial batch starts
-	// late.
+	at    time.Time // the cached due time of the next task; zero if unknown
+	// batchWait is the shortest nonzero BatchConfig.Wait of the worker's batch handlers, or 0 if there is none. An idle worker must query
+	// the next due time before batchWait has passed, or a partial batch would start late.
 	batchWait time.Duration
 }
 
 func (d *dueTimer) forget() { d.at = time.Time{} }
 
-// wait blocks until wake is notified, limit has passed or a task is due. claimed is when the last claim began.
+// wait blocks until wake is notified, limit has passed, a task is due or ctx ends, and reports whether wake was notified. claimed is when
+// the last claim began. Unless a later due time is cached, wait queries the due time once the worker has been idle briefly.
 func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, limit time.Duration) (woken bool) {
 	end := time.Now().Add(limit)
 	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))
@@ -48,9 +51,10 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, lim
 	return woken
 }
 
-// dueAt queries when the next task is due, including tasks that have become due since the last claim began, at claimed. The server counts
-// that period back from when it runs the query, so a margin is added for the query's latency. A query that takes longer than the margin can
-// miss a task that became due just after the claim, so it is repeated with a wider margin.
+// dueAt queries when the next task is due. A task that has become due since claimed, the start of the last claim, counts as due now. The
+// query passes the time elapsed since claimed, which the server subtracts from its own clock, so a margin is added for the query's latency.
+// If the query takes longer than the margin, it can miss a task that became due just after the claim, so it is repeated with a wider
+// margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		sentAt := time.Now()
@@ -63,7 +67,8 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	}
 }
 
-// nextDue returns the time until the worker's next task or partial batch is due.
+// nextDue returns the time until the worker's next task or partial batch is due. since is how long ago the last claim began. If a task or
+// batch became due in that period, the result is 0.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
 	start := time.Now()
 	left := w.queryNextDue(ctx, gen.NextDueParams{Since: &since})
@@ -77,7 +82,8 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 	return left
 }
 
-// queryNextDue calls next_due. If that fails, it returns PollInterval, so the worker falls back to polling.
+// queryNextDue returns the result of the SQL function next_due for the worker's current lease. If there is no lease or the call fails, it
+// returns PollInterval, so the worker falls back to polling.
 func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Duration {
 	held := w.leases.forClaims()
 	if held == nil {
@@ -88,7 +94,7 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	p.LeaseID, p.Namespace = held.id, &w.client.namespace
 	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(asking, db, p) })
 	if err != nil {
-		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease
+		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // a lost lease: the next claim or heartbeat reports it
 			w.warn("find the next due task", err)
 		}
 		return w.config.PollInterval
@@ -96,8 +102,9 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	return left
 }
 
-// affectsClaims reports whether the worker should claim again after writing this run's outcome. That is so if the outcome frees resource
-// keys or returns the task to the queue, or if the task is suspected of a crash, since other suspects may be waiting for it to end.
+// affectsClaims reports whether the worker should claim again after writing this run's outcome. It should if the outcome frees resource
+// keys or may return the task to the queue. It also should if the task may have been running in a worker that crashed: only a limited
+// number of such tasks run together, so others may be waiting for this one to end.
 func (r *run) affectsClaims() bool {
 	return r.keyed() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

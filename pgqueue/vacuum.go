@@ -6,22 +6,23 @@ import (
 )
 
 const (
-	// vacuumRows is how many tasks pass through task_live between vacuums. With 1 kB payloads they take 70 MB, which fits the default
-	// shared_buffers.
+	// vacuumRows is how many tasks must pass through task_live before a worker vacuums it again. With 1 kB payloads, that many tasks occupy
+	// 70 MB, which fits in the default shared_buffers.
 	vacuumRows = 25_000
 	// vacuumCheckTasks is how many tasks a worker runs before it checks again whether a vacuum is due, so that idle workers never check.
 	vacuumCheckTasks = 100
 	vacuumInterval   = time.Second
-	// vacuumTimeout ends a vacuum whose connection is lost, and is also the pause after an error. Autovacuum still vacuums the table
-	// meanwhile.
+	// vacuumTimeout limits how long a vacuum may take, in case its connection is lost. It is also the pause after a failed vacuum, during
+	// which autovacuum still processes the table.
 	vacuumTimeout = 5 * time.Minute
 )
 
-// vacuum keeps task_live small until ctx ends. By default autovacuum runs only once a minute. At thousands of tasks per second, the table
-// outgrows shared_buffers in that time. Vacuum then has to flush the WAL every few pages and takes minutes, during which the table keeps
-// growing.
+// vacuum runs VACUUM on task_live whenever vacuumRows tasks have passed through it, until ctx ends. Autovacuum is not enough, because by
+// default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. A vacuum then has
+// to flush the WAL every few pages and takes minutes, during which the table keeps growing.
 //
-// It is not run like the other maintenance jobs, because a cancelled vacuum wastes its work and a drain need not wait for it.
+// It is not one of the jobs of runPeriodically, whose timeouts would cancel a long vacuum and waste its work. ExitWhenEmpty would also wait
+// for such a job, but need not wait for a vacuum.
 func (w *Worker) vacuum(ctx context.Context) {
 	var checked int64
 	for sleep(ctx, jitter(vacuumInterval)) {

@@ -79,11 +79,12 @@ const (
 	defaultQueue   = "default"
 	everyQueue     = "*"
 	maxConcurrency = 10000
-	// After DrainTimeout, a shutdown waits this long for cancelled handlers, for the last outcomes to be written and for the leases to
-	// close. With a second each for closing the listener and the pools, that stays within the documented 15 s.
+	// After DrainTimeout, a shutdown waits up to abandonTimeout for cancelled handlers, flushTimeout for the last outcomes to be written
+	// and closeTimeout for the leases to close. With a second each for closing the listener and the pools, the total stays within the 15 s
+	// that docs/workers.md promises.
 	abandonTimeout = 5 * time.Second
 	flushTimeout   = 3 * time.Second
-	closeTimeout   = 4 * time.Second // plus the time that the other two did not use
+	closeTimeout   = 4 * time.Second // extended by any unused part of abandonTimeout and flushTimeout
 )
 
 // Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] or [HandleBatch] and start it with [Worker.Run].
@@ -97,9 +98,9 @@ type Worker struct {
 	running     atomic.Bool
 	resolveOnce sync.Once
 
-	taskNames     []string // the types it has handlers for; nil for all
+	taskNames     []string // the task types that have a handler; nil if a fallback handler (other) accepts all types
 	batchNames    []string // the types that have a batch handler
-	shuffleQueues bool     // no queue has priority, so each claim shuffles them
+	shuffleQueues bool     // WorkerConfig.Queues was empty, so each claim tries the queues in a new random order
 
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
@@ -111,18 +112,18 @@ type Worker struct {
 	outcomes *outcomeWriter
 	claimNow signal // makes the fetch loop claim immediately
 
-	prefetchSize  func(a *prefetcher, more bool) int // replaced in tests, because the default depends on timing
-	tasksPerLease int                                // lowered in tests
+	prefetchSize  func(a *prefetcher, more bool) int // how many tasks to prefetch; tests replace it, as the default depends on timing
+	tasksPerLease int                                // the constant of the same name, unless a test lowers it
 
-	ran, failed          atomic.Int64 // task counts, for the log
-	warnedOfUnrelatedKey sync.Map     // task types that have closed a resource key that their task does not have
+	ran, failed          atomic.Int64 // how many tasks the current Run has started, and how many of those failed
+	warnedOfUnrelatedKey sync.Map     // task types already warned about for closing a resource key that is not among the task's own keys
 	health               healthState
-	observer             observe.Observer // nil outside pgqueuetest
+	observer             observe.Observer // lets package pgqueuetest watch the worker; otherwise nil
 
 	// handlerConn serializes handlers' calls on the worker's own pool, so that they use at most one of its connections.
 	handlerConn sync.Mutex
-	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about
-	// to commit.
+	// maintaining is read-locked while a periodic maintenance job runs. With ExitWhenEmpty, the check for remaining work (drainer.step)
+	// write-locks it, so that the check does not miss work that such a job is about to commit.
 	maintaining sync.RWMutex
 }
 
@@ -226,7 +227,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	return w.serve(ctx, start)
 }
 
-// initRun resets the state of an earlier Run, since a worker can run more than once.
+// initRun creates the state that one call of Run needs. It replaces the state of any earlier call, since a worker can run more than once.
 func (w *Worker) initRun(ctx context.Context) {
 	w.resolveOnce.Do(w.resolveQueues)
 	w.ran.Store(0)
@@ -237,7 +238,7 @@ func (w *Worker) initRun(ctx context.Context) {
 	}
 }
 
-// register checks the worker's task types against the database, opens its first lease and logs the start.
+// register checks that the database has a declaration of each task type with OnFailure, opens the worker's first lease and logs the start.
 func (w *Worker) register(ctx context.Context) error {
 	if err := w.checkFailureTypes(ctx); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
@@ -256,8 +257,8 @@ func (w *Worker) register(ctx context.Context) error {
 
 // serve claims and runs tasks until ctx ends, and then shuts down gracefully. start is when Run began, for the log.
 func (w *Worker) serve(ctx context.Context, start time.Time) error {
-	// A shutdown ends three contexts in turn: fetching immediately, draining after DrainTimeout or Abandon, and background once the last
-	// outcomes are written.
+	// A shutdown cancels three contexts in turn. The context "fetching" ends immediately, "draining" after DrainTimeout or a call of
+	// Abandon, and "background" once the last outcomes are written.
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	var helpers sync.WaitGroup
@@ -279,8 +280,8 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	stopDraining()
 	stop()
 	helpers.Wait()
-	// Closing also gets the time that the earlier phases did not use, because on an overloaded server, connecting and compiling close_lease
-	// can take longer than closeTimeout.
+	// Closing the leases may also use the unspent part of abandonTimeout and flushTimeout, because on an overloaded server, connecting and
+	// compiling close_lease can take longer than closeTimeout.
 	closing, stopClosing := context.WithDeadline(context.WithoutCancel(ctx), (<-drainEnded).Add(abandonTimeout+flushTimeout+closeTimeout))
 	defer stopClosing()
 	handedBack, closeErr := w.leases.closeAll(closing)
@@ -338,7 +339,8 @@ func (w *Worker) resolveQueues() {
 	}
 }
 
-// queues returns the queues for the next claim. Nil means all of the lease's queues, in their order.
+// queues returns the worker's queues in a random order for the next claim. If the queues were configured explicitly, it returns nil, which
+// makes the claim use the list that is stored with the lease.
 func (w *Worker) queues() []string {
 	if !w.shuffleQueues {
 		return nil
@@ -362,8 +364,8 @@ func (w *Worker) drain(draining context.Context) {
 	}
 }
 
-// callTimeout is the timeout for one of the worker's own calls. A call on a dead connection may never return by itself. The timeout is a
-// third of the lease, capped so that with a long lease such a call does not stall the worker for long.
+// callTimeout is the timeout for one of the worker's own database calls, which might otherwise hang forever on a dead connection. It is a
+// third of the lease's duration, but at most maxCallTimeout, so that a hung call does not stall a worker with a long lease.
 func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
 // claimTimeout is how long a claim may take, and how long claims may fail before the worker is unhealthy.

@@ -17,36 +17,36 @@ const (
 	maxOutcomes = 1000
 	// outcomeDelay is how long an outcome waits for others to share its write.
 	outcomeDelay = time.Millisecond
-	// The bounds of the pause before a locked outcome is tried again.
+	// The bounds of the pause before the writer retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
 	maxLockPause = time.Second
-	// lockWarning is how long an outcome waits for a lock before that is logged.
+	// lockWarning is how long a lock may block an outcome before the worker logs a warning.
 	lockWarning = 5 * time.Second
 )
 
-// outcomeWriter writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a
-// lock are set aside and retried between batches, so they delay no others.
+// outcomeWriter writes the outcomes of runs to the database in batches. Outcomes that arrive during one write are collected for the next.
+// Outcomes that would have to wait for a lock are set aside and retried between batches, so that they do not delay the rest.
 type outcomeWriter struct {
 	w       *Worker
-	delayed []*outcomeBatch // used only by write
-	written chan struct{}   // closed when write returns
+	delayed []*outcomeBatch // the batches to retry, ordered by due time; used only by the write method
+	written chan struct{}   // closed when the write method returns
 
 	mu       sync.Mutex
 	pending  []*run
 	notFull  *sync.Cond // broadcast when the writer has taken the pending outcomes
-	signal   signal     // notified for the first pending outcome, at maxOutcomes, and by flush
+	signal   signal     // wakes the writer when pending gets its first outcome or becomes full, and from addNow and flush
 	flushing bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
 }
 
-// outcomeBatch holds outcomes of one kind, which one statement can write.
+// outcomeBatch holds runs with the same kind of outcome, such as success or failure, so that one statement can write them all.
 type outcomeBatch struct {
 	runs  []*run
 	write writeFunc
 
-	locked    bool // a write of these runs hit a lock, so check which tasks are locked before the next
+	locked    bool // a write of these runs hit a lock timeout, so check which tasks are locked before writing again
 	uncertain bool // an earlier write may have committed without a reply
 	logged    bool
-	since     time.Time // when they were first delayed
+	since     time.Time // when these runs were first set aside for a retry
 	due       time.Time
 }
 
@@ -56,7 +56,7 @@ func newOutcomeWriter(w *Worker) *outcomeWriter {
 	return o
 }
 
-// add queues a handler's outcome, and waits if too many are pending.
+// add queues a handler's outcome for writing. It blocks while maxOutcomes are pending, and drops the outcome if flush has been called.
 func (o *outcomeWriter) add(r *run) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -72,7 +72,7 @@ func (o *outcomeWriter) add(r *run) {
 	}
 }
 
-// addNow queues runs without waiting.
+// addNow queues the outcomes of runs for writing. Unlike add, it does not block when maxOutcomes are already pending.
 func (o *outcomeWriter) addNow(runs []*run) {
 	if len(runs) == 0 {
 		return
@@ -83,7 +83,8 @@ func (o *outcomeWriter) addNow(runs []*run) {
 	o.signal.notify()
 }
 
-// flush waits for the queued outcomes to be written, until draining ends but for at least flushTimeout.
+// flush tells the writer to stop once the queued outcomes are written, and waits until it has stopped. It gives up waiting when draining
+// has ended and flushTimeout has also passed.
 func (o *outcomeWriter) flush(draining context.Context) {
 	o.mu.Lock()
 	o.flushing = true
@@ -118,8 +119,9 @@ func (o *outcomeWriter) write(ctx context.Context) {
 	}
 }
 
-// collect waits for an outcome, or for a delayed batch to be due, and returns the pending outcomes. It first waits outcomeDelay for more to
-// arrive, unless one of them frees resource keys, for which other tasks may be waiting. last reports that flush has been called.
+// collect waits for an outcome, or for a delayed batch to be due, and then removes and returns the pending outcomes. After an outcome
+// arrives, it waits outcomeDelay for more, unless a pending outcome frees resource keys, for which other tasks may be waiting. last reports
+// that flush has been called.
 func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {
@@ -141,9 +143,9 @@ func (o *outcomeWriter) urgent() bool {
 	return slices.ContainsFunc(o.pending, (*run).keyed)
 }
 
-// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write for up to a lease's length, and then
+// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write for up to WorkerConfig.Lease, and then
 // gives up, because the tasks may belong to other workers by then. Retrying is safe even if an earlier try committed, because a write
-// ignores tasks that have ended. Each try has more time than the last, in case the server is slow.
+// ignores tasks that have ended. The timeout grows over the first three tries, in case the server is slow.
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 	start := time.Now()
 	for failures := 1; len(b.runs) > 0; failures++ {
@@ -151,8 +153,8 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 		switch {
 		case err == nil:
 		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
-			// No task is locked, so the cause is a lock on another row, such as a resource key's, or one invalid outcome. Halving the batch
-			// isolates it.
+			// Either a row other than a task's is locked, such as a resource key's (try has set the locked tasks aside), or an outcome is
+			// invalid. Retry the two halves of the batch separately, to isolate the outcome that causes the error.
 			half := len(b.runs) / 2
 			o.delay(b, b.runs[:half], false)
 			o.delay(b, b.runs[half:], false)
@@ -168,8 +170,8 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 	}
 }
 
-// try writes a batch. If the write hits a lock, it sets the locked tasks aside and writes the rest. It returns a lock error only if none of
-// the tasks is locked.
+// try writes a batch, with limit as the timeout of each write. After a lock timeout, it moves the runs whose tasks are locked to o.delayed
+// and writes the rest. It returns the lock timeout error only if it finds none of the tasks locked.
 func (o *outcomeWriter) try(ctx context.Context, b *outcomeBatch, limit time.Duration) (err error) {
 	for ctx.Err() == nil {
 		if b.locked {
@@ -214,9 +216,9 @@ func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit ti
 	return nil
 }
 
-// delay adds runs, which are part of the batch from, to o.delayed as a new batch. locked means that their tasks are locked. If so, or if
-// from has only one run, the new batch is due after a pause that grows with the time it has waited, up to maxLockPause. Otherwise it is due
-// immediately.
+// delay adds runs to o.delayed as a new batch. The parameter "from" is their original batch, and locked means that their tasks are locked.
+// If locked is set or the original batch has only one run, the new batch is due after a pause, which grows with the time since the runs
+// were first delayed, up to maxLockPause. Otherwise the new batch is due immediately.
 func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if len(runs) == 0 {
 		return
@@ -238,7 +240,8 @@ func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	o.delayed = slices.Insert(o.delayed, at, &b)
 }
 
-// giveUp retires the leases of runs whose outcomes cannot be written, which returns their tasks to the queue.
+// giveUp drops the outcomes of runs, which could not be written because of err. It retires their leases: the worker stops claiming under
+// those leases, and leases.maintain returns the runs' tasks to the queue.
 func (o *outcomeWriter) giveUp(runs []*run, err error) {
 	if !runs[0].handedBack {
 		o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(runs), "first", runs[0].ID, "error", err)
@@ -256,7 +259,8 @@ func (o *outcomeWriter) finish(runs []*run) {
 	}
 }
 
-// splitLocked divides runs by whether another transaction has locked their task.
+// splitLocked asks the database which of the runs' tasks another transaction has locked. It returns those runs as locked, and the rest as
+// free.
 func (w *Worker) splitLocked(ctx context.Context, runs []*run) (locked, free []*run, err error) {
 	if len(runs) == 0 {
 		return nil, nil, nil

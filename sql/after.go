@@ -16,7 +16,8 @@ var afterFiles embed.FS
 
 // afterStep is an index build or a data repair that runs after the upgrade has committed.
 type afterStep struct {
-	// Function names a function that exists in the database for as long as the step is unfinished.
+	// Function is the name of a SQL function that exists in the database for as long as the step is unfinished. For a repair, it is also
+	// the function that does the work.
 	Function string
 	// Index is the name of the index to build, or "" for a repair.
 	Index string
@@ -101,7 +102,8 @@ func (m migrator) repair(ctx context.Context, s afterStep) error {
 	for {
 		var next *string
 		err := m.transact(ctx, func(tx pgx.Tx) error {
-			// Shorter than deadlock_timeout, so that in a deadlock the repair fails and is retried, and the application's call succeeds.
+			// This timeout is shorter than the default deadlock_timeout. So if the repair deadlocks with an application's call, the repair
+			// fails and is retried, and the application's call succeeds.
 			if _, err := tx.Exec(ctx, "set local lock_timeout = '500ms'"); err != nil {
 				return err
 			}

@@ -12,8 +12,9 @@ const legacyVersion = 3
 
 var statement = regexp.MustCompile(`(?m)^(?:create|comment on) (?:--.*|'[^']*'|[^;'])*;`)
 
-// schema4 returns the CREATE and COMMENT statements of migrations 001 to 003 whose beginning matches pattern. These files were released
-// with schema 4, and never change. legacy.sql calls this function so that it need not repeat the statements.
+// schema4 returns the CREATE and COMMENT statements of migrations 001 to 003 whose beginning matches pattern. Those migrations were
+// released with schema version 4, and never change. The template script/legacy.sql calls this function so that it need not repeat the
+// statements.
 func schema4(pattern string) (string, error) {
 	wanted, err := regexp.Compile(`^` + pattern + `\s`)
 	if err != nil {

@@ -15,12 +15,12 @@ const (
 	lockKey = "pg_catalog.hashtextextended('pgqueue.migrate', 0)"
 
 	lockPollInterval = 50 * time.Millisecond
-	// pollsBeforeReport is the number of failed tries after which lock reports who holds the lock. The delay keeps migrators that start
-	// together from reporting each other.
+	// pollsBeforeReport is the number of failed attempts to take the migration lock after which the migrator reports the session that holds
+	// it. The delay keeps migrators that start together from reporting each other.
 	pollsBeforeReport = 40
 )
 
-// poolerTimeout is how long a pooler may take to provide a second server connection.
+// poolerTimeout is how long pooledLock waits for a connection pooler to provide the second server connection that it needs.
 var poolerTimeout = 30 * time.Second
 
 var errPoolTooSmall = errors.New("migrating through a connection pooler needs two server connections, but the pool provided only one: " +
@@ -106,9 +106,10 @@ func (l sessionLock) unlock(ctx context.Context) error {
 	return nil
 }
 
-// pooledLock takes the lock in an open transaction of a second connection (holder), while the migration runs on work. A session lock would
-// stay behind on one of a transaction pooler's server connections. The open transaction has no snapshot while it is idle, so it delays
-// neither vacuum nor index builds.
+// pooledLock takes the migration lock when the migrator connects through a pooler. It holds a transaction-level lock in an open transaction
+// on a second connection (holder), while the migration runs on the first (work). A session-level lock would stay behind on one of a
+// transaction pooler's server connections. The open transaction has no snapshot while it is idle, so it delays neither vacuum nor index
+// builds.
 type pooledLock struct{ work, holder *pgx.Conn }
 
 func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
@@ -116,7 +117,7 @@ func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 	defer cancel()
 	if l.holder, err = pgx.ConnectConfig(limited, l.work.Config()); err == nil {
 		if locked, err = l.take(limited); err != nil || !locked {
-			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // the migrator that has the lock may need this server connection
+			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // disconnect: another migrator may need this server connection
 		}
 	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {

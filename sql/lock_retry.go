@@ -23,8 +23,8 @@ const (
 )
 
 // retryOnLockTimeout calls try, a schema change, until it no longer fails with a lock timeout or deadlock. After each such failure, it
-// reports the blocking sessions to notify, or to slog if notify is nil, and backs off so that the queue can work. If it could identify
-// those sessions, the backoff ends as soon as they are gone.
+// reports the blocking sessions to notify, or to slog if notify is nil. It then backs off, so that enqueues and workers can use the tables
+// meanwhile. If it could identify the blocking sessions, the backoff ends as soon as they have released their locks.
 func retryOnLockTimeout(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
 	notify = orLog(ctx, notify)
 	blocked := ""

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// migrator runs the online upgrade that README.md describes.
+// migrator installs the schema, or upgrades it while the queue is in use, as sql/README.md describes.
 type migrator struct {
 	conn   *pgx.Conn
 	loaded []migration
@@ -101,8 +101,8 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	return errors.Join(err, m.run(cleanup, script{}, "remove barrier"))
 }
 
-// finish runs the pending steps of after/, and then drops the objects that an upgrade has replaced. This also completes an earlier upgrade
-// that was interrupted after its commit.
+// finish runs the unfinished index builds and data repairs (the files in after/), and then drops the objects that an upgrade has replaced.
+// This also completes an earlier upgrade that was interrupted after its commit.
 func (m migrator) finish(ctx context.Context) error {
 	for _, s := range afterSteps(m.loaded) {
 		if err := m.runAfterStep(ctx, s); err != nil {
@@ -116,8 +116,9 @@ func (m migrator) finish(ctx context.Context) error {
 	return m.run(ctx, script{}, "await transactions", "drop retired")
 }
 
-// reportReplication sends to notify the problems that pgqueue.diagnose finds with publications and subscriptions. If a published schema was
-// just upgraded, it also says that the subscribers must be migrated. before is the state that Migrate found.
+// reportReplication sends to notify the problems that pgqueue.diagnose finds with publications and subscriptions. If the schema was just
+// upgraded and its tables are in a publication, it also says that the subscribers must be migrated. before is the state of the database
+// before the migration.
 func (m migrator) reportReplication(ctx context.Context, before state) error {
 	available, err := m.hasFunction(ctx, "_diagnose_replication")
 	if err != nil || !available {
@@ -179,7 +180,7 @@ func (m migrator) transact(ctx context.Context, work func(tx pgx.Tx) error) erro
 // withMigrationTx runs work in a READ COMMITTED transaction with its own search path and lock timeout, whatever the session's settings are.
 func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		// The timeout releases the locks of a migrator that freezes or loses its network.
+		// If the migrator freezes or loses its network, this idle timeout makes the server end the session and so release its locks.
 		if _, err := tx.Exec(ctx, migrationPrelude+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
 			return err
 		}

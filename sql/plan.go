@@ -12,8 +12,8 @@ import (
 type plan struct {
 	loaded []migration
 	from   int
-	// online leaves two jobs to the caller, for after the commit: running the steps of after/, and dropping the objects that the upgrade
-	// has replaced ("retired"). Otherwise both are part of the transaction.
+	// online means that the caller does two jobs after the commit: running the index builds and data repairs in after/, and dropping the
+	// objects that the upgrade has replaced ("retired" objects). If it is false, both jobs are part of the transaction.
 	online bool
 }
 
@@ -66,7 +66,7 @@ func (p plan) migration(i int) (string, error) {
 	return t.String(), t.err
 }
 
-// script renders the named template with the SQL of the migrations that take the schema from version p.from to version to.
+// script renders the named template around the SQL of the pending migrations. The parameter "to" is the last schema version to include.
 func (p plan) script(name string, to int) (string, error) {
 	statements, err := p.begin()
 	if err != nil {

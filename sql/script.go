@@ -37,7 +37,8 @@ type script struct {
 // Number returns the number of the first pending migration.
 func (s script) Number() int { return s.From + 1 }
 
-// Marked reports whether schema s.Version records its version in the system catalogs; see script/version.sql.
+// Marked reports whether schema version s.Version also records its number in the system catalogs, as a column default of the version table;
+// see script/version.sql.
 func (s script) Marked() bool { return s.Version >= firstMarkedVersion }
 
 // renderScript puts all migrations of an install or upgrade into the named template.
@@ -137,11 +138,11 @@ func releases(text string) []int {
 	return versions
 }
 
-// releaseMark is the first word of a line such as "release 13" in released.txt. That line follows the migrations of a release, and gives
-// its schema version.
+// releaseMark is the first word of a line such as "release 13" in released.txt. Such a line comes after the list of a release's migration
+// files, and its number is that release's schema version.
 const releaseMark = "release"
 
-// functionNames returns the names of all functions, taken from their files, sorted and separated by commas.
+// functionNames returns the names of all SQL functions, sorted and separated by commas. It takes them from the file names in functions/.
 func functionNames() (string, error) {
 	var names []string
 	files, err := fs.Glob(functions.Files, "*/*.sql")

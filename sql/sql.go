@@ -44,8 +44,8 @@ type migration struct {
 	after     []afterStep
 }
 
-// load renders the migrations. Only the newest one installs the functions, because the current functions need the tables that later
-// migrations create.
+// load reads the embedded migrations and returns them in order, with their SQL ready to run. Only the newest migration installs the SQL
+// functions, even if older ones have the placeholder, because the current functions need the newest tables.
 func load() ([]migration, error) {
 	code, err := migrate.LoadCodePackage(functions.Files)
 	if err != nil {
@@ -135,7 +135,8 @@ func (s server) check() error {
 	return nil
 }
 
-// createSchema creates the schema only if it is missing, because the owner of an existing one may lack the privilege to create schemas.
+// createSchema creates the schema pgqueue if it is missing. It checks first, because the owner of an existing schema may lack the privilege
+// to create schemas. If the schema exists but has no version table yet, it checks that the current role owns the schema.
 func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	var exists, empty bool
 	err := conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass($1) is null`, VersionTable).Scan(&exists, &empty)
@@ -152,7 +153,8 @@ func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkOwner rejects a role other than the schema's owner, because functions with different owners could not call each other.
+// checkOwner returns an error unless the current role owns the schema pgqueue. A migration by another role would create functions with a
+// different owner, and functions with different owners could not call each other.
 func checkOwner(ctx context.Context, conn *pgx.Conn) error {
 	var owner, user string
 	err := conn.QueryRow(ctx, `select pg_catalog.pg_get_userbyid(n.nspowner)::pg_catalog.text, current_user::pg_catalog.text

@@ -66,14 +66,14 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 	})
 }
 
-// createVersionTable lets tern create its table, at version 0, unless it exists.
+// createVersionTable creates VersionTable at version 0, unless it exists. tern does that as a side effect of constructing a Migrator.
 func createVersionTable(ctx context.Context, tx pgx.Tx) error {
 	return withTern(ctx, tx, func(*migrate.Migrator) error { return nil })
 }
 
-// sessionStatements are the statements by which tern affects the caller's session, each with a replacement that does nothing. tern has no
-// options to turn them off. Its advisory lock is shared with the application's own tern migrations, and would outlive a failed transaction.
-// "reset all" would discard the caller's settings.
+// sessionStatements maps each statement by which tern affects the caller's session to a replacement that does nothing. tern has no options
+// to turn these statements off. Its advisory lock would conflict with the application's own tern migrations, which use the same key, and
+// would outlive a failed transaction. "reset all" would discard the caller's settings.
 var sessionStatements = map[string]string{
 	"select pg_advisory_lock($1)":   "select $1::pg_catalog.int8",
 	"select pg_advisory_unlock($1)": "select $1::pg_catalog.int8",

@@ -22,7 +22,8 @@ type state struct {
 	recorded          []int
 	compatibilityRows int
 	readable          bool
-	// unfinished is set if steps of after/ are pending, and retired if replaced objects have yet to be dropped.
+	// unfinished is set if index builds or data repairs from after/ are pending. retired is set if objects that an upgrade has replaced
+	// have yet to be dropped.
 	unfinished, retired bool
 }
 
@@ -75,7 +76,8 @@ func (s *state) readRows(ctx context.Context, tx pgx.Tx) error {
 	return tx.QueryRow(ctx, "select count(*) from pgqueue.schema_compatibility").Scan(&s.compatibilityRows)
 }
 
-// consistent reports whether the rows of the version tables agree with the schema, as far as the role can see.
+// consistent reports whether the version table has exactly one row, with the installed schema's version, and schema_compatibility has
+// exactly one row. It also returns true if the current role may not read the version table.
 func (s state) consistent() bool {
 	return !s.readable || slices.Equal(s.recorded, []int{s.version}) && s.compatibilityRows == 1
 }
@@ -84,8 +86,8 @@ func (s state) needsWork(newest int) bool {
 	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
 }
 
-// note returns a warning if the version table disagreed with the actual tables, as after restoring data from another version. A missing or
-// repeated row needs no warning.
+// note returns a warning if a row of the version table disagreed with the version of the installed tables, as after restoring data from
+// another version. Otherwise it returns "", even if the row was missing or duplicated.
 func (s state) note() string {
 	switch {
 	case s.version == 0 || len(s.recorded) == 0:

@@ -40,8 +40,9 @@ func serverAccount() (account, error) {
 	return account{}, fmt.Errorf("PostgreSQL does not run as root and there is no account for it: %w", failed)
 }
 
-// accountOf returns the account that runs the server in the directory data. Under root, that is the directory's owner, even if
-// serverAccount would now choose another account. Otherwise, or if data is missing or belongs to root, it is serverAccount's choice.
+// accountOf returns the account that runs the server whose data directory is data. If this process is root, that is the directory's owner,
+// even if serverAccount would now choose another account. If this process is not root, or the directory is missing or belongs to root, it
+// returns the result of serverAccount.
 func accountOf(data string) (account, error) {
 	user, err := serverAccount()
 	if err != nil || !user.switchUser {
@@ -67,7 +68,8 @@ func (a account) credential() *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid)}
 }
 
-// mkdir creates a directory that only the account can access. An existing one must already have that owner and mode.
+// mkdir creates a directory that only the account can access. If the directory exists, it checks that the account owns it and that its mode
+// is 0700.
 func (a account) mkdir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if err == nil {

@@ -108,7 +108,7 @@ func removeStale(base string) error {
 func removeIfStale(dir string) error {
 	file, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // still being created, or not one of ours
+		return nil // no lock file: the directory is still being created, or this package did not create it
 	}
 	if err != nil {
 		return err
@@ -131,8 +131,8 @@ type pidFile struct {
 	ready bool
 }
 
-// readPidFile parses postmaster.pid, which has the PID on line 1 and the status on line 8. A missing or incomplete file gives the zero
-// value.
+// readPidFile parses postmaster.pid in the data directory. That file has the PID on line 1 and the status on line 8. A missing or
+// incomplete file gives the zero value.
 func readPidFile(data string) pidFile {
 	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid"))
 	if err != nil {

@@ -122,8 +122,8 @@ func (h *Handle) leave(ctx context.Context) error {
 	})
 }
 
-// cacheDir returns the directory for downloads and data. For root it is outside the home directory, which the server's account cannot
-// enter.
+// cacheDir returns the directory for downloads and data. If this process is root, the directory is in /var/cache, because the server's
+// account cannot enter root's home directory.
 func cacheDir() (string, error) {
 	if os.Geteuid() == 0 {
 		return "/var/cache/pgqueue", nil
@@ -132,8 +132,9 @@ func cacheDir() (string, error) {
 	return filepath.Join(cache, "pgqueue"), err
 }
 
-// prepare returns the server for this PostgreSQL version under root, and creates its directory. An empty root means $PGQUEUE_DEV_DIR or the
-// cache directory. If clients could not use a socket in the server's directory, it chooses one in /tmp.
+// prepare creates the development server's directory for this major version of PostgreSQL inside the directory root, and returns the server
+// without starting it. An empty root means $PGQUEUE_DEV_DIR or the cache directory. If the server's directory has a path that is unusable
+// for a socket, prepare chooses a socket directory in /tmp.
 func prepare(programs Programs, root string) (development, error) {
 	d := development{programs: programs}
 	if root == "" {
@@ -171,8 +172,9 @@ func prepare(programs Programs, root string) (development, error) {
 	return d, nil
 }
 
-// mkdirTraversable creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside
-// it are private. It is renamed into place only once its mode is set, because other processes may be creating it concurrently.
+// mkdirTraversable creates dir, unless it exists, so that this process's user owns it and the server's account can traverse it. Any data,
+// socket and log directories inside it have their own, private modes. It creates dir under a temporary name and renames it once the mode is
+// set, so that a concurrent process never finds it with the wrong mode.
 func mkdirTraversable(dir string, user account) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -266,8 +268,8 @@ func (d development) ensureRunning(ctx context.Context, settings map[string]stri
 		if err != nil {
 			return err
 		}
-		// If the PID has been reused by another process, the server seems alive but never opens its socket. The server detects a stale PID
-		// file better than pg_ctl status does, so try to start it anyway.
+		// If another process has reused the PID in postmaster.pid, pg_ctl status reports a running server, but no socket ever opens. So
+		// after 10 s without a connection, try to start the server anyway: postgres detects a stale PID file better than pg_ctl does.
 		if !alive || time.Since(unreachableSince) > 10*time.Second {
 			return d.start(ctx, settings)
 		}

@@ -20,8 +20,8 @@ type process struct {
 	err  error // set before done is closed
 }
 
-// startProcess starts cmd and returns while a goroutine waits for it to exit. That goroutine is locked to the thread that started the
-// child, because the parent-death signal fires when this thread exits, and Go could otherwise end the thread early.
+// startProcess starts cmd, and leaves a goroutine waiting for it to exit. That goroutine is locked to the OS thread that started the child,
+// to keep Go from ending the thread early: Linux sends the child its parent-death signal as soon as that thread exits.
 func startProcess(cmd *exec.Cmd) (*process, error) {
 	p := &process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error, 1)
@@ -94,8 +94,8 @@ func (p *process) stop(ctx context.Context, mode StopMode) error {
 	return nil
 }
 
-// command prepares a server binary to run as the unprivileged account, in a directory that it can enter. It gets its own process group, so
-// that Ctrl-C in the terminal reaches only this process.
+// command returns a Cmd that runs a server binary as user, in the working directory dir, which user must be able to enter. The child gets
+// its own process group, so that Ctrl-C in the terminal does not reach it.
 func command(ctx context.Context, user account, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
@@ -105,7 +105,8 @@ func command(ctx context.Context, user account, dir, program string, args ...str
 	return cmd
 }
 
-// serverEnv removes the variables that would change the server's behavior, such as PGPORT, PGDATA and the locale.
+// serverEnv returns environ without the variables that would change the server's behavior, such as PGPORT, PGDATA and the locale variables,
+// and with LC_ALL=C added.
 func serverEnv(environ []string) []string {
 	kept := make([]string, 0, len(environ)+1)
 	for _, entry := range environ {

@@ -149,7 +149,7 @@ func inspect(dir string) (Programs, error) {
 	}
 	out, err := exec.Command(filepath.Join(dir, "postgres"), "--version").Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
-		// The dynamic loader reports a missing or outdated library here.
+		// Include stderr, where the dynamic loader reports a missing or outdated library.
 		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(exit.Stderr)))
 	}
 	if err != nil {

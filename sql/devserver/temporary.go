@@ -112,7 +112,7 @@ func (s *Server) makeDirs(base string) (err error) {
 	return nil
 }
 
-// writeConfig writes the configuration file. settings override the defaults, but not where the server listens.
+// writeConfig writes the configuration file. settings can override any default except listen_addresses and unix_socket_directories.
 func (s *Server) writeConfig(settings map[string]string) error {
 	// GMT is the only time zone that needs no time zone file.
 	all := map[string]string{
@@ -136,7 +136,7 @@ func (s *Server) writeConfig(settings map[string]string) error {
 	if err := os.WriteFile(s.configFile(), []byte(text), 0o644); err != nil {
 		return err
 	}
-	if s.account.switchUser { // the account must read it, regardless of the umask
+	if s.account.switchUser { // the server's account must be able to read the file, whatever the umask is
 		if err := os.Chmod(s.configFile(), 0o644); err != nil {
 			return err
 		}

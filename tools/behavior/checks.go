@@ -57,7 +57,7 @@ var progressLine = regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`)
 // test runs go test in the tree. It also fails if a test is skipped or none runs, because either could hide a change in behavior.
 func (t tree) test(args ...string) error {
 	cmd := exec.Command("go", append([]string{"test", "-count=1", "-v", "-vet=off", "-timeout=30m"}, args...)...)
-	// With -mod=mod, examples that are modules of their own can follow the working tree's dependencies.
+	// Some examples have their own go.mod. -mod=mod lets go update those files to the dependency versions that the working tree needs.
 	cmd.Dir, cmd.Env = string(t), append(os.Environ(), "GOFLAGS=-mod=mod -buildvcs=false", "PGQUEUE_TEST_LANGUAGES=all", "PGQUEUE_TEST_LONG=1")
 	out, err := cmd.CombinedOutput()
 	switch text := string(out); {
@@ -108,7 +108,8 @@ func compareExamples(releasedPage, currentPage string) (err error) {
 	return err
 }
 
-// examples returns the example that ends each function's section of the page, as its SQL and output, by function name.
+// examples parses the SQL reference page, in which each function's section ends with an example. It returns the text of each example, both
+// SQL and output, by function name.
 func examples(page string) map[string]string {
 	found := map[string]string{}
 	for _, section := range strings.Split(page, "\n### ")[1:] {

@@ -21,11 +21,11 @@ import (
 // A difference is an accepted deviation from a release. It replaces text in one file of the release's checks, so that the check passes
 // while everything else in it is still enforced.
 type difference struct {
-	Release  string // as in tools/compat/releases.txt
+	Release  string // the release's commit, as listed in tools/compat/releases.txt
 	Kind     kind
 	Reason   string
 	File     string
-	Old, New string // Old must occur exactly once
+	Old, New string // New replaces Old, which must occur exactly once in File
 }
 
 type kind int

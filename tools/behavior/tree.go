@@ -21,8 +21,8 @@ type tree string
 
 const (
 	internalImport = `"github.com/pgqueue/pgqueue/internal/`
-	// releasedInternal is the subdirectory of internal/ for the release's internal packages, so that the release's checks do not depend on
-	// the working tree's internal packages.
+	// releasedInternal is the subdirectory of internal/ to which the release's own internal packages are copied. The release's checks
+	// import those copies, so that they do not depend on the working tree's internal packages.
 	releasedInternal = "released/"
 )
 
@@ -116,7 +116,7 @@ func (t tree) addReleased(file string, content []byte, mode fs.FileMode) error {
 	return nil
 }
 
-// addRequirements adds the modules that the release needs and the working tree has dropped.
+// addRequirements adds to the tree's go.mod the modules that the release's go.mod (releasedText) requires and the working tree has dropped.
 func (t tree) addRequirements(releasedText []byte) error {
 	currentText, err := os.ReadFile(t.path("go.mod"))
 	if err != nil {
@@ -164,7 +164,8 @@ func (t tree) originals(listed []difference) (map[string]string, error) {
 	return texts, nil
 }
 
-// apply writes each file of originals to the tree with the listed differences applied, which undoes any that were applied before.
+// apply applies the listed differences to the unchanged texts in originals, and writes the resulting files to the tree. That also undoes
+// any difference that an earlier call applied and that is no longer listed.
 func (t tree) apply(originals map[string]string, listed []difference) error {
 	for file, text := range originals {
 		for _, d := range listed {

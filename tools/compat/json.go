@@ -22,8 +22,9 @@ type declaration struct {
 	info *types.Info
 }
 
-// jsonFacts lists the JSON fields of each command, with their types. It follows references from the command's constructor to the values
-// that are encoded, and so also finds fields that only a rare outcome prints. Errors, which all commands share, are listed under "main".
+// jsonFacts lists the JSON fields that each CLI command prints, with their types, and those that it reads. It follows references in the
+// source from the command's constructor to the values that are encoded, so it also finds fields that are printed only in rare cases. The
+// fields of error output, which all commands share, are listed under "main".
 func jsonFacts(loaded []*packages.Package) []string {
 	declared := declarations(loaded)
 	var facts []string
@@ -85,8 +86,8 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 				fields = append(fields, d.valueFields("", value)...)
 			}
 		case *ast.CompositeLit:
-			// A literal of this type is an entry in the table of the fields that "pgqueue enqueue" accepts in a line of input, and starts
-			// with the field's name. Releases up to schema 13 name the type member.
+			// "pgqueue enqueue" has a table of the JSON fields that it accepts in a line of input. Each entry is a requestField literal
+			// whose first element is the field's name. In releases up to schema 13, that type is called "member".
 			name := d.info.TypeOf(node).String()
 			if (name == module+"/cmd/pgqueue.requestField" || name == module+"/cmd/pgqueue.member") && len(node.Elts) > 0 {
 				fields = append(fields, "reads ."+stringValue(d.info.Types[node.Elts[0]]))
@@ -131,7 +132,7 @@ func encodedArguments(declared map[types.Object]declaration, info *types.Info, c
 }
 
 // valueFields is like typeFields, but for an expression that is encoded as JSON. A map's keys are not part of its type, so valueFields
-// takes them from the map's literal and from assignments to the map within d.
+// takes them from the map's literal and from assignments to the map within the declaration d.
 func (d declaration) valueFields(path string, value ast.Expr) []string {
 	t := d.info.TypeOf(value)
 	fields := typeFields(path, t, nil)
@@ -174,7 +175,7 @@ func (d declaration) sameVariable(a, b ast.Expr) bool {
 	return xOK && yOK && d.info.ObjectOf(x) == d.info.ObjectOf(y)
 }
 
-// typeFields returns one fact, such as "prints .id as string", for each JSON field that encoding/json writes for the type t. path is the
+// typeFields returns one string, such as "prints .id as string", for each JSON field that encoding/json writes for the type t. path is the
 // position of the value in the JSON document, or "" at the top. outer holds the enclosing types, to stop at recursive ones.
 func typeFields(path string, t types.Type, outer []types.Type) []string {
 	if slices.Contains(outer, t) {

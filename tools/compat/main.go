@@ -73,7 +73,8 @@ func check(root string) (err error) {
 	return nil
 }
 
-// problems returns the breaks that are not accepted, and the accepted ones that no longer occur.
+// problems compares the incompatibilities that were found (breaks) with those listed in tools/compat/accepted. It returns one message for
+// each break that is not listed, and one for each listed entry that no longer occurs.
 func problems(breaks, accepted []string) []string {
 	found := without(breaks, accepted)
 	for _, stale := range without(accepted, breaks) {

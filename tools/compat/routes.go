@@ -13,8 +13,8 @@ var (
 	wildcardName = regexp.MustCompile(`\{\w+`)
 )
 
-// routeFacts returns the http.ServeMux patterns, which it finds in the source because a mux cannot list them. It removes the names of
-// wildcards, because renaming one does not affect clients.
+// routeFacts returns the web routes, as http.ServeMux patterns. It finds them among the string constants in the source, because a mux
+// cannot list its patterns. It removes the names of wildcards, because renaming a wildcard does not affect clients.
 func routeFacts(loaded []*packages.Package) []string {
 	var facts []string
 	for _, p := range loaded {

@@ -132,8 +132,8 @@ func abbreviate(text string) string {
 	return strconv.Quote(text)
 }
 
-// statements match the start of SQL statements in lower case. isSQL tries them only if the text's first word is all lower or all upper
-// case, because a capitalized word starts an English sentence ("Select a queue").
+// statements are patterns for the start of a SQL statement, which isSQL matches against the lowercased text. It does so only if the text's
+// first word is all lowercase or all uppercase, because a capitalized word starts an English sentence ("Select a queue").
 var statements = func() []*regexp.Regexp {
 	const name = `["\w]+(?:\.["\w]+)*`
 	lower := []string{

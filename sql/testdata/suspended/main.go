@@ -1,4 +1,5 @@
-// Command suspended runs the due orders and prints their effects. It uses only the API of schema 13, so that it builds against every later release.
+// Command suspended runs the due tasks of type "order", and prints each step that they execute. It uses only the API of schema 13, so that
+// it builds against every later release.
 package main
 
 import (
