@@ -26,7 +26,7 @@ type MaintainerConfig struct {
 //
 // It opens no lease, so it does not count as a worker. Its role needs grant_worker.
 type Maintainer struct {
-	worker *Worker // only its maintenance jobs run
+	worker *Worker // never opens a lease or claims tasks; the Maintainer only runs its maintenance jobs
 
 	mu sync.Mutex
 	// failing holds the error of each job whose last run failed. It is nil until Run has started the jobs.
@@ -53,7 +53,8 @@ func (m *Maintainer) Run(ctx context.Context) error {
 		defer release()
 		w.db, w.outages = db, newOutageMonitor(w)
 		first, cancel := context.WithTimeout(ctx, maintenanceTimeout)
-		_, err = w.reap(first) // reports a missing privilege immediately
+		// Run one job now, so that Run returns an error if the role lacks a privilege.
+		_, err = w.reap(first)
 		cancel()
 	}
 	if ctx.Err() != nil {
@@ -80,7 +81,7 @@ func (m *Maintainer) setFailing(failing map[string]error) {
 	m.failing = failing
 }
 
-// recordingFailures wraps a job so that Check sees its results.
+// recordingFailures wraps a job so that a failed run stores its error in m.failing, for Check to report, and a successful run removes it.
 func (m *Maintainer) recordingFailures(c maintenanceJob) maintenanceJob {
 	do := c.do
 	c.do = func(ctx context.Context) (time.Duration, error) {

@@ -38,9 +38,9 @@ const (
 	wakeInterval       = time.Second
 )
 
-// runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is
-// the job's interval, clamped between one second and maintenanceTimeout. A run that times out is rolled back, so the next gets twice as
-// long, in case the server is slow.
+// runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow job does not delay the others. A run's
+// timeout is the job's interval, clamped between one second and maintenanceTimeout. A run that times out is rolled back. So that a slow
+// server can still finish the work, the next run then gets twice the timeout, up to maintenanceTimeout.
 //
 // The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
 // would all need a connection at the same time.
@@ -74,7 +74,8 @@ func nextDelay(more bool, interval time.Duration) time.Duration {
 	return jitter(interval)
 }
 
-// reap reclaims the tasks of expired leases, including this worker's own former leases.
+// reap reclaims the tasks of expired leases, including this worker's own former leases. If there are no such tasks, it terminates the
+// transactions that lost workers have left open. It returns the delay until its next run.
 func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	reaped, err := workerCall(ctx, w, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
@@ -91,23 +92,25 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	return nextDelay(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
 }
 
-// wake unblocks tasks that wait for a resource key that has free capacity. It returns the delay that the database computes, until the next
-// key has capacity. With a fixed interval instead, a call that came slightly too early would find nothing, and the next would be almost a
-// second late.
+// wake calls wake_step, which discards expired tasks and unblocks waiting ones, such as those whose resource key has free capacity again.
+// It returns the delay that the database asks for, so that the next call comes when a rate limit allows more tasks to start. With a fixed
+// interval instead, a call that came slightly too early would find nothing, and the next call would be almost a second late.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
 	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})
 	})
 }
 
-// runSchedules enqueues the tasks of due schedules. All workers call it, and the database divides the schedules among them.
+// runSchedules enqueues the tasks of due schedules, and returns the delay until its next run. All workers call it, and the database divides
+// the schedules among them.
 func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
 	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
 	})
 }
 
-// archive moves finished tasks to the history. The database lets one worker at a time do it.
+// archive moves a batch of finished tasks to the table task_history, and returns the delay until its next run. The database lets only one
+// worker at a time archive a namespace.
 func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
 	more, err := workerCall(ctx, w, func(db gen.DB) (bool, error) {
 		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.client.namespace})
@@ -115,7 +118,8 @@ func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
 	return nextDelay(more, archiveInterval), err
 }
 
-// prune deletes one batch of tasks that are past their retention. The database lets one worker at a time do it, and limits how often.
+// prune deletes one batch of tasks that are past their retention and of expired window keys, and returns the delay until its next run. The
+// database lets only one worker at a time prune a namespace, and limits how often that happens.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	pruned, err := workerCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
 		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})
@@ -123,8 +127,8 @@ func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	return nextDelay(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
 
-// unhandledTasksJob returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no
-// handler in it.
+// unhandledTasksJob returns a job that warns about tasks that wait in this worker's queues, but for which this worker has no handler. It
+// warns once per task type and queue.
 func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, error) {
 	said := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) (time.Duration, error) {

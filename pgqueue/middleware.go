@@ -34,7 +34,8 @@ type Middleware struct {
 
 var errRequests = errors.New("pgqueue: a middleware changed the number of requests or of outcomes")
 
-// withMiddleware sends requests through the middleware.
+// withMiddleware passes requests through the client's Enqueue middleware to send, and returns one outcome per request. It returns
+// errRequests if a middleware changes the number of requests or outcomes.
 func (c *Client) withMiddleware(ctx context.Context, requests []Request, send EnqueueFunc) ([]Outcome, error) {
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Enqueue != nil }) {
 		return send(ctx, requests)
@@ -57,7 +58,8 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 	return outcomes, err
 }
 
-// withMiddlewareOne sends a single request through the middleware.
+// withMiddlewareOne passes a single request through the client's Enqueue middleware and its deprecated Hooks to send. A rejected request is
+// returned as an error.
 func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
 	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {
@@ -76,7 +78,7 @@ func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(con
 	return outcomes[0].Receipt, outcomes[0].Err
 }
 
-// handle runs a task through the middleware.
+// handle calls the handler h for a task, wrapped in the client's Handle middleware, and returns the resulting error.
 func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Handle != nil }) {
 		return h(ctx, r)
@@ -89,7 +91,9 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 		}()
 		if err = h(ctx, r); err != nil {
 			if frozen, ok := r.freeze(err); !ok {
-				return frozen // err's methods panic or it wraps itself, so give the middleware a safe copy
+				// Inspecting err is unsafe, because its methods panic or its Unwrap chain is a cycle. Give the middleware a safe
+				// substitute.
+				return frozen
 			}
 		}
 		return err
@@ -111,12 +115,12 @@ func (r *Request) SetTrace(members map[string]string) {
 	}
 	metadata := map[string]json.RawMessage{}
 	if r.Metadata != nil && json.Unmarshal(r.Metadata, &metadata) != nil || metadata == nil {
-		return // not a JSON object, so it cannot take the trace fields
+		return // the metadata is not a JSON object, so the trace fields cannot be added
 	}
 	for name, value := range members {
 		text, err := json.Marshal(value)
 		if err != nil {
-			return // a string always marshals
+			return // unreachable, because marshaling a string cannot fail
 		}
 		metadata[name] = text
 	}

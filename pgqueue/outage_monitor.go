@@ -8,14 +8,14 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// failedCall is one of the worker's own calls that got no usable reply.
+// failedCall is a database call of the worker (not of a handler) that failed with an error that suggests an outage.
 type failedCall struct {
 	what string
 	err  error
 }
 
-// outageMonitor logs failed calls. One failure does not prove an outage: the call may have waited for a lock, lost its connection or hit a
-// connection limit. So the monitor pings the server, and logs an outage only if that fails too.
+// outageMonitor logs a worker's failed database calls. One failure does not prove an outage: the call may have timed out waiting for a
+// lock, lost its connection or hit a connection limit. So the monitor pings the server, and logs an outage only if the ping fails too.
 type outageMonitor struct {
 	w      *Worker
 	failed chan failedCall
@@ -27,8 +27,8 @@ func newOutageMonitor(w *Worker) *outageMonitor {
 	return &outageMonitor{w: w, failed: make(chan failedCall, maxQueuedFailures)}
 }
 
-// warn logs the error of one of the worker's own calls. An error that suggests an outage goes to the outageMonitor instead, which decides
-// what to log. It does not block.
+// warn logs the error of a database call that the worker made. what names the call. An error that suggests an outage goes to the
+// outageMonitor instead, which decides what to log. warn does not block.
 func (w *Worker) warn(what string, err error) {
 	if !conn.Unavailable(err) {
 		w.log.Warn(what, "error", err)
@@ -36,7 +36,7 @@ func (w *Worker) warn(what string, err error) {
 	}
 	select {
 	case w.outages.failed <- failedCall{what, err}:
-	default: // the server is being checked already
+	default: // the channel is full, so the monitor is already checking the server; drop this failure
 	}
 }
 
@@ -44,7 +44,8 @@ func (w *Worker) warn(what string, err error) {
 // at most once per repeatWindow.
 const repeatWindow = time.Minute
 
-// watch handles failed calls until ctx ends.
+// watch pings the server after each failed call, until ctx ends. If the ping fails, it logs an outage, waits for the server and drops the
+// failures queued meanwhile. Otherwise it logs the failed call.
 func (t *outageMonitor) watch(ctx context.Context) {
 	outage := &conn.Outage{Log: t.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
 	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
@@ -62,7 +63,7 @@ func (t *outageMonitor) watch(ctx context.Context) {
 			}
 			continue
 		}
-		// Warn only about a repeated failure, because the retry usually recovers from a single one.
+		// Warn only about a repeated failure, because the worker retries its calls, and the first retry usually succeeds.
 		if time.Since(lastFailed[call.what]) < repeatWindow && time.Since(lastLogged[call.what]) > repeatWindow {
 			t.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
 			lastLogged[call.what] = time.Now()
@@ -73,7 +74,8 @@ func (t *outageMonitor) watch(ctx context.Context) {
 	}
 }
 
-// awaitServer returns when the server is available or ctx ends, and reports whether a ping failed.
+// awaitServer pings the server until it replies or ctx ends. From the first failed ping until it returns, t.outage is true. It logs the
+// start and end of an outage, and returns false only if the first ping succeeded.
 func (t *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
 	defer t.outage.Store(false)
 	for failures := 1; ; failures++ {

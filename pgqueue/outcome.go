@@ -15,11 +15,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
-// writeFunc writes one kind of outcome, without waiting long for a lock. It returns the tasks that the worker no longer holds.
+// writeFunc writes the outcomes of runs, which are all of one kind, such as successes. If a task is locked, it fails instead of waiting
+// long. lost lists the tasks whose outcome was ignored because the worker no longer holds them.
 type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err error)
 
-// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key get batches of their own, so that
-// a lock on the key's row does not delay the other outcomes.
+// byKind divides runs into batches that one statement can write: tasks handed back without having started, successes, failures and snoozes.
+// Failures and snoozes whose handler also asked to close a resource key get batches of their own, so that a lock on the key's row does not
+// delay the other outcomes.
 func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
 	batches := []outcomeBatch{
@@ -69,8 +71,9 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 	return p
 }
 
-// closeKeys closes the resource keys that handlers asked to close. It must run before the outcomes are written, because those free the
-// keys' slots for other tasks. A key that the database rejects is only logged, so that it does not block the outcomes.
+// closeKeys closes the resource keys that handlers asked to close, so that no task with such a key starts for the longest delay requested.
+// It must run before the outcomes are written, because writing them frees the keys' slots for other tasks. It returns an error only for an
+// outage or a lock timeout. Other errors are just logged, so that an invalid key does not block the outcomes.
 func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
@@ -136,7 +139,7 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 			o.report(failed[i], f)
 		case !failed[i].completed:
 			lost = append(lost, f.TaskID)
-		case errors.Is(failed[i].err, errNotCommitted): // the handler did commit
+		case errors.Is(failed[i].err, errNotCommitted): // the database ignored this failure, so the handler did commit its CompleteTx
 			o.observe(failed[i], Successful)
 		default:
 			o.w.log.Warn("task stays successful despite an error, because its CompleteTx was committed",
@@ -147,8 +150,9 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 	return lost, err
 }
 
-// report logs a failure that has been written, passes it to the observer, and counts it if the task has failed permanently. Permanent
-// failures and panics need an operator's attention, so they are logged as errors. Retries and discards get a lower level.
+// report logs a failure that has been written, and passes it to pgqueuetest's observer, if any. It increments w.failed if the task will not
+// be retried, unless the handler discarded it or returned ErrCancelled. Permanent failures and panics need an operator's attention, so they
+// are logged as errors. Retries and discards get a lower level.
 func (o *outcomeWriter) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"
@@ -196,7 +200,8 @@ func taskRefs(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 	return ids, leaseNumbers
 }
 
-// observeBatch passes successes and snoozes to the observer. Failures reach it through report.
+// observeBatch passes a written batch's successes and snoozes to pgqueuetest's observer, if any. It skips the tasks in lost, whose outcomes
+// the database ignored. The method report does the same for failures.
 func (o *outcomeWriter) observeBatch(batch []*run, lost []uuid.UUID) {
 	if o.w.observer == nil {
 		return

@@ -200,7 +200,7 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 		ctx, span := h.tracer.Start(ctx, "execute "+task.Name, options...)
 		h.waited.Record(ctx, task.Waited.Seconds(), metric.WithAttributes(attributes...))
 		start := time.Now()
-		err := errAborted // remains only if next panics or calls runtime.Goexit
+		err := errAborted // the deferred function sees this value only if next panics or calls runtime.Goexit
 		defer func() {
 			set := metric.WithAttributes(append(attributes, attribute.String("pgqueue.outcome", outcome(ctx, err)))...)
 			h.executed.Add(ctx, 1, set)
@@ -212,8 +212,8 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 	}
 }
 
-// outcome returns the metric label for a handler's result. A handler that the worker interrupted gets its own label, because that is not a
-// failure of the task.
+// outcome returns the metric label for a handler's result. An error after the worker canceled the handler's context, at shutdown or on
+// losing its lease, gets the label broken_off, because that is not a failure of the task.
 func outcome(ctx context.Context, err error) string {
 	cause := context.Cause(ctx)
 	switch {
@@ -227,7 +227,7 @@ func outcome(ctx context.Context, err error) string {
 	return "failure"
 }
 
-// extract reads the enqueue's span from a task's metadata.
+// extract returns the span context that the enqueue stored in a task's metadata. The result is invalid if there is none.
 func (h *telemetry) extract(metadata json.RawMessage) trace.SpanContext {
 	members := map[string]any{}
 	if metadata == nil || json.Unmarshal(metadata, &members) != nil {
@@ -256,8 +256,8 @@ func (h *telemetry) onStuck(ctx context.Context, _ pgqueue.TaskID, name, queue s
 	h.stuck.Add(ctx, 1, metric.WithAttributes(execution(name, queue)...))
 }
 
-// operation returns others plus the attributes that OpenTelemetry's messaging conventions require: the system, and the operation's name and
-// type (kind).
+// operation appends to others the attributes that OpenTelemetry's messaging conventions require: the messaging system, the operation's
+// name, and its type, which is given by kind.
 func operation(name, kind string, others ...attribute.KeyValue) []attribute.KeyValue {
 	return append(others, attribute.String("messaging.system", "pgqueue"), attribute.String("messaging.operation.name", name),
 		attribute.String("messaging.operation.type", kind))

@@ -19,8 +19,8 @@ func RunBatch[T any](
 	var batch pgqueue.Batch[T]
 	var err error
 	outcomes := make(Outcomes, len(args))
-	// The calls to Run are nested: each task's handler starts the next task, and the last one calls the batch handler. So all tasks are
-	// running during that call.
+	// The calls to Run are nested: each task's handler starts the next task, and the last task's handler calls the batch handler. So all
+	// tasks are running while the batch handler runs.
 	var start func(i int)
 	start = func(i int) {
 		t.Helper()

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// crashingStore simulates a worker that dies just before it stores one named step, sleep or wait. The field at holds that name. That write
-// and all later ones fail with ErrLeaseLost.
+// crashingStore simulates a worker that dies just before it stores the step, sleep or wait whose name is in the field "at". That write and
+// all later writes fail with ErrLeaseLost.
 type crashingStore struct {
 	checkpoint.Store
 

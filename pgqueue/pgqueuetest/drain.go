@@ -93,8 +93,8 @@ func (r *recorder) Ended(a observe.Attempt) {
 	})
 }
 
-// makeDue makes the worker's delayed tasks due now, in the order of their start times. If options ask for it, that also times out waits for
-// signals or children.
+// makeDue makes the delayed tasks that the worker can run due now, in the order of their original due times. With options.TimeOutSignals,
+// it also times out waits for signals. With options.TimeOutChildren, it times out waits for children if it found no other task to make due.
 func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error {
 	var tasks []gen.TaskSummary
 	find := gen.FindTasksParams{Statuses: []string{string(pgqueue.Ready)}, Namespace: &w.Namespace}
@@ -113,13 +113,14 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 	slices.SortStableFunc(tasks, func(a, b gen.TaskSummary) int { return a.RunAfter.Compare(b.RunAfter) })
 	for _, task := range reschedulable(tasks, w, options) {
 		var err error
-		if waits.Parse(task.WaitsFor).Kind == waits.Sleep { // unlike Reschedule, RunNow does not also time out a signal wait
+		// A sleeping task may also be waiting for a signal. RunNow ends only the sleep, whereas Reschedule would time out that wait too.
+		if waits.Parse(task.WaitsFor).Kind == waits.Sleep {
 			_, err = gen.RunNow(ctx, w.DB, gen.RunNowParams{TaskIDs: []pgqueue.TaskID{task.ID}, Namespace: &w.Namespace})
 		} else {
 			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})
 		}
 		if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == "PQ009" {
-			continue // the task has expired since this round, and the next round discards it
+			continue // invalid state: the task has expired since the worker last ran, and the worker's next run discards it
 		} else if err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func Expire(t testing.TB, db pgqueue.DB, task pgqueue.TaskInfo) {
 type lifetime struct {
 	limited bool
 	left    time.Duration
-	expired bool // the task was discarded
+	expired bool // whether the task was discarded because of its expiry
 }
 
 func lifetimeOf(r pgqueue.Request) lifetime {
@@ -42,8 +42,9 @@ func lifetimeOf(r pgqueue.Request) lifetime {
 
 func (l *lifetime) endsWithin(d time.Duration) bool { return l.limited && l.left <= d }
 
-// status returns the task's status after an attempt that returned err, and sets l.expired. It turns READY into DISCARDED if the task
-// expires within the delay that err requests. A sleep or wait is exempt, because it can end early.
+// status applies the expiry to the status that an attempt has produced, given the handler's error err. If the status is READY and the task
+// would expire before the end of the delay that err requests, it returns DISCARDED. Otherwise it returns the status unchanged. A sleep or
+// wait is exempt, because it can end early. l.expired records whether the task was discarded here.
 func (l *lifetime) status(status pgqueue.TaskStatus, err error) pgqueue.TaskStatus {
 	l.expired = status == pgqueue.Ready && l.endsWithin(pgqueue.RequestedDelay(err)) && !checkpoint.IsSuspension(err)
 	if l.expired {
@@ -59,7 +60,7 @@ func (k *Task[T]) expiredOutcome() Outcome {
 	return k.last
 }
 
-// finalError returns the text of the error that ended the task.
+// finalError returns the text of the error that ended the task, or ReasonExpired if the task was discarded because of its expiry.
 func (k *Task[T]) finalError() string {
 	if k.expiry.expired {
 		return string(pgqueue.ReasonExpired)

@@ -18,8 +18,8 @@ func (k *Task[T]) Lose() Outcome {
 	return k.lostOutcome(k.run(k.memory), attempt)
 }
 
-// lostOutcome records and returns the outcome that replaces o if the worker dies during the given attempt: READY, or LOST if that was the
-// last attempt. The attempt counts as used even if the handler snoozed.
+// lostOutcome simulates a worker that died during the given attempt, before it could store the outcome o. It records and returns the
+// outcome that the task gets instead: READY, or LOST if that was the last attempt. The attempt counts as used even if the handler snoozed.
 func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	k.next.Attempt, k.expiry.expired = attempt+1, false
 	k.last = Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}

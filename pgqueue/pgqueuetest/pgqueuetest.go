@@ -70,7 +70,7 @@ func run(tests func() int, options Options) int {
 		code = tests()
 	}
 	if !goOn() {
-		select {} // the interrupt handler above exits after its cleanup
+		select {} // a signal has started the AfterFunc above, which cleans up and then exits the process
 	}
 	if report(s.stop()) && code == 0 {
 		code = 1

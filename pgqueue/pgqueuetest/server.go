@@ -26,7 +26,8 @@ const (
 	codeObjectInUse = "55006"
 )
 
-// operationTimeout is the timeout for each server operation. They take a second or less on an idle machine, but much longer on a busy one.
+// operationTimeout limits starting or stopping the server, and creating or dropping a database. These operations take a second or less on
+// an idle machine, but much longer on a busy one.
 const operationTimeout = 5 * time.Minute
 
 // current is the server of this test binary, set by Main.
@@ -37,7 +38,7 @@ type server struct {
 	once    sync.Once
 	err     error // the result of starting the server
 
-	local    *devserver.Server // nil for a server given by URL
+	local    *devserver.Server // the temporary server; nil if ServerEnv names an existing server
 	address  *url.URL
 	admin    *pgxpool.Pool
 	nodes    []*pgxpool.Pool // one for each of Options.Nodes
@@ -119,8 +120,8 @@ func adminPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
 // pools returns the admin pools of the server and of all Citus nodes.
 func (s *server) pools() []*pgxpool.Pool { return append([]*pgxpool.Pool{s.admin}, s.nodes...) }
 
-// execOnAll runs a database-level statement on the server and all nodes. It retries while the database is in use, for example by an
-// exiting session or autovacuum.
+// execOnAll runs a statement such as CREATE DATABASE on the server and on all Citus nodes. It retries while the database that the statement
+// names is in use, for example by an exiting session or autovacuum.
 func (s *server) execOnAll(ctx context.Context, statement string) error {
 	for _, pool := range s.pools() {
 		if err := retryWhileInUse(ctx, pool, statement); err != nil {
@@ -136,8 +137,8 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	if err := s.execOnAll(ctx, "create database "+s.template()+" template template0"); err != nil {
 		return fmt.Errorf("create the template database: %w", err)
 	}
-	// The strategy file_copy takes about 25% of the work of the default, which writes the template's pages to the WAL. PostgreSQL 14 has no
-	// such option, and always copies the files.
+	// Copying the template with STRATEGY file_copy takes about 25% of the work of the default strategy, which writes the template's pages
+	// to the WAL. PostgreSQL 14 has no STRATEGY option, and always copies the files.
 	if err := s.admin.QueryRow(ctx, `
 		select case when current_setting('server_version_num')::int >= 150000 then ' strategy file_copy' else '' end`).Scan(&s.strategy); err != nil {
 		return err
@@ -154,7 +155,7 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	if err := errors.Join(err, conn.Close(ctx)); err != nil {
 		return fmt.Errorf("migrate the template database: %w", err)
 	}
-	// A session on the template would block every copy.
+	// Keep all sessions out of the template, because CREATE DATABASE cannot copy a database that a session is connected to.
 	if err := s.execOnAll(ctx, "alter database "+s.template()+" allow_connections false"); err != nil {
 		return err
 	}
@@ -214,7 +215,8 @@ func (s *server) drop(name string) error {
 	return s.execOnAll(ctx, "drop database if exists "+name+" with (force)")
 }
 
-// export creates the database for Options.URLEnv and sets that variable.
+// export creates a migrated database, and stores its URL in the environment variable that Options.URLEnv names. It does nothing if that
+// option is empty.
 func (s *server) export() error {
 	if s.options.URLEnv == "" {
 		return nil
@@ -229,8 +231,8 @@ func (s *server) export() error {
 	return os.Setenv(s.options.URLEnv, s.url(name))
 }
 
-// stop removes the temporary server, or drops this binary's databases from a server given by URL. It waits for a start in progress, and
-// prevents a later one.
+// stop removes the temporary server or, if ServerEnv names an existing server, drops the databases that this test binary created there. If
+// the method start is running, stop waits for it. If start has not been called yet, later calls to it fail.
 func (s *server) stop() error {
 	s.once.Do(func() { s.err = errors.New("the tests are over") })
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)

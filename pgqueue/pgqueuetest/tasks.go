@@ -117,7 +117,8 @@ func describeArgs[T any](args []T) string {
 	return " with " + string(text)
 }
 
-// find returns the newest matching task. If there is none, others describes the type's other tasks for the failure message.
+// find returns the newest task of the type whose payload equals args[0], or with any payload if args is empty. If there is none, found is
+// nil, and others describes the type's other tasks for the test's failure message.
 func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args []T) (found *pgqueue.TaskInfo, others string) {
 	t.Helper()
 	name := taskType.Name()

@@ -19,7 +19,7 @@ import (
 // action is something that an operator can do to tasks. Its form fields are in templates/fields.html.
 type action struct {
 	Name, Label string
-	// Description is shown in the preview. Done is the confirmation message after it has changed one task.
+	// Description is shown in the preview. Done is the message shown after the action has changed a single task.
 	Description, Done string
 	// Rare actions are under "More actions" on the search page.
 	Rare bool
@@ -117,8 +117,8 @@ func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 // For returns the action's label for a number of tasks, such as "Run 3 tasks now".
 func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(tasks)) }
 
-// unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive ones, such as "*" for
-// any signal, so that the preview counts every task that some choice in the form would accept.
+// unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive arguments, such as "*"
+// for any signal, so that the preview counts every task that the action could apply to, whatever the user then enters in the form.
 func (a action) unconfirmed() (bulk.Action, error) {
 	built, err := a.build(url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}, "step": {"*"}})
 	built.From = a.from

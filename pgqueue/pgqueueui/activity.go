@@ -26,11 +26,11 @@ type selection struct {
 
 // activity is the throughput and latency of a selection over its period.
 type activity struct {
-	// Total, Queues and Types cover the whole period: overall, per queue and per type. Steps is the time series for the charts.
+	// Total, Queues and Types cover the whole period: overall, per queue and per type. Steps has one entry per time bucket, for the charts.
 	Total         pgqueue.Activity
 	Queues, Types []pgqueue.Activity
 	Steps         []pgqueue.Activity
-	// rates are tasks per minute, by queue. The empty name holds the total.
+	// rates holds the tasks created and finished per minute, by queue name. The key "" holds the total of all queues.
 	rates map[string]rates
 }
 
@@ -62,12 +62,14 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 	if err != nil {
 		return nil, err
 	}
-	all.rates = hour.rates // rates always cover the last rateMinutes, so they need the one-minute buckets
+	// Rates always cover the last rateMinutes minutes, so take them from the one-hour period, which alone has one-minute buckets.
+	all.rates = hour.rates
 	return all, nil
 }
 
-// arrange distributes the rows of Client.Activity among the totals and time buckets of the period p that ends at the given time. It also
-// computes the rates, which are valid only for the one-hour period.
+// arrange builds an activity from the rows of Client.Activity, for the period p that ends at the time "at". Each row is either a time
+// bucket or a total: of a queue, of a task type or of all tasks. It also computes the rates, which are valid only if p is the one-hour
+// period.
 func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	first := p.start(at)
 	a := &activity{Steps: make([]pgqueue.Activity, p.steps()), rates: map[string]rates{}}

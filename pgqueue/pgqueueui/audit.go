@@ -80,7 +80,7 @@ func (s *Handler) auditEntry(r *http.Request) (view, error) {
 	return view{template: "entry", title: d.Action, data: d}, nil
 }
 
-// arguments formats the arguments of a recorded call as "name: value" pairs.
+// arguments formats the arguments of an audit log entry, a JSON object, as "name: value" pairs. Any other JSON is returned as it is.
 func arguments(object json.RawMessage) string {
 	var values map[string]json.RawMessage
 	if json.Unmarshal(object, &values) != nil {

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	maxBulkActions  = 50 // bulk actions kept in memory
+	maxBulkActions  = 50 // how many bulk actions are kept in memory
 	maxExamples     = 5
-	bulkConcurrency = 4 // concurrent database calls
-	// bulkPhaseWait is how long an HTTP request waits for the phase of a bulkAction that it has started. A small action finishes in that
-	// time, and so needs no progress page.
+	bulkConcurrency = 4 // how many database calls one bulk action makes concurrently
+	// bulkPhaseWait is how long an HTTP request that starts a background phase of a bulkAction waits for that phase to end. With few tasks,
+	// the phase ends in that time, so the user sees the result without a progress page.
 	bulkPhaseWait = 300 * time.Millisecond
 )
 
@@ -32,7 +32,7 @@ type bulkAction struct {
 	mu sync.Mutex
 	bulkProgress
 	ids  []pgqueue.TaskID
-	stop context.CancelFunc // cancels the second phase; nil until that has started
+	stop context.CancelFunc // cancels the phase that applies the action; nil until that phase has started
 }
 
 // bulkProgress is the progress of a bulk action, as shown to the user.
@@ -41,12 +41,13 @@ type bulkProgress struct {
 	bulk.Totals
 
 	ID string
-	// Selection is the search in words, and Back its URL.
+	// Selection describes the search in words. Back is the URL of the search's results page.
 	Selection, Back string
 	Examples        []pgqueue.TaskSummary
-	// Counted, Started and Ended mark the phases: all tasks found, confirmed by the user, and finished without an error.
+	// Counted is set once all matching tasks have been found, Started once the user has confirmed the action, and Ended once the action has
+	// finished without an error.
 	Counted, Started, Ended bool
-	// Waiting counts the changed tasks that cannot start yet, and Paused those in a paused queue.
+	// Of the tasks that the action has changed, Waiting counts those that are still blocked, and Paused counts those in a paused queue.
 	Waiting, Paused int
 	Spread          time.Duration
 	// Reasons counts the skipped and unchanged tasks by reason.
@@ -58,7 +59,8 @@ type bulkProgress struct {
 // Busy reports whether background work is in progress, so that the page must keep refreshing.
 func (s bulkProgress) Busy() bool { return s.Err == "" && (!s.Counted || s.Started && !s.Ended) }
 
-// prepareBulk starts the search for the tasks of a bulk action. It changes no task.
+// prepareBulk creates a bulk action, starts the search for its tasks in the background, and redirects to the action's page. It changes no
+// task.
 func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	query := r.URL.Query()
 	what, err := actionNamed(query.Get("do"))
@@ -99,7 +101,7 @@ func (s *Handler) runPhase(phase func()) {
 	}
 }
 
-// storeBulk stores a bulk action. At maxBulkActions, it evicts the oldest.
+// storeBulk adds b to s.bulkActions. If that map already has maxBulkActions entries, it first evicts the oldest.
 func (s *Handler) storeBulk(b *bulkAction) {
 	s.bulkMu.Lock()
 	defer s.bulkMu.Unlock()
@@ -191,7 +193,8 @@ func (b *bulkAction) locked(f func()) {
 	f()
 }
 
-// find is the first phase: it finds the matching tasks and previews the action.
+// find is the first phase of a bulk action. It stores in b the IDs of the tasks that match filter and the preview of the action, or an
+// error message.
 func (s *Handler) find(b *bulkAction, unconfirmed bulk.Action, filter pgqueue.TaskFilter) {
 	if err := s.findAndPreview(s.background.ctx, b, unconfirmed, filter); err != nil {
 		b.locked(func() { b.Err = s.options.Explain(err) })
@@ -223,7 +226,8 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, unconfirmed
 	return nil
 }
 
-// apply is the second phase: it applies the action and records its progress.
+// apply is the second phase of a bulk action. It applies the confirmed action (built) to the tasks in b.ids, records the progress and any
+// error in b, and then expires the cached counts.
 func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 	plan, err := bulk.Prepare(ctx, s.client, built, b.ids)
 	if err == nil {

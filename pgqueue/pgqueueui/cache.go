@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// refreshPauseFactor is the pause after a refresh, as a multiple of the time that the refresh took. A refresh reads many tasks, so each
-	// cache may spend at most 5% of the time refreshing.
+	// refreshPauseFactor is the pause after a refresh, as a multiple of the time that the refresh took. A refresh is expensive because it
+	// reads many tasks, and a factor of 19 keeps each cache from refreshing for more than 5% of the time.
 	refreshPauseFactor = 19
-	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. With small queues, a refresh ends
-	// within that time.
+	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. If the queues hold few tasks, a
+	// refresh ends within that time, so the request gets current data.
 	refreshWait = 30 * time.Millisecond
 )
 
@@ -34,14 +34,15 @@ func (b *background) close() {
 	b.all.Wait()
 }
 
-// cache holds the result of an expensive query. A read starts a background refresh if the pause after the previous one is over.
+// cache holds the result of an expensive query. Reading it starts a refresh in the background, unless the previous refresh ended too
+// recently (see refreshPauseFactor).
 type cache[T any] struct {
 	background *background
 	count      func(context.Context) (*T, error)
 
 	mu      sync.Mutex
 	last    *T
-	at      time.Time // when the refresh that produced last began
+	at      time.Time // when the latest successful refresh began
 	err     error
 	due     time.Time
 	expired bool          // whether expire was called since the latest refresh began
@@ -60,7 +61,7 @@ type freshness struct {
 	Err error
 }
 
-// and returns the freshness of a page with two cached values: the older time, and the first error.
+// and combines the freshness of two cached values that one page shows. The result has the older time, and f's error or else other's.
 func (f freshness) and(other freshness) freshness {
 	if other.At.Before(f.At) {
 		f.At = other.At
@@ -106,8 +107,8 @@ func (c *cache[T]) refresh() {
 	c.running = nil
 }
 
-// expire makes the next read start a refresh, without waiting for the pause to end. Call it after changing the data. A refresh in progress
-// may have missed that change, so another one starts on the first read after it.
+// expire makes the next read start a refresh, even if none is due yet. Call it after changing the data. A refresh in progress may have
+// missed that change, so the first read after that refresh ends starts another.
 func (c *cache[T]) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

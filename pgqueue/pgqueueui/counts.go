@@ -28,7 +28,7 @@ type workerLine struct {
 	pgqueue.WorkerSession
 
 	Up, SinceHeartbeat time.Duration
-	// Self holds the lease details that a Go worker reports. It may be empty for other workers.
+	// Self holds what a Go worker reports about itself in its lease's details. It may be empty for workers in other languages.
 	Self struct {
 		Host, Version string
 		Concurrency   int
@@ -64,7 +64,7 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 		}
 		c.Workers = append(c.Workers, line)
 	}
-	// Workers that missed their heartbeats need attention, so they come first. Lost workers come last.
+	// Workers whose lease has expired need attention, so they come first. Those whose tasks have already been reclaimed (LostAt) come last.
 	slices.SortStableFunc(c.Workers, func(a, b workerLine) int { return cmp.Compare(a.rank(), b.rank()) })
 	return c, nil
 }

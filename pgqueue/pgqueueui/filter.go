@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// filterFrom reads the search form.
+// filterFrom converts the query parameters of the search form to a task filter. It returns a userError for an invalid value.
 func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	payload, badPayload := field(query, "payload_contains", jsonValue)
 	metadata, badMetadata := field(query, "metadata_contains", jsonValue)
@@ -51,8 +51,8 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	return f, cmp.Or(badPayload, badMetadata, badSince, badUntil)
 }
 
-// describeFilter puts a search in words, for previews and the audit log. It takes the statuses and the awaited signal from filter, because
-// the action may have narrowed them, and all other conditions from query.
+// describeFilter describes a search in words, for previews and the audit log. It takes the statuses and the awaited signal from filter,
+// because a bulk action may have restricted those two to the tasks that it applies to. It takes all other conditions from query.
 func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
 	text := "status " + joinWithOr(filter.Statuses)
 	query = maps.Clone(query)
@@ -71,7 +71,7 @@ var filterFields = []string{
 	"metadata_contains", "discard_reason", "created", "since", "until",
 }
 
-// searchOf returns the query parameters that select tasks.
+// searchOf returns a copy of query with only the parameters that select tasks: status, and the filterFields that are not empty.
 func searchOf(query url.Values) url.Values {
 	search := maps.Clone(query)
 	maps.DeleteFunc(search, func(name string, _ []string) bool {
@@ -94,8 +94,8 @@ func timeOrAge(text string) (time.Time, error) {
 
 func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
 
-// total returns the number of tasks that a search matches, according to the cached counts, or 0 if they cannot tell. They are kept by queue
-// and status, so any other filter gives 0.
+// total returns the number of tasks that a search matches, according to the cached counts, or 0 if that number is unknown. The counts are
+// kept only by queue and status, so a search with any other condition gives 0.
 func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64) {
 	for name := range query {
 		if name != "status" && name != "queue" && query.Get(name) != "" {
@@ -104,7 +104,7 @@ func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64
 	}
 	wants := func(s pgqueue.TaskStatus) bool { return len(statuses) == 0 || slices.Contains(statuses, s) }
 	if !wants(pgqueue.Ready) && wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
-		return 0 // a task can be in several of these wait states, so their counts cannot be added
+		return 0 // a blocked task can also be retrying or scheduled, so a sum could count it twice
 	}
 	for _, q := range c.Queues {
 		waiting := c.Waiting[q.Queue]

@@ -17,12 +17,13 @@ type finding struct {
 	pgqueue.Finding
 
 	Offers []link
-	// Task and Resource are what the remedy is about, if it names a task or a resource key.
+	// Task is the task ID, and Resource the resource key, that the finding's remedy names. Each is empty if the remedy names none.
 	Task, Resource string
 }
 
-// callOrLiteral matches, in a remedy's SQL, either the start of a function call or one argument: true, or a string that format() has quoted
-// with %L. Its groups are the function's name, the argument's name, the string's E prefix and the string's contents.
+// callOrLiteral matches, in the SQL of a finding's remedy, either the start of a call to a pgqueue function or one argument of a call. An
+// argument is the literal true, or a string that SQL's format() has quoted with %L. The capture groups are the function's name, the
+// argument's name, the string's E prefix and the string's contents.
 var callOrLiteral = regexp.MustCompile(`pgqueue\.(\w+)\(|(?:(\w+) => )?(?:(E?)'((?:[^']|'')*)'|true\b)`)
 
 // remedyCall is a SQL function call with its literal arguments.
@@ -59,14 +60,14 @@ func parseCalls(statement string) (calls []remedyCall) {
 	return calls
 }
 
-// actionsOfFunction maps the SQL functions in remedies to the web UI's actions. The function cancel maps to two, because the Cancel action
-// is only for running tasks, and Discard is for waiting ones.
+// actionsOfFunction maps the SQL functions in remedies to the web UI's actions. The function cancel maps to two actions, because the web UI
+// offers Cancel only for RUNNING tasks, and Discard for READY ones.
 var actionsOfFunction = map[string][]string{
 	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
 }
 
-// withOffers returns the cached findings with their buttons. Each button leads to a preview, which reads the current state. Findings about
-// a pause that has since ended are dropped.
+// withOffers returns the cached findings with buttons for their remedies. The findings may be outdated, but each button leads to a
+// confirmation page that reads the current state. A finding about a pause that has since ended is dropped.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	for _, found := range cached {
 		f := finding{Finding: found}
@@ -95,7 +96,7 @@ func (s *Handler) dropStaleOffers(ctx context.Context, all []finding) error {
 	return nil
 }
 
-// eligible reports whether the preview of an action would accept a task.
+// eligible reports whether the named action applies, in the task's current state, to the task with the given ID. It changes nothing.
 func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, error) {
 	what, ids, err := selected(url.Values{"do": {actionName}, "id": {task}})
 	if err != nil {
@@ -136,7 +137,8 @@ func (f *finding) addOffers(paused pauses) bool {
 			}
 		}
 	}
-	// A remedy mentions copy_task without a complete call, because it cannot know the right payload. So the loop above does not find it.
+	// The loop above finds only complete calls. A remedy mentions copy_task by name alone, because only the user knows the corrected
+	// payload to pass.
 	if strings.Contains(text(f.Remedy), "copy_task") && taskName != "" {
 		f.offerAction("copy", "", url.Values{"name": {taskName}})
 	} else if strings.Contains(text(f.Remedy), "copy_task") {
@@ -145,7 +147,8 @@ func (f *finding) addOffers(paused pauses) bool {
 	return true
 }
 
-// searchIn returns the filter of a statement's call to find_tasks, or nil.
+// searchIn converts the arguments of the first find_tasks call in calls to the search page's query parameters. It returns nil if there is
+// no such call.
 func searchIn(calls []remedyCall) url.Values {
 	for _, call := range calls {
 		if call.function == "find_tasks" {
@@ -167,7 +170,8 @@ func targetOf(call remedyCall) target {
 	return target{"type", call.argument("task_name", 0)}
 }
 
-// offerAction adds a button for the named action. It applies to the results of search or, if search is nil, to the task with the ID task.
+// offerAction adds a button for the named action. The button acts on all tasks that match search or, if search is nil, on the one task
+// whose ID is given in task.
 func (f *finding) offerAction(name, task string, search url.Values) {
 	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
 	if search != nil {

@@ -43,7 +43,8 @@ func formatDuration(d time.Duration) string {
 	return fmt.Sprintf("%dd %02dh", d/(24*time.Hour), d%(24*time.Hour)/time.Hour)
 }
 
-// age formats the time since at in whole seconds, because finer units would flicker with each refresh.
+// age formats the time that has elapsed since the given time. It truncates to whole seconds, because finer units would flicker each time
+// the page refreshes.
 func age(at time.Time) string {
 	d := max(time.Since(at), 0).Truncate(time.Second)
 	if d < time.Minute {

@@ -35,8 +35,8 @@ type graphNode struct {
 	column  int
 }
 
-// place sets and returns a node's column: one to the right of the rightmost task that it waits for (its members), or 0 if it has none. In a
-// cycle, the edge that closes the cycle points backwards.
+// place sets and returns a node's column. A node's members are the tasks that it waits for. The node goes in the column after that of its
+// rightmost member, or in column 0 if it has no members. In a cycle, the edge that closes the cycle points backward.
 func (n *graphNode) place() int {
 	if !n.visited {
 		n.visited = true
@@ -47,7 +47,8 @@ func (n *graphNode) place() int {
 	return n.column
 }
 
-// meanMemberY returns the mean Y coordinate of a node's members. Sorting a column by it avoids most edge crossings.
+// meanMemberY returns the mean Y coordinate of the nodes that n waits for (its members). Sorting a column's nodes by this value avoids most
+// edge crossings.
 func (n *graphNode) meanMemberY() (y int) {
 	for _, m := range n.members {
 		y += m.Y
@@ -93,8 +94,8 @@ func layOut(tasks []pgqueue.Dependency) (g graph) {
 	return g
 }
 
-// edge returns the SVG path from one node to another. If their columns are not adjacent, the path follows the gap below from's row, so that
-// it never runs behind another node.
+// edge returns the SVG path from one node to another. If their columns are not adjacent, the path follows the gap below the row of its
+// start node, so that it never runs behind another node.
 func edge(from, to *graphNode) string {
 	curve := func(x, y1, y2 int) string {
 		return fmt.Sprintf("C%d %d %[1]d %[3]d %d %[3]d", x+columnGap/2, y1, y2, x+columnGap)

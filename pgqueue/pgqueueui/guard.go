@@ -12,8 +12,8 @@ const maxForm = 4 << 20
 const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'self'; frame-ancestors 'none'"
 
-// guard protects against other sites open in the user's browser: it rejects cross-site requests and sets the security headers. It also
-// serves the assets.
+// guard wraps pages to protect against other sites open in the user's browser: it rejects cross-site requests and sets the security
+// headers. It also limits the size of request bodies, and serves the static assets.
 func (s *Handler) guard(pages http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
 	crossOrigin.SetDenyHandler(s.page(func(*http.Request) (view, error) {
@@ -25,8 +25,8 @@ func (s *Handler) guard(pages http.Handler) http.Handler {
 		h.Set("Content-Security-Policy", securityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// With the stricter no-referrer, browsers would not send the origin when they post the web UI's own forms, and the cross-origin
-		// check needs it.
+		// With the stricter policy no-referrer, browsers would not reveal the origin when they post the web UI's own forms, and the
+		// cross-origin check needs the Origin header.
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		if !strings.HasPrefix(r.URL.Path, "/") { // the application's http.StripPrefix also removed the leading slash

@@ -7,16 +7,17 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// windowsShown and scopesShown limit the open windows and resource keys on the keys page.
+// windowsShown and scopesShown are the maximum numbers of open windows and of resource keys that the keys page lists.
 const windowsShown, scopesShown = 100, 100
 
 type keysData struct {
 	Name, Active, Window, Resource string
 
 	Done     string // confirmation message for the change just made
-	NoEffect string // replaces Done if nothing was changed
-	Warning  string // why that change has no effect for now
-	// Own holds the limits that are set on Requested itself, not inherited from its class.
+	NoEffect string // shown instead of Done if the request changed nothing
+	Warning  string // why the key's limits affect no task yet, or why that could not be checked
+	// Own holds the limits that are declared for the requested resource key itself, without those that it inherits from its class, such as
+	// tenant:*.
 	Own pgqueue.ScopeDeclaration
 
 	Explanations []pgqueue.KeyExplanation

@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// changeLimits applies a change to a resource key, and shows the key with a confirmation message.
+// changeLimits saves a resource key's limits, closes the key or reopens it, depending on the form field "do". It then shows the keys page
+// with a confirmation message.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	d := keysData{Resource: r.PostFormValue("resource")}
 	var err error
@@ -30,8 +31,8 @@ func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	// ScopeWarning checks whether any task has the key. It can read all pending tasks, so it gets a shorter timeout. The change is already
-	// committed, so an error here is shown only as a warning.
+	// ScopeWarning checks whether any task has the key. It may have to read all pending tasks, so it gets only part of the request's time.
+	// The change to the key is already committed, so an error here is shown only as a warning.
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/4)
 	defer cancel()
 	if d.Warning, err = s.client.ScopeWarning(ctx, d.Resource); err != nil {

@@ -40,7 +40,8 @@ type preview struct {
 
 	Count    int
 	Warnings bulk.Warnings
-	// Step is the name of a step or signal. Payload is set if a single task is copied.
+	// Step is the name of the step or signal that the action applies to. Payload is the task's current payload, for the user to edit, if
+	// the action copies a single task.
 	Step, Payload string
 	// Queues are the queues that live workers serve. The form suggests them as the destination when tasks are moved.
 	Queues []string
@@ -82,17 +83,18 @@ func likelySignal(steps []pgqueue.StepInfo) (name string) {
 	return name
 }
 
-// confirmData previews an action on tasks that were selected by ID.
+// confirmData is the data of the page that confirms an action on tasks that were selected by ID.
 type confirmData struct {
 	preview
 
 	Eligible, Ineligible []pgqueue.TaskSummary
-	// KeyHolder is set for the retry of a single task, if a newer task holds its active key.
+	// KeyHolder is set only when a single task is retried. It is the ID of the newer task that now holds the retried task's active key, if
+	// any.
 	KeyHolder *pgqueue.TaskID
 }
 
-// dryRun plans an action before its arguments are known, and changes nothing. The returned preview says which tasks the action applies to
-// (Fit), and which it does not (Unfit).
+// dryRun plans an action before the user has entered its arguments, and changes nothing. The returned preview counts and lists the tasks
+// that the action applies to (Fit), and those that it does not apply to (Unfit).
 func (s *Handler) dryRun(ctx context.Context, what action, ids []pgqueue.TaskID) (*bulk.Plan, bulk.Preview, error) {
 	unconfirmed, err := what.unconfirmed()
 	if err != nil {
@@ -195,8 +197,8 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	return view{template: "operated", title: title, data: results}, nil
 }
 
-// taskPage returns the URL of the task's page with a message that reports this result. It returns "" if the result needs more explanation
-// than such a message can give.
+// taskPage returns the URL of the task's page (or of its copy's page, if the action made a copy), with a query parameter that makes the
+// page report this result in a short message. It returns "" if the result needs more explanation than such a message can give.
 func (o actionResult) taskPage(what action) string {
 	if what.Name == "run" && o.Outcome == bulk.Unchanged {
 		return "tasks/" + o.ID.String() + "?" + unchanged + "=waiting"

@@ -11,10 +11,11 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// maxSelections limits how many selections have their activity cached. The cache is cleared when it is full.
+// maxSelections limits how many selections (filters of the overview page) have their activity cached. When activities.cached has this many
+// entries, adding another first removes them all.
 const maxSelections = 100
 
-// activities caches the activity of each selection that has been requested.
+// activities holds a cache of the throughput and latency for each selection (queue or task type, and period) that a user has viewed.
 type activities struct {
 	background *background
 	client     *pgqueue.Client
@@ -39,14 +40,14 @@ func (a *activities) of(s selection) *cache[activity] {
 type overviewData struct {
 	selection
 
-	Counted  *counts // nil until the first refresh has succeeded
+	Counted  *counts // nil until both the counts and the activity have been loaded
 	Activity *activity
 	Findings []finding
 	Pauses   pauses
 	// Rows has one entry per queue, and Shown is the selected queue or the sum of all. Their task counts are not filtered by task type.
 	Rows  []queueRow
 	Shown queueRow
-	All   int // number of queues before Rows was truncated
+	All   int // number of matching queues, including those left out of Rows to stay within maxListed
 }
 
 // queueRow holds a queue's current task counts, its rates per minute and its activity in the selected period.
@@ -74,7 +75,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	d.Counted, counted = s.counts.read(r.Context())
 	d.Activity, activityAge = s.activities.of(d.selection).read(r.Context())
 	if d.Counted == nil || d.Activity == nil {
-		d.Counted = nil // the page needs both, so treat it as still loading
+		d.Counted = nil // the page needs both the counts and the activity, so show it as still loading
 	} else {
 		d.arrange()
 		d.Findings = withOffers(d.Counted.Findings, d.Pauses)

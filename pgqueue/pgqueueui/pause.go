@@ -12,7 +12,7 @@ import (
 
 // target is a queue, task type or fairness key that can be paused.
 type target struct {
-	// Kind is the name of its form field: queue, type or fairness.
+	// Kind is queue, type or fairness. It is also the name of the form field that holds Name.
 	Kind, Name string
 }
 
@@ -45,7 +45,8 @@ func (t target) filter() (f pgqueue.TaskFilter) {
 	return f
 }
 
-// pauses are the targets that are paused now. They are read for each request and never cached, because buttons depend on them.
+// pauses are the targets that are paused now. They are read for each request and never cached, because they decide whether a page shows a
+// Pause or a Resume button.
 type pauses []target
 
 func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
@@ -84,7 +85,8 @@ func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err e
 // question is the data of a page that confirms an action on something other than tasks.
 type question struct {
 	Description, Warning string
-	// Path and Fields are the form to post. Path is empty if the action would have no effect.
+	// Path is the URL that the confirmation form posts to, and Fields are the values that it posts. Path is empty if the action would have
+	// no effect.
 	Path         string
 	Fields       map[string]string
 	Button, Back string

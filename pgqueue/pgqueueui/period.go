@@ -12,9 +12,9 @@ import (
 // period is a time range that the overview can show.
 type period struct {
 	Code, Label string
-	// Last and Per complete "in the last ..." and "tasks per ...".
+	// Last is the text that follows "in the last" on the page, and Per is the text that follows "tasks per".
 	Last, Per string
-	// Layout is the time layout for the start of a time bucket, and Ticks is the number of buckets between axis labels.
+	// Layout is the time.Format layout for the start of a chart's time bucket, and Ticks is the number of buckets between axis labels.
 	Layout string
 	Ticks  int
 
