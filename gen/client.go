@@ -24,7 +24,7 @@ type DB interface {
 type args struct {
 	text    strings.Builder
 	values  []any
-	longest int // length of the longest array argument; sizes the result, which usually has one row per array element
+	longest int // length of the longest array argument, used to preallocate the result, which usually has one row per element
 }
 
 // add appends a named argument, with a cast to its SQL type. The cast tells the server the type in those query modes in which pgx does not
@@ -111,7 +111,8 @@ func intervals() func([]byte, time.Duration) []byte {
 	}
 }
 
-// array formats a slice as an SQL array literal, and updates a.longest. add appends one element.
+// array formats a slice as an SQL array literal, calling add to append each element to the text. It raises a.longest to the slice's length
+// if that is greater.
 func array[T any](a *args, in []T, add func(text []byte, v T) []byte) string {
 	a.longest = max(a.longest, len(in))
 	text := append(make([]byte, 0, 2+24*len(in)), '{')
@@ -198,8 +199,8 @@ func many[T any](ctx context.Context, db DB, columns, function string, a *args, 
 	return pgx.AppendRows(make([]T, 0, a.longest), query(ctx, db, columns, function, a), scan(targets))
 }
 
-// scan returns a function that reads one row into a T. targets returns the pointers to a T's fields, in column order. To build them only
-// once, the function scans every row into the same variable and returns a copy.
+// scan returns a function that reads one row into a T. targets returns the pointers to a T's fields, in column order. So that targets is
+// called only once, the returned function scans every row into the same variable and returns a copy of it.
 func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	place := new(T)
 	into := targets(place)
@@ -210,7 +211,7 @@ func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	}
 }
 
-// value returns the scan target for a function with a scalar result.
+// value returns v as the only scan target, for an SQL function that returns a scalar instead of a row.
 func value[T any](v *T) []any { return []any{v} }
 
 func exec(ctx context.Context, db DB, function string, a *args) error {

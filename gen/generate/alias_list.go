@@ -10,8 +10,8 @@ const (
 		`"pause fairness KEY".`
 )
 
-// aliases lists the types of package gen that package pgqueue exports. They must stay aliases, because applications may rely on the
-// identity of the two types.
+// aliases lists the types of package gen that package pgqueue exports. They must stay type aliases rather than become new types, because
+// applications may use a pgqueue type and its gen counterpart interchangeably.
 var aliases = []alias{
 	// Enums
 	{

@@ -19,8 +19,8 @@ type alias struct {
 	name, target string
 	// doc is the first paragraph of the doc comment. It starts with name.
 	doc string
-	// fields has the comments of the target's fields, by Go name. An entry replaces the column's comment from the database. It is required
-	// for a field without such a comment, which includes every field of a Params struct.
+	// fields has comments for the target's fields, by Go field name. An entry overrides the comment that the field's column has in the
+	// database. A field with no comment in the database needs an entry, and so every field of a Params struct does.
 	fields map[string]string
 }
 

@@ -87,7 +87,7 @@ order by p.proname::text collate "C", p.oid`
 
 func readCatalog(ctx context.Context, conn *pgx.Conn) (catalog, error) {
 	var c catalog
-	// format_type omits the schema of types on the search_path, so clear it.
+	// Clear the search_path, so that format_type qualifies our types: it omits the schema of any type that is on that path.
 	if _, err := conn.Exec(ctx, "set search_path = ''"); err != nil {
 		return c, err
 	}

@@ -51,8 +51,8 @@ type emitter struct{ *bytes.Buffer }
 
 func (e emitter) linef(text string, args ...any) { fmt.Fprintf(e, text+"\n", args...) }
 
-// doc writes a Go doc comment. Its opening paragraph is first. Each line of comment, the object's comment in the database, becomes a
-// further paragraph.
+// doc writes a Go doc comment. The parameter first is its opening paragraph. The parameter comment is the SQL object's comment in the
+// database, and each of its lines becomes a further paragraph.
 func (e emitter) doc(first, comment string) {
 	paragraphs := []string{first}
 	for line := range strings.SplitSeq(comment, "\n") {
@@ -118,7 +118,8 @@ func (e emitter) structType(s structType) {
 	e.linef("func %s(r *%s) []any {\nreturn []any{\n%s,\n}\n}", targetsOf(s.name), s.name, strings.Join(fill(targets), "\n"))
 }
 
-// target returns the expression that a column is scanned into. For UUIDs, it avoids pgx's conversion through a string.
+// target returns the Go expression to pass to Scan in order to fill field, whose type is t. A NULL enum is scanned as "", JSON as raw
+// bytes, and a UUID directly, because pgx would convert it through a string.
 func target(field string, t goType) string {
 	if t.empty {
 		return "(*label)(&" + field + ")"

@@ -114,7 +114,8 @@ func build(c catalog) (model, error) {
 	return b.model, nil
 }
 
-// take reserves a Go name for the SQL object sql. It fails if another object, such as an overload of the same function, has that name.
+// take reserves a Go name for the SQL object that the parameter sql names. It fails if that Go name is already reserved, for example for an
+// overload of the same function.
 func (b *builder) take(name, sql string) error {
 	if other, ok := b.taken[name]; ok {
 		return fmt.Errorf("%s and %s would both be %s in Go", other, sql, name)

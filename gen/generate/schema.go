@@ -139,7 +139,7 @@ func (d describer) function(f functionRow) {
 	}
 }
 
-// statement writes a list on one line if it fits, and otherwise one item per line.
+// statement writes open, the comma-separated items and end. It uses one line if they fit, and otherwise one line per item.
 func (d describer) statement(open string, items []string, end string) {
 	text := open + strings.Join(items, ", ") + end
 	if len(text) > schemaWidth {

@@ -63,7 +63,7 @@ type evidence struct {
 	faults   []fault
 	ledger   *ledger
 
-	lockWaits int // waits of over a second, according to the server log
+	lockWaits int // lock waits of over a second, according to the server log
 	problems  []string
 }
 
@@ -74,10 +74,10 @@ type verdict struct {
 	tasks                               int
 	successful, failed, lost, discarded int
 	settledOnce, ownOutcomeOnLost       int
-	unseen                              int // tasks whose producer got no receipt, and had no window key to find them again
+	unseen                              int // tasks whose enqueue got no reply, and had no window key by which a retry could find them
 	executions, doubles, overlapping    int
 	lockWaits                           int
-	explained                           map[string]int // repeated executions, by the fault that explains them
+	explained                           map[string]int // executions that isExpected rejects, by the kind of fault that explains them
 	problems                            []string
 }
 
@@ -85,8 +85,9 @@ func (e *evidence) problem(format string, args ...any) {
 	e.problems = append(e.problems, fmt.Sprintf(format, args...))
 }
 
-// check compares the database with the ledger and the journals, and checks the invariants and the server logs. It adds the problems to
-// c.findings, and returns errFound if there are any findings. No producer may be running and no task pending.
+// check compares the database with the producers' ledger and the workers' journals, and checks the invariants and the server logs. It
+// stores the verdict in c.last, adds the problems to c.findings, and returns errFound if there are any findings. Call it only when no
+// producer is running and no task is pending.
 func (c *orchestrator) check(ctx context.Context) error {
 	e, err := c.collect(ctx)
 	if err != nil {
@@ -165,7 +166,7 @@ func (c *orchestrator) collect(ctx context.Context) (*evidence, error) {
 	return e, err
 }
 
-// checkAll runs all comparisons.
+// checkAll compares the database's rows with the producers' ledger and the workers' journals, and returns the counts and all problems.
 func (e *evidence) checkAll() verdict {
 	e.ledger.mu.Lock()
 	defer e.ledger.mu.Unlock()
@@ -240,8 +241,8 @@ func (e *evidence) checkLedger(v *verdict) {
 	}
 }
 
-// checkSettled checks that a task finished exactly once, and counts it in v. One further write is allowed: if the task became LOST, the
-// execution that was presumed lost may still report its success or failure.
+// checkSettled checks that a task finished exactly once, and counts it in v. Its final status may change in one case: after the task became
+// LOST, the execution that was presumed lost may still report its success or failure.
 func (e *evidence) checkSettled(t *task, v *verdict) {
 	log := e.settled[t.ID]
 	switch t.Status {
@@ -274,7 +275,8 @@ func (e *evidence) checkSettled(t *task, v *verdict) {
 	}
 }
 
-// checkOutcome compares the outcome in the row with the journal of the execution that wrote it.
+// checkOutcome checks that a task's final status agrees with its attempts and, if it is SUCCESSFUL or FAILED, with what the worker's
+// journal says about its last execution. DISCARDED is always a problem, because the suite discards no task.
 func (e *evidence) checkOutcome(t *task, executions []*execution) {
 	i := slices.IndexFunc(executions, func(x *execution) bool { return x.lease == t.LeaseNumber })
 	var x *execution
@@ -320,8 +322,8 @@ func (e *evidence) checkActiveKeys() {
 	}
 }
 
-// readServerLog reports errors that no fault can excuse: deadlocks, internal errors, corruption, unique violations, panics and failed
-// maintenance.
+// readServerLog counts the lock waits in a server's log. It also records as problems the errors that no injected fault should cause:
+// deadlocks, internal errors, corruption, unique violations, panics and failed maintenance.
 func (e *evidence) readServerLog(text string) {
 	e.lockWaits += strings.Count(text, " still waiting for ")
 	for line := range strings.Lines(text) {

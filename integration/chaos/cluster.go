@@ -31,7 +31,7 @@ var durable = map[string]string{
 type cluster struct {
 	programs devserver.Programs
 	settings map[string]string
-	logs     []string // logs of servers that have been removed
+	logs     []string // logs of former primaries, which failOver has removed
 
 	mu      sync.Mutex
 	primary *devserver.Server
@@ -39,8 +39,8 @@ type cluster struct {
 	pool    *pgxpool.Pool // connects to the primary directly, bypassing the proxies
 }
 
-// startCluster starts and migrates a server. Its settings are those of the map durable, overridden by settings. more is optional SQL to run
-// after the migration.
+// startCluster starts a server, migrates it and runs auditSQL. The parameter settings overrides the server settings in the map durable. The
+// parameter more is optional SQL to run last.
 func startCluster(ctx context.Context, settings map[string]string, more string) (*cluster, error) {
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
@@ -111,7 +111,7 @@ func (c *cluster) startStandby(ctx context.Context) error {
 	return c.await(ctx, "the standby to stream", streamingSQL)
 }
 
-// makeStandby starts a standby under load, and makes commits wait for it.
+// makeStandby starts a standby while the primary keeps serving clients, and then makes it synchronous, so that commits wait for it.
 func (c *cluster) makeStandby(ctx context.Context) error {
 	if err := c.startStandby(ctx); err != nil {
 		return err
@@ -174,7 +174,7 @@ func (c *cluster) await(ctx context.Context, what, count string) error {
 	return fmt.Errorf("waited %s for %s", progressTimeout, what)
 }
 
-// failOver stops the primary without a checkpoint and promotes the standby. The caller must repoint the proxies.
+// failOver stops the primary without a checkpoint and promotes the standby. The caller must then direct the proxies to the new primary.
 func (c *cluster) failOver(ctx context.Context) error {
 	if err := c.primary.Halt(ctx, devserver.Immediate); err != nil {
 		return err
@@ -200,7 +200,7 @@ func (c *cluster) failOver(ctx context.Context) error {
 	return old.Stop(ctx)
 }
 
-// log returns the logs of all servers, including removed ones.
+// log returns the logs of the former primaries, followed by that of the current one.
 func (c *cluster) log() ([]string, error) {
 	text, err := os.ReadFile(c.primary.LogFile())
 	return append(c.logs[:len(c.logs):len(c.logs)], string(text)), err

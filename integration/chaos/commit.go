@@ -10,8 +10,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cutter is a producer that loses its connection just before or just after the server receives its COMMIT. So the correct result of its
-// retry is known: REUSED with the original task if only the reply was lost, or CREATED if the COMMIT never arrived.
+// cutter is a producer that loses its connection just before or just after the server receives its COMMIT, and then retries the request.
+// Because it chooses which of the two happens, it knows the correct result of the retry: REUSED with the original task if only the reply
+// was lost, or CREATED if the COMMIT never arrived.
 type cutter struct {
 	producer
 
@@ -48,9 +49,9 @@ func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// loseCommit enqueues r in a transaction, and drops the COMMIT if side is upstream, or its reply if side is downstream. first is the task
-// that the enqueue returned. sent is false if the connection failed before the COMMIT, and lost is false if the COMMIT's reply arrived
-// anyway.
+// loseCommit enqueues r in a transaction. It makes the proxy drop the COMMIT if side is upstream, or the server's reply to it if side is
+// downstream. first is the task that the enqueue returned. sent reports whether the client got as far as sending the COMMIT, and lost
+// whether that COMMIT then failed or timed out, as intended.
 func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first uuid.UUID, sent, lost bool, err error) {
 	calling, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -105,14 +105,15 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 	return x.begin
 }
 
-// faultPriority ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops
-// and CPU overload explain nothing, unless they cause a measured stall.
+// faultPriority lists the kinds of faults that can explain why a task had to run again. If several apply, the earliest in the list is
+// reported, so faults of a single worker come first. Brief stops and CPU overload are not listed: they count only if they cause a stall
+// that is recorded as faultStall.
 var faultPriority = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
 
-// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have affected the execution's worker in
-// the period that starts one lease length before the execution and ends at the time until.
+// explainingFault returns the kind of fault that explains why the outcome of execution x was not stored, or "" if there is none. The fault
+// must have affected x's worker in the period that starts one lease length before x began and ends at the time until.
 func (e *evidence) explainingFault(x *execution, until time.Time) string {
 	best := len(faultPriority)
 	for _, f := range e.faults {

@@ -27,8 +27,8 @@ const (
 	faultStall     = "machine or server stalled (not injected)"
 )
 
-// fault is an injected fault or an observed stall. scope names what it affected: one process ("w3.2"), a producer ("p1"), all processes of
-// a worker slot ("w3"), or everything ("").
+// fault is an injected fault or an observed stall. scope names what it affected: one worker process ("w3.2"), a producer ("p1"), all the
+// processes that run one after another as a given worker ("w3"), or everything ("").
 type fault struct {
 	kind, scope string
 	from, to    time.Time
@@ -80,7 +80,7 @@ func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length ti
 	return nil
 }
 
-// pick waits for a slot without an active fault, and reserves it.
+// pick reserves and returns a random worker slot that no other fault has reserved, waiting for one if necessary. The caller must free it.
 func (c *orchestrator) pick(random *rand.Rand) *slot {
 	for {
 		if s := c.slots[random.IntN(len(c.slots))]; s.take() {
@@ -90,7 +90,7 @@ func (c *orchestrator) pick(random *rand.Rand) *slot {
 	}
 }
 
-// killWorker kills a worker process with SIGKILL and starts its successor.
+// killWorker kills a random worker process with SIGKILL, records the fault, and starts a new process in its place.
 func (c *orchestrator) killWorker(random *rand.Rand) error {
 	s := c.pick(random)
 	defer s.free()
@@ -137,7 +137,7 @@ func (c *orchestrator) stopWorker(ctx context.Context, random *rand.Rand) error 
 	})
 }
 
-// pauseWorker suspends a worker process for a small part of its lease. That must not cause any task to run again.
+// pauseWorker suspends a worker process for much less than the length of its lease. Such a pause must not cause any task to run again.
 func (c *orchestrator) pauseWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultPause, func(string) { sleep(ctx, time.Duration(20+random.IntN(200))*time.Millisecond) })
 }

@@ -13,8 +13,8 @@ import (
 // counts are the results that the producers saw.
 type counts struct {
 	offered, created, reused, refused   int
-	active, window, both                int // breakdown of reused
-	conflicts, composition              int // breakdown of the rejections
+	active, window, both                int // reused, by the key that matched
+	conflicts, composition              int // refused with ErrConflict, and with ErrCompositionConflict
 	unanswered, maybe, races, recovered int
 }
 
@@ -25,7 +25,7 @@ type windowRecord struct {
 	maybe   int // calls that got no reply but may have committed
 }
 
-// tryKey identifies one call of a request without a window key. Each such call may create its own task.
+// tryKey identifies one attempt to enqueue a request that has no window key. Each such attempt may create a task of its own.
 type tryKey struct{ request, try int }
 
 // ledger records the producers' results outside the database, so that it is independent evidence.
@@ -33,7 +33,7 @@ type ledger struct {
 	mu sync.Mutex
 	counts
 	windows  map[string]*windowRecord
-	tries    map[tryKey]uuid.UUID // uuid.Nil if the call got no reply
+	tries    map[tryKey]uuid.UUID // the task that each call created; uuid.Nil if the call got no reply but may have committed
 	created  map[uuid.UUID]int
 	answered map[uuid.UUID]struct{}
 	holders  map[uuid.UUID]string // for each task that a REUSED receipt matched by active key, that key

@@ -109,7 +109,7 @@ func (r round) run(ctx context.Context) (s summary, err error) {
 	return c.summarize(), err
 }
 
-// cause returns the context's cause if the context has ended, since err is then only a consequence.
+// cause returns the context's cause if the context has ended, since err is then only a consequence. Otherwise it returns err.
 func cause(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -193,8 +193,8 @@ func (c *orchestrator) heartbeat(ctx context.Context) {
 	}
 }
 
-// watchConnecting records a stall when a new session is slow to get its first result. On a busy machine that happens long before an
-// established session is slow, and a new worker's first heartbeat depends on it.
+// watchConnecting repeatedly opens a session, and records a stall if connecting and running the first query is slow. On a busy machine, new
+// sessions become slow long before established ones do, and that delays a new worker's first heartbeat.
 func (c *orchestrator) watchConnecting(ctx context.Context) {
 	for sleep(ctx, 500*time.Millisecond) {
 		start := time.Now()

@@ -34,7 +34,7 @@ func (s shop) fulfill(ctx context.Context, t *pgqueue.Task[int]) error {
 	if err != nil {
 		return err
 	}
-	if t.Args%outOfStockEvery == 0 && t.Attempt <= 2 { // later attempts, which need an operator's retry, find the item in stock
+	if t.Args%outOfStockEvery == 0 && t.Attempt <= 2 { // a third attempt, after an operator's retry, finds the item in stock
 		return errOutOfStock
 	}
 	return record(ctx, t, "ship")
@@ -45,7 +45,9 @@ func (s shop) refund(ctx context.Context, t *pgqueue.Task[int]) error {
 	if err != nil || failure.Saved("ship") {
 		return err
 	}
-	// The charge may have succeeded without its step being saved, or may still be in flight. Voiding its idempotency key handles both.
+	// The order's charge may have succeeded without its step being saved, or may still be in flight. So insert an uncharged payment under
+	// the charge's idempotency key. That makes a late charge do nothing or, if the key already exists, tells us whether the order was
+	// charged.
 	charged, err := pgqueue.Step(ctx, t, "void", func(ctx context.Context, _ string) (charged bool, err error) {
 		err = s.pool.QueryRow(ctx, `insert into chaos.payment as p values ($1, $2, false)
 			on conflict (key) do update set charged = p.charged returning charged`, failure.IdempotencyKey("charge"), t.Args).Scan(&charged)

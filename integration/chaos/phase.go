@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// plan says how many tasks to create in a phase, and how many faults of each kind to inject. Both are spread over the duration length. On a
-// slow machine, the phase lasts longer until all counts are reached.
+// plan says how many tasks to create in a phase, and how many faults of each kind to inject. Both are spread over the time given by the
+// field length. On a slow machine, the phase continues beyond that time until all tasks are created and all faults injected.
 type plan struct {
 	name                       string
 	tasks                      int
@@ -23,8 +23,9 @@ type plan struct {
 	cutCommits, failover       bool
 }
 
-// No backend is terminated during the failover phase. A backend that is terminated while it waits for the standby has already committed
-// locally, so other sessions can see data that a promotion then loses. That is PostgreSQL's behavior, not a fault of the queue.
+// plans lists the phases of a round. The failover phase terminates no backends, because a backend that is terminated while it waits for the
+// standby has already committed locally. Other sessions could then see data that the promotion loses, which is PostgreSQL's behavior and
+// not a bug in the queue.
 var plans = []plan{
 	{name: "kills and stops", tasks: 10200, length: 15 * time.Second, kills: 10, stops: 5},
 	{name: "overload", tasks: 5000, length: 12 * time.Second, stops: 2, pauses: 30, overloads: 3},
@@ -60,7 +61,7 @@ func (ph *phase) allow(ctx context.Context) bool {
 	for ph.active(ctx) {
 		due := float64(ph.plan.tasks) * float64(time.Since(ph.begin)) / float64(ph.length)
 		if over := float64(ph.plan.tasks); due > over {
-			due = over + (due-over)/4 // past the planned end, continue at 25% of the rate for the remaining faults
+			due = over + (due-over)/4 // after the planned end, enqueue at 25% of the rate while faults are still being injected
 		}
 		made := ph.tasks() - ph.before
 		if float64(made) < due && ph.pending() < maxPending {

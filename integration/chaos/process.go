@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// slot holds one worker process at a time. When the process is killed, its successor gets a new name and uses the same proxy.
+// slot is one of the suite's workers, which runs as one process at a time. When that process is killed, its replacement gets a new name and
+// connects through the same proxy.
 type slot struct {
 	name string
 	url  string

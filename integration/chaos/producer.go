@@ -46,7 +46,7 @@ type requests struct {
 	last atomic.Int64
 
 	mu     sync.Mutex
-	recent []*request // requests with window keys, for redelivery
+	recent []*request // recent requests with window keys, which redelivery picks from to send one again
 }
 
 const recent = 2000
@@ -74,7 +74,8 @@ func (q *requests) next(random *rand.Rand) *request {
 	return r
 }
 
-// fresh returns a new request without keys, with random handler behavior.
+// fresh returns a new request without an active key or window key. Its payload tells the handler, at random, how long to run and whether to
+// fail or snooze.
 func (q *requests) fresh(random *rand.Rand) *request {
 	r := &request{work: work{Request: int(q.last.Add(1)), Milliseconds: random.IntN(4)}, maxAttempts: 10}
 	switch n := random.IntN(1000); {
@@ -149,7 +150,7 @@ func (p *producer) produce(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// deliver sends the requests in open, and retries them until each is accepted or permanently rejected. It records every try in the ledger,
+// deliver enqueues the given requests, and retries them until each is accepted or permanently rejected. It records every try in the ledger,
 // and returns the outcomes of the last call. It fails only if ctx ends.
 func (p *producer) deliver(ctx context.Context, open []*request) (outcomes []pgqueue.Outcome, err error) {
 	p.ledger.offer(len(open))
@@ -185,7 +186,8 @@ func (p *producer) nextTry(r *request) *request {
 	return &next
 }
 
-// send enqueues the batch in one call. err is set if the call got no reply, and the result maybe is then true if it may have committed.
+// send enqueues the batch in one call, and returns an outcome for each request. If the call as a whole fails, for example because it got no
+// reply, send returns err instead, and sets maybe if the call may have committed anyway.
 func (p *producer) send(ctx context.Context, batch []*request) (outcomes []pgqueue.Outcome, maybe bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -49,7 +49,7 @@ func (p *proxies) add(name, upstream string) (string, error) {
 	return "", errors.New("no free port for a proxy")
 }
 
-// take reserves one of the named proxies that has no active fault.
+// take reserves and returns a random proxy among those in names that no other fault has reserved. The caller must free it.
 func (p *proxies) take(random *rand.Rand, names []string) *toxiproxy.Proxy {
 	p.mu.Lock()
 	defer p.mu.Unlock()

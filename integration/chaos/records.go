@@ -22,9 +22,9 @@ const (
 	endedInterrupted = "broken" // the handler's context ended
 )
 
-// journal is a worker process's log of its executions, kept outside the database. Each line is one write(2), so none is lost if the process
-// is killed. The lines are "B time task lease-number" for a beginning, "E time task lease-number how" for an end, and "T from to" for a
-// time in which the process did not run.
+// journal is a worker process's log of its executions, kept outside the database. Each line is written with one unbuffered write(2), so
+// none is lost if the process is killed. A line is "B time task lease-number" when an execution begins, "E time task lease-number how" when
+// it ends (how is endedOK or a sibling constant), or "T from to" for a period in which the process was not scheduled.
 type journal struct {
 	mu   sync.Mutex
 	file *os.File

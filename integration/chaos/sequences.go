@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// sequencedType's argument is the number of its sequence.
+// sequencedType is the type of the tasks that have a sequence key. A task's payload is a number that identifies its sequence.
 var sequencedType = pgqueue.Define("sequenced", pgqueue.TaskOptions[int]{})
 
 // handleSequenced records in chaos.ran the order in which tasks run, and whether another task of the same sequence was running. It commits

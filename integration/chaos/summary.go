@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// summary counts the faults and findings of one round, or of all.
+// summary counts the faults and findings of one round, or of several rounds added together.
 type summary struct {
 	seconds float64
 	broken  bool // a round ended early
@@ -86,7 +86,7 @@ func (s *summary) add(o summary) {
 // maxShown is how many findings are printed.
 const maxShown = 40
 
-// write prints the table, the findings and a one-line summary.
+// write prints a table of the counts, the first maxShown findings and a one-line summary.
 func (s summary) write(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(what string, n any, format string, args ...any) {

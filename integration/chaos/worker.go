@@ -35,14 +35,15 @@ type workerSpec struct {
 	Orders bool
 }
 
-// work is a task's payload, which scripts its handler.
+// work is a task's payload. It identifies the request that created the task, and tells the handler how to behave.
 type work struct {
-	// Window and Active are the keys. Request and Try identify the call that created the task.
+	// Window and Active are the task's window key and active key. Request numbers the request, and Try counts how often it had been resent.
+	// Try stays 0 if there is a window key.
 	Window  string `json:"w,omitempty"`
 	Active  string `json:"a,omitempty"`
 	Request int    `json:"r,omitempty"`
 	Try     int    `json:"t,omitempty"`
-	// Changed makes the payload differ from the first request with this window key, to provoke a conflict.
+	// Changed makes the payload differ from that of the first request with this window key, so that the enqueue is rejected as a conflict.
 	Changed bool `json:"x,omitempty"`
 
 	Milliseconds int  `json:"ms,omitempty"`

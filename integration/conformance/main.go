@@ -1,14 +1,15 @@
-// Command conformance is the Go worker of TestExampleConformance. To be tested, a worker in another language serves queue "default",
-// reads the same environment variables, prints "health ADDRESS" for its health endpoint and "stopping" on SIGTERM, and has the handlers
-// below and those of steps.go. Every payload is a JSON string.
+// Command conformance is the Go worker that TestExampleConformance tests. To pass the same test, a worker in another language must behave
+// like this one. It serves the queue "default" and reads the same environment variables. It prints "health ADDRESS" with the address of its
+// health endpoint, and "stopping" on SIGTERM. It has the handlers below and those of steps.go. Every payload is a JSON string.
 //
 //   - echo returns its payload.
-//   - end ends as its payload says: oversized (result), snooze, retry (after an hour), discard, panic or error.
+//   - end does what its payload says: "oversized" sets a result that is too large, "snooze" and "retry" postpone the task by an hour,
+//     "discard" discards it, and "panic" panics. Any other payload makes it return an error.
 //   - wait prints "started PAYLOAD", waits until it is stopped or the file $GATES/PAYLOAD exists, and prints "ended PAYLOAD".
-//   - write inserts an invoice and completes the task in one guarded transaction.
+//   - write calls Guard, inserts an invoice and completes the task, all in one transaction.
 //   - hang prints "started PAYLOAD" and ignores requests to stop.
 //   - fields returns the fields of its task under their SQL names, with times in Unix milliseconds.
-//   - count adds 1 to its progress, and fails unless that makes 2, which it returns.
+//   - count adds 1 to the task's saved progress, which starts at 0. If the sum is 2, it returns 2. Otherwise it fails.
 package main
 
 import (

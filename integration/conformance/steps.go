@@ -42,8 +42,8 @@ func failingStep(ctx context.Context, t *task, step, message string) error {
 	return err
 }
 
-// order uses each kind of step and wait. It deliberately mistakes the error with which Sleep suspends the task for a failure, and attempts
-// a refund step. The test checks that this step does not run.
+// order uses Step, StepTx, Sleep and both waits for signals. Sleep suspends the task by returning an error. order deliberately treats that
+// error as a failure, as a buggy handler might, and attempts a refund step. The test checks that this step does not run.
 func order(ctx context.Context, t *task) error {
 	if err := reserve(ctx, t, nil); err != nil {
 		return err
@@ -72,8 +72,8 @@ type declined struct{ Code int }
 
 func (declined) Error() string { return "declined" }
 
-// pay charges a card, which is declined unless the file $GATES/PAYLOAD exists. After a decline, it sends an invoice, sleeps, and ends as
-// its payload says.
+// pay charges a card, which is declined unless the file $GATES/PAYLOAD exists. After a decline, it sends an invoice and sleeps. Its payload
+// then selects the error to return. If the payload selects none, pay succeeds with the decline's code as its result.
 func pay(ctx context.Context, t *task) error {
 	_, cardErr := pgqueue.Step(ctx, t, "card", func(context.Context, string) (any, error) {
 		fmt.Println("card", t.Args)
@@ -105,8 +105,9 @@ func pay(ctx context.Context, t *task) error {
 	return t.SetResult(reason.Code)
 }
 
-// misuse makes the mistake that its payload selects. "twice" uses a step name twice, and "rollback" fails in a transactional step. Any
-// other payload ignores that a step's result cannot be stored: the result is too large for "huge", and otherwise has a NUL character.
+// misuse makes the mistake that its payload selects. "twice" uses a step name twice, and "rollback" fails in a transactional step. With any
+// other payload, a step returns a result that cannot be stored, and the handler ignores the step's error and continues. That result is too
+// large if the payload is "huge", and otherwise has a NUL character.
 func misuse(ctx context.Context, t *task) error {
 	result := "\x00"
 	switch t.Args {

@@ -50,7 +50,7 @@ type Spec struct {
 	Setup []string
 	// Sessions are real connections with an empty search_path.
 	Sessions []Session
-	// Orders to run; each is a subtest.
+	// Orders are the interleavings to run, each as a subtest.
 	Orders []Order
 	// Isolations lists the levels at which all orders run, once per level. A session that sets its own Isolation keeps that level.
 	Isolations []Isolation
@@ -65,19 +65,19 @@ type Session struct {
 	Name string
 	// Isolation becomes default_transaction_isolation of the session.
 	Isolation Isolation
-	// Settings are set for the session, like deadlock_timeout.
+	// Settings are PostgreSQL parameters for the session, such as deadlock_timeout.
 	Settings map[string]string
-	// Setup runs at the beginning, for example "begin".
+	// Setup has the statements that the session runs before any step, for example "begin".
 	Setup []string
 	Steps []Step
 }
 
-// Step is one statement, or a function if it needs several.
+// Step is one action of a session: an SQL statement or, if it needs several statements, a Go function.
 type Step struct {
 	Name string // unique in the whole Spec
 	SQL  string
 	Args []any
-	// Do runs instead of SQL. It gets the session's connection; an error's SQLSTATE counts like that of a statement.
+	// Do, if set, runs instead of SQL, on the session's connection. The SQLSTATE of the error that it returns is compared with At.Error.
 	Do func(ctx context.Context, conn *pgx.Conn) error
 }
 
@@ -99,16 +99,16 @@ type At struct {
 	Unblocks []string
 	// Error is the SQLSTATE that the step must fail with; empty means success.
 	Error string
-	// ErrorAt replaces Error at some levels; an empty string there means success.
+	// ErrorAt overrides Error at the given isolation levels. An empty string means that the step must succeed at that level.
 	ErrorAt map[Isolation]string
 	// Rows are the rows that SQL must return, as text with "|" between columns and "NULL" for NULL. Nil checks nothing.
 	Rows []string
-	// RowsAt replaces Rows at some levels.
+	// RowsAt overrides Rows at the given isolation levels.
 	RowsAt map[Isolation][]string
 	// Tag is the command tag that SQL must end with, like "UPDATE 0". Empty checks nothing.
 	Tag string
-	// Patience limits a lock wait that should end by itself, as through lock_timeout, in a step without Blocks. Zero means
-	// pgtest.WaitTimeout.
+	// Patience is how long a step without Blocks may wait for a lock before the test fails. It is for waits that the server ends, for
+	// example through lock_timeout. Zero means pgtest.WaitTimeout.
 	Patience time.Duration
 }
 
@@ -125,13 +125,13 @@ type State struct {
 	DB *pgtest.DB
 	// Conn is a connection outside of the sessions.
 	Conn *pgx.Conn
-	// Isolation is the level of this run, Default when the Spec names none.
+	// Isolation is the isolation level of this run. It is Default if Spec.Isolations is empty.
 	Isolation Isolation
 	// Results of the steps by name.
 	Results map[string]Result
 }
 
-// Run runs all orders at all levels as parallel subtests.
+// Run runs each of the spec's orders at each of its isolation levels, as parallel subtests.
 func Run(t *testing.T, spec Spec) {
 	t.Helper()
 	if err := spec.check(); err != nil {

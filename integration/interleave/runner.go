@@ -27,14 +27,14 @@ type runner struct {
 	pending []*pending // blocked steps, in the order of their start
 }
 
-// pending is a step that was started and has not been checked.
+// pending is a step that has been started, and whose result has not been checked yet.
 type pending struct {
 	at     At
 	conn   *pgx.Conn
 	result chan Result
 }
 
-// RunOrder runs one order of a spec in a database of its own. Run is what most tests want.
+// RunOrder runs one order of a spec at one isolation level, in a database of its own. Most tests should call Run instead.
 func RunOrder(t testing.TB, spec Spec, order Order, level Isolation) {
 	t.Helper()
 	db := pgtest.New(t, spec.Database...)
@@ -145,7 +145,8 @@ func perform(ctx context.Context, conn *pgx.Conn, step Step) Result {
 	return result
 }
 
-// query reads rows in the server's text format, so that it works for every type.
+// query runs the step's SQL, and returns its rows in the format of At.Rows and its command tag. It requests the server's text format, so
+// that it works for columns of every type.
 func query(ctx context.Context, conn *pgx.Conn, step Step) ([]string, string, error) {
 	rows, err := conn.Query(ctx, step.SQL, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, step.Args...)...)
 	if err != nil {
@@ -167,7 +168,7 @@ func query(ctx context.Context, conn *pgx.Conn, step Step) ([]string, string, er
 	return texts, rows.CommandTag().String(), rows.Err()
 }
 
-// awaitBlocked returns when the step waits for a lock.
+// awaitBlocked waits until the step is blocked on a lock. It fails the test if the step finishes instead, or after pgtest.WaitTimeout.
 func (r *runner) awaitBlocked(p *pending) {
 	r.t.Helper()
 	for deadline := time.Now().Add(pgtest.WaitTimeout); ; {
@@ -186,8 +187,8 @@ func (r *runner) awaitBlocked(p *pending) {
 	}
 }
 
-// awaitDone waits until the step has finished, and checks its result. It tolerates a lock wait for the step's Patience. No other step runs
-// meanwhile, so only the server can end that wait, through the deadlock detector or lock_timeout.
+// awaitDone waits until the step has finished, and checks its result. It fails the test if the step waits for a lock for longer than its
+// At.Patience. No other step runs meanwhile, so only the server can end such a wait, through the deadlock detector or lock_timeout.
 func (r *runner) awaitDone(p *pending) {
 	r.t.Helper()
 	patience := p.at.Patience
@@ -217,7 +218,8 @@ func (r *runner) awaitDone(p *pending) {
 	}
 }
 
-// awaitUnblocked waits for a blocked step to finish after the step named by has unblocked it.
+// awaitUnblocked waits for a blocked step to finish, and checks its result. The parameter by names the step that should have unblocked it,
+// for the failure message.
 func (r *runner) awaitUnblocked(p *pending, by string) {
 	r.t.Helper()
 	timer := time.NewTimer(pgtest.WaitTimeout)
@@ -245,7 +247,8 @@ func (r *runner) forget(p *pending) {
 	r.pending = slices.DeleteFunc(r.pending, func(other *pending) bool { return other == p })
 }
 
-// finish compares a result with the order's expectation. A mismatch is fatal, because later steps would only add noise.
+// finish removes a step from r.pending, records its result, and compares that with what the order expects. A mismatch ends the test,
+// because the failures of later steps would only be consequences.
 func (r *runner) finish(p *pending, result Result) {
 	r.t.Helper()
 	r.forget(p)

@@ -1,6 +1,6 @@
 package mutation
 
-// expiry lists mutations of the enforcement of a task's expiry.
+// expiry lists mutations of the code that enforces a task's expiry time.
 var expiry = []Mutation{
 	{
 		Name:  "start at the instant of expiry",

@@ -1,6 +1,6 @@
 package mutation
 
-// failureTasks lists mutations of failure tasks and of how superseded tasks fail.
+// failureTasks lists mutations of failure tasks, and of the backoff that a LATEST follower inherits from the failed task that it replaces.
 var failureTasks = []Mutation{
 	{
 		Name:  "late success after a failure task",

@@ -42,7 +42,8 @@ func FromEnv(ctx context.Context, conn *pgx.Conn) error {
 	return fmt.Errorf("%s: there is no mutation %q", Env, name)
 }
 
-// ApplyError starts the error message for a mutation that no longer matches the functions.
+// ApplyError is the start of the error message when a mutation cannot be applied, for example because the text that it replaces is no
+// longer in the function.
 const ApplyError = "mutation not applied"
 
 func (m Mutation) apply(ctx context.Context, conn *pgx.Conn) error {

@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// blockedOnNode is Look's query on Citus, where lock waits happen on other nodes. citus_lock_waits identifies the waiting and the blocking
-// session by global PID, whose last ten digits are the session's process ID on the coordinator.
+// blockedOnNode is the query that the function Look runs on Citus, where a session's lock waits can happen on other nodes. citus_lock_waits
+// identifies the waiting and the blocking session by global PID, whose last ten digits are the session's process ID on the coordinator.
 const blockedOnNode = `
 	select true, coalesce(b.pids <> '{}', false), b.pids, coalesce(a.state, '')
 	from pg_catalog.pg_stat_activity a

@@ -29,7 +29,7 @@ const (
 	dataMount = "/pgqueue-test"
 	port      = "5432/tcp"
 
-	// responseTimeout limits the wait for a daemon or a published port that accepts connections but does not respond.
+	// responseTimeout limits the wait for a Docker daemon, or a container's published port, that accepts connections but does not respond.
 	responseTimeout = 5 * time.Second
 	startTimeout    = 5 * time.Minute // an image that ImageEnv names may have to be pulled
 
@@ -41,7 +41,8 @@ type docker struct{ *client.Client }
 
 func connectDocker(ctx context.Context) (d docker, err error) {
 	log.SetDefault(log.NewNoopLogger())
-	// Disable Ryuk, testcontainers' cleanup container. It would be another image to pull, and tether already gets our container removed.
+	// Disable Ryuk, testcontainers' cleanup container. It would be another image to pull, and it is not needed: the watchdog that
+	// docker.tether starts stops our container when this process exits, and Docker then removes it.
 	if os.Getenv(ryukEnv) == "" {
 		if err := os.Setenv(ryukEnv, "true"); err != nil {
 			return docker{}, err
@@ -162,7 +163,8 @@ func publishedAt(ctx context.Context) (host string, binding network.PortBinding,
 func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult, error) {
 	watchdog, err := d.ExecCreate(ctx, id, client.ExecCreateOptions{
 		AttachStdin: true, AttachStdout: true,
-		// Repeat the signal, because process 1 ignores it until the entry point has started the server.
+		// cat returns when stdin closes. Then send SIGQUIT to process 1 repeatedly, because that process ignores the signal until the
+		// image's entry point has started the server.
 		Cmd: []string{"sh", "-c", "cat; while kill -QUIT 1; do sleep 1; done"},
 	})
 	if err != nil {
@@ -171,7 +173,8 @@ func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult,
 	return d.ExecAttach(ctx, watchdog.ID, client.ExecAttachOptions{})
 }
 
-// reachable fails if the daemon publishes ports where this process cannot connect, as it may when the tests themselves run in a container.
+// reachable checks that this process can connect to the container's server at url. That can fail although the server is ready, for example
+// if the tests themselves run in a container and cannot reach the ports that Docker publishes.
 func reachable(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()

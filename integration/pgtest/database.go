@@ -27,7 +27,7 @@ type Option struct{ isolation string }
 // WithIsolation sets default_transaction_isolation for all sessions on the database. It overrides PGQUEUE_TEST_ISOLATION.
 func WithIsolation(level string) Option { return Option{isolation: level} }
 
-// New creates a database with the schema of Options.Migrate.
+// New creates a database for one test, as a copy of the template that Options.Migrate has prepared.
 func New(t testing.TB, options ...Option) *DB {
 	t.Helper()
 	return configureDB(t, pgqueuetest.URL(t), options)
@@ -100,7 +100,8 @@ func ExecMode(mode pgx.QueryExecMode) ConnOption {
 	return func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode }
 }
 
-// Configure changes settings that have no option of their own. Conn uses only ConnConfig.
+// Configure returns an option that calls change, for settings that have no option of their own. DB.Conn ignores changes outside the field
+// ConnConfig.
 func Configure(change func(*pgxpool.Config)) ConnOption { return change }
 
 // config returns the connection settings for the database. pooler is the URL of a pooler to connect through, or "" to connect directly. The

@@ -1,6 +1,6 @@
 // Package pgtest extends package pgqueuetest for this repository's tests, with more kinds of servers and settings.
 //
-// Each test binary prints which server it uses. That is the first of these:
+// Each test binary prints which server it uses. It takes the first of these that is configured or available:
 //
 //  1. PGQUEUE_TEST_CITUS_URL: a database on the coordinator of a Citus cluster. Each test gets a database on every node, with the
 //     tables distributed.
@@ -11,7 +11,8 @@
 //  6. A container of postgres:N, if a Docker daemon answers and already has that image. N is the major version of the local binaries.
 //  7. A temporary server, started from the local binaries.
 //
-// A server that a variable names must work: only 6 falls back. These variables change the databases and connections:
+// If a server that a variable selects does not work, the tests fail. Only choice 6 falls back to the next one. The following variables
+// change the databases and connections:
 //
 //   - PGQUEUE_TEST_ISOLATION: default_transaction_isolation of every database.
 //   - PGQUEUE_TEST_EXEC_MODE: pgx's default_query_exec_mode of all pools and connections made here.
@@ -46,7 +47,7 @@ const (
 const (
 	// WaitTimeout is the timeout for anything that takes milliseconds on an idle machine.
 	WaitTimeout = time.Minute
-	// StatementTimeout is a statement_timeout for sessions that nothing else would end.
+	// StatementTimeout is a value for statement_timeout, so that a hanging statement fails before the whole test binary times out.
 	StatementTimeout = "5min"
 )
 

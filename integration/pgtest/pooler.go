@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// poolerSettings are the settings that the pooler applies to its server connections. It rejects a client that sends settings at startup,
-// even these, so dropDefaults removes them from the client's parameters.
+// poolerSettings are the settings that the pooler applies to its server connections. The pooler rejects a client that sends them at
+// startup, even with the same values, so dropDefaults removes them from the client's parameters.
 var poolerSettings = map[string]string{
 	"search_path": "", "default_transaction_isolation": "read committed", "statement_timeout": StatementTimeout,
 }

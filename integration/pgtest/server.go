@@ -19,7 +19,7 @@ import (
 type server struct {
 	name      string
 	url       string       // empty for a local server, which pgqueuetest starts
-	stop      func() error // nil unless this package started it
+	stop      func() error // stops the server; nil unless this package started it
 	citus     bool
 	automatic bool // no environment variable chose this server
 }
@@ -27,7 +27,8 @@ type server struct {
 // chosen is the server of this test binary.
 var chosen server
 
-// chooseServer implements the order of precedence in the package's documentation.
+// chooseServer selects the server for the tests, in the order of precedence that the package's documentation lists. It starts the server if
+// that is a container or a temporary Citus cluster.
 func chooseServer(ctx context.Context) (server, error) {
 	if url := os.Getenv(CitusURLEnv); url != "" {
 		return server{name: "the Citus cluster at " + CitusURLEnv, url: url, citus: true}, nil
@@ -45,7 +46,8 @@ func chooseServer(ctx context.Context) (server, error) {
 		}
 		return s, nil
 	}
-	// Tests need local binaries even with a container, to run psql and start their own servers. Fail once here rather than in each of them.
+	// Tests need local PostgreSQL binaries even with a container, to run psql and start their own servers. If the binaries are missing,
+	// fail once here rather than in each such test.
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
 		return server{}, err
@@ -54,7 +56,8 @@ func chooseServer(ctx context.Context) (server, error) {
 	if os.Getenv("PGBIN") != "" {
 		return local, nil
 	}
-	// Use the local binaries' major version, because pg_dump rejects a newer server, and an older server rejects some of its output.
+	// Use an image with the same major version as the local binaries, because the local pg_dump rejects a newer server, and an older server
+	// cannot restore all of its dumps.
 	s, err := startIfPresent(ctx, fmt.Sprintf("postgres:%d", programs.Major))
 	if err != nil {
 		s = local
@@ -81,7 +84,7 @@ func (s server) announce() error {
 	if !s.automatic || testing.Verbose() || term.IsTerminal(int(os.Stderr.Fd())) {
 		return nil
 	}
-	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil { // CI has none
+	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil { // there is no terminal in CI
 		fmt.Fprintln(terminal, line)
 		return terminal.Close()
 	}

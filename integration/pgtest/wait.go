@@ -23,14 +23,15 @@ type Querier interface {
 type Backend struct {
 	Exists    bool
 	Blocked   bool     // waits for a lock that another session holds or is queued for
-	BlockedBy []uint32 // process ids
+	BlockedBy []uint32 // process IDs of the blocking sessions
 	State     string   // as in pg_stat_activity
 }
 
 // Idle reports whether the session is waiting for its client, inside or outside a transaction.
 func (b Backend) Idle() bool { return strings.HasPrefix(b.State, "idle") }
 
-// Look reads a session's state. It first clears the statistics snapshot, which would otherwise stay fixed within a transaction.
+// Look returns the state of the session with process ID pid, or a zero Backend if there is none. It first clears the statistics snapshot,
+// because pg_stat_activity would otherwise not change within a transaction.
 func Look(ctx context.Context, q Querier, pid uint32) (Backend, error) {
 	rows, err := q.Query(ctx, "select pg_catalog.pg_stat_clear_snapshot()::text", pgx.QueryExecModeExec)
 	if err != nil {

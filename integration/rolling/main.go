@@ -1,5 +1,5 @@
-// Command rolling is the application in the rolling upgrade test, which builds it against each release and the working tree.
-// It produces or works until its standard input closes, and prints one event per line.
+// Command rolling is the application in the rolling upgrade test, which builds it against each release and the working tree. It runs as a
+// producer or as a worker until its standard input closes, and prints one event per line.
 package main
 
 import (
@@ -89,7 +89,7 @@ func report(receipt pgqueue.Receipt, err error) error {
 	return err
 }
 
-// features returns one producer for each way to enqueue.
+// features returns one function for each way to enqueue, by name. Each function is called repeatedly, and n counts its calls from 0.
 func features(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) map[string]func(n int) error {
 	one := func(r pgqueue.Request) error { return report(client.Enqueue(ctx, r)) }
 	many := func(requests ...pgqueue.Request) error {

@@ -1,5 +1,6 @@
-// Package scenario has example calls of every public function, and the tasks that they act on. Tests that check a rule for all
-// functions take their cases from it. The functions come from the catalog, so one without a scenario fails those tests.
+// Package scenario has example calls of every public SQL function, and the tasks that they act on. Tests that check a rule for all
+// functions take their cases from it. The list of functions is read from the database's catalog, so those tests fail if a function has no
+// example call.
 package scenario
 
 import (
@@ -14,13 +15,14 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Fixture creates the schema scenario. Its function fixture(namespace, tuned) fills a namespace and returns [Names].
+// Fixture is an SQL script that creates the schema "scenario". That schema's function fixture(namespace, tuned) fills a namespace with
+// tasks and leases, and returns their [Names] as JSON. For the argument tuned, see [Scenario.Tuned].
 //
 //go:embed fixture.sql
 var Fixture string
 
-// arguments has, for each public function, the argument list of each example call. {name} is a placeholder for one of the [Names]. All
-// appends a namespace argument if the function takes one and the list does not set it.
+// arguments has, for each public function, the argument list of each example call. {name} is a placeholder for one of the [Names]. The
+// function [All] appends a namespace argument if the SQL function takes one and the list does not set it.
 var arguments = map[string][]string{
 	"enqueue": {
 		`'t', queue => 'shared'`,
@@ -208,8 +210,8 @@ var arguments = map[string][]string{
 	"schema_version":   {``},
 }
 
-// alsoTuned lists the functions that behave differently with fairness weights or a retention of 0, and so also get scenarios with Tuned
-// set.
+// alsoTuned lists the functions that behave differently with fairness weights or a retention of 0. Each of their calls becomes two
+// scenarios, one with and one without Scenario.Tuned.
 var alsoTuned = []string{"claim", "complete", "complete_many"}
 
 // Scenario is one call of a function.

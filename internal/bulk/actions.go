@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Tasks per call. A call holds its tasks' locks until it commits, and claims skip those tasks meanwhile.
+// The number of tasks per database call. It is limited because a call locks its tasks until it commits, and claims skip them meanwhile.
 const (
 	runNowChunkSize = 500
 	repairChunkSize = 1000
@@ -25,7 +25,7 @@ func failingStates() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying)
 }
 
-// idleStatuses returns the statuses of tasks that are not running, but can still run.
+// idleStatuses returns the statuses of tasks that are not running, but can still run, if necessary after an operator's retry.
 func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }
@@ -55,7 +55,7 @@ func Retry(options pgqueue.RetryOptions) Action {
 	}}
 }
 
-// RunNow ends the backoff or delay of tasks. Their new due times are distributed evenly over the next spread, oldest task first.
+// RunNow ends the backoff or delay of tasks. Their new due times are distributed evenly between now and now plus spread, oldest task first.
 func RunNow(spread time.Duration) Action {
 	return Action{
 		From: statuses(pgqueue.Ready), Default: statuses(states.Retrying),
@@ -97,7 +97,7 @@ func runNowResult(r pgqueue.RunNowResult) Result {
 	return result
 }
 
-// Discard marks tasks DISCARDED. It also accepts a DISCARDED task that halts its sequence.
+// Discard marks tasks DISCARDED. It also accepts a task that is already DISCARDED but halts its sequence, so that the sequence continues.
 func Discard() Action {
 	from := statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost)
 	return Action{From: from, Default: from, plan: func(ctx context.Context, p *Plan) error {
@@ -148,8 +148,9 @@ func Change(change pgqueue.TaskChange) Action {
 	})
 }
 
-// repair builds an action that passes the tasks to do in chunks. from are the statuses that it accepts, and unchanged is the Reason
-// reported for a task that needs no change. do must validate its arguments even for an empty list of tasks, which is how Check calls it.
+// repair builds an action that calls the function do with one chunk of tasks at a time. from lists the statuses that the action accepts,
+// and unchanged is the Reason reported for a task that needs no change. Action.Check calls do with no tasks, so do must validate its other
+// arguments even then.
 func repair(
 	from []pgqueue.TaskStatus, unchanged string, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error),
 ) Action {
@@ -196,7 +197,8 @@ func Copy(options pgqueue.CopyOptions) Action {
 		if options.Options == nil {
 			return nil
 		}
-		// copy_task validates its arguments before it looks for the task, and no task has the zero ID.
+		// Validate the options without copying anything: copy_task checks its arguments before it looks for the task, and no task has the
+		// zero ID. So ErrUnknownTask means that the options are valid.
 		if _, err := c.CopyTask(ctx, pgqueue.TaskID{}, options); !errors.Is(err, pgqueue.ErrUnknownTask) {
 			return err
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// interruptGrace is how long calls in flight may take after an interruption. They are not cancelled immediately, because a cancelled call
-// may still commit, and its tasks would be missing from the totals.
+// interruptGrace is how long database calls in flight may continue after the context of Apply has ended, for example on Ctrl-C. They are
+// not canceled immediately, because a canceled call may still commit, and its tasks would be missing from the totals.
 const interruptGrace = 10 * time.Second
 
 // Options control [Plan.Apply].
@@ -38,7 +38,8 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	}
 	r := &run{plan: p, options: o}
 	for _, round := range p.rounds {
-		// Retry locked tasks once at the end of the round: the lock usually belongs to a claim, and is gone by then.
+		// Tasks that were skipped because another transaction had locked them get a second try at the end of the round. The lock usually
+		// belongs to a claim, and is gone by then.
 		locked := r.pass(ctx, calls, round, true)
 		r.pass(ctx, calls, locked, false)
 	}
@@ -55,8 +56,9 @@ type run struct {
 	err    error // the first error, after which no further call starts
 }
 
-// pass processes tasks until ctx ends. The database calls use the context calls, which outlasts ctx by interruptGrace. With deferLocked, it
-// returns the tasks that were skipped because another transaction had locked them, instead of reporting them.
+// pass applies the action to ids, chunk by chunk, and reports each result. It stops early after an error or when ctx ends. The parameter
+// calls is the context for the database calls, and outlasts ctx by interruptGrace. With deferLocked, pass returns the tasks that were
+// skipped because another transaction had locked them, instead of reporting them.
 func (r *run) pass(ctx, calls context.Context, ids []pgqueue.TaskID, deferLocked bool) (locked []pgqueue.TaskID) {
 	slots := make(chan struct{}, max(r.options.Concurrency, 1))
 	var running sync.WaitGroup
@@ -91,7 +93,7 @@ func (r *run) stopped(ctx context.Context) bool {
 	return r.err != nil
 }
 
-// report counts a result and passes it to OnResult. It requires r.mu.
+// report adds a result to the totals and passes it to OnResult. The caller must hold r.mu.
 func (r *run) report(result Result) {
 	r.totals.Add(result)
 	if r.options.OnResult != nil {
@@ -114,8 +116,8 @@ func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	}
 }
 
-// inChunks makes the plan pass the tasks to a set-based call, oldest first. One call runs at a time, which leaves the server's other cores
-// to the workers.
+// inChunks makes the plan call do with up to size tasks at a time, oldest first. The calls run one after another, so that the action uses
+// only one of the database server's cores and leaves the others for the workers' queries.
 func (p *Plan) inChunks(size int, do func(context.Context, []pgqueue.TaskID) ([]Result, error)) {
 	p.rounds, p.chunkSize, p.ordered, p.do = [][]pgqueue.TaskID{oldestFirst(p.ids)}, size, true, do
 }

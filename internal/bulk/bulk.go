@@ -14,19 +14,21 @@ import (
 type Action struct {
 	// From are the statuses that the action accepts.
 	From []pgqueue.TaskStatus
-	// Default are the states that a filter without states selects.
+	// Default are the states to select if the operator's filter names none.
 	Default []pgqueue.TaskStatus
 
-	// awaited restricts a filter that names no states to the tasks that wait for this signal. "*" means any signal, and "" no restriction.
+	// awaited is the default for a filter's AwaitedSignal, and applies only if the filter names no states. It selects the tasks that wait
+	// for the signal with this name. "*" means any signal, and "" no restriction.
 	awaited string
 	// check validates the action's arguments. It is optional.
 	check func(context.Context, *pgqueue.Client) error
-	// plan sets Plan.do, and any other fields whose defaults do not fit. It changes no task.
+	// plan completes a new Plan for this action: it sets Plan.do, and may override the defaults that Prepare gave the other fields. It
+	// changes no task.
 	plan func(context.Context, *Plan) error
 }
 
-// Narrow restricts a filter to the tasks that the action applies to. If none of the filter's states fits, the result has no Statuses and
-// must not be searched.
+// Narrow restricts a filter to the tasks that the action applies to. If the action accepts none of the filter's states, the result has no
+// Statuses. Do not search with such a filter, because it would match tasks in every state.
 func (a Action) Narrow(filter pgqueue.TaskFilter) pgqueue.TaskFilter {
 	if len(filter.Statuses) == 0 {
 		filter.Statuses = a.Default
@@ -48,7 +50,8 @@ func (a Action) Check(ctx context.Context, c *pgqueue.Client) error {
 
 // Warnings count the tasks that the operator should be warned about before confirming an action.
 type Warnings struct {
-	// Superseded, Dependent, Compensated, Withdrawn and Expired concern a retry; see retry.Plan.
+	// Superseded, Dependent, Compensated, Withdrawn and Expired are set only by the action Retry, which copies them from the fields of
+	// retry.Plan with the same names. They are documented there.
 	Superseded, Dependent, Compensated, Withdrawn, Expired int
 	// FailureTasks counts the failure tasks (see TaskOptions.OnFailure) that the action would cancel or discard.
 	FailureTasks int
@@ -64,7 +67,7 @@ type Plan struct {
 
 	// rounds divides ids into lists that are processed one after another. Each list must be finished before the next starts.
 	rounds [][]pgqueue.TaskID
-	// do processes up to chunkSize tasks. After an error, it returns the results of those that it has processed.
+	// do applies the action to up to chunkSize tasks. If it fails partway, it returns the results so far together with the error.
 	do        func(context.Context, []pgqueue.TaskID) ([]Result, error)
 	chunkSize int
 	// ordered keeps chunks from running concurrently.
@@ -73,7 +76,7 @@ type Plan struct {
 	accepts func(context.Context, pgqueue.TaskSummary) (bool, error)
 }
 
-// Prepare reads what the action needs to know about the tasks. It changes nothing.
+// Prepare returns the plan for applying an action to the tasks with these IDs. It may read the tasks, but changes nothing.
 func Prepare(ctx context.Context, c *pgqueue.Client, a Action, ids []pgqueue.TaskID) (*Plan, error) {
 	p := &Plan{
 		action: a, client: c, ids: ids, rounds: [][]pgqueue.TaskID{ids}, chunkSize: 1,
@@ -89,11 +92,12 @@ func Prepare(ctx context.Context, c *pgqueue.Client, a Action, ids []pgqueue.Tas
 
 // Preview describes the tasks of a plan.
 type Preview struct {
-	// Unfit tasks are in a state that the action does not accept, or would be rejected for a known reason. Missing ones do not exist.
+	// Fit counts the tasks that the action is expected to accept. Unfit counts those that are in a state that it does not accept, or would
+	// be rejected for another known reason. Missing counts the IDs for which no task exists.
 	Fit, Unfit, Missing int
-	// FitExamples and UnfitExamples are the first of each, in the order of the plan's IDs.
+	// FitExamples and UnfitExamples are the first few tasks counted in Fit and in Unfit, in the order of the plan's IDs.
 	FitExamples, UnfitExamples []pgqueue.TaskSummary
-	// Counts has the fit tasks by type and status.
+	// Counts breaks Fit down by task type and status.
 	Counts map[string]map[pgqueue.TaskStatus]int64
 }
 

@@ -11,11 +11,12 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// exportPageSize is small because a payload can be 1 MiB.
+// exportPageSize is the number of tasks that Export reads per call. It is small because each payload can be 1 MiB.
 const exportPageSize = 100
 
-// Export writes one line of JSON per task, in the format of pgqueue enqueue --ndjson, and returns how many. It writes them in exportOrder,
-// and omits tasks that no longer exist. Each write to w consists of whole lines. progress may be nil.
+// Export writes one line of JSON per task, in the format that "pgqueue enqueue --ndjson" reads, and returns the number of lines. It sorts
+// the tasks with exportOrder, and omits those that no longer exist. Each write to w consists of whole lines. progress, if not nil, is
+// called with the number of tasks written so far.
 func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.Writer, progress func(done int)) (written int, err error) {
 	if ids, err = exportOrder(ctx, c, ids); err != nil {
 		return 0, err
@@ -43,8 +44,9 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.W
 	return written, nil
 }
 
-// exportOrder sorts tasks oldest first, except that those of one sequence follow its order, which an import must keep. IDs do not have that
-// order if they are from one millisecond, or if a copy has taken the place of its original.
+// exportOrder returns the IDs oldest first, except that the tasks of each sequence are in sequence order, so that importing them recreates
+// that order. Sorting by ID is not enough for this: IDs from the same millisecond are unordered, and a copy that has taken its original's
+// position in a sequence has a newer ID than the tasks after it.
 func exportOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.TaskID, error) {
 	ids = oldestFirst(ids)
 	positions, err := c.SequencePositions(ctx, ids)

@@ -14,12 +14,13 @@ const (
 	summaryPageSize = 1000
 )
 
-// Page is one step of a search. It can be empty, because each step scans a bounded number of tasks.
+// Page is the result of one database call of a search. It can have no IDs although later pages do, because each call scans a bounded number
+// of tasks.
 type Page struct {
 	IDs []pgqueue.TaskID
 	// Total is the number of tasks found so far.
 	Total int
-	// Next is the task that the search has reached, or nil if no older task can match.
+	// Next is the cursor from which the search continues with older tasks, or nil if no older task can match.
 	Next *pgqueue.TaskID
 }
 
@@ -42,7 +43,7 @@ func Search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, l
 	return nil
 }
 
-// Find collects the results of [Search]. progress may be nil.
+// Find runs [Search] and returns the IDs from all its pages. progress, if not nil, is called with each page.
 func Find(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, progress func(Page)) (ids []pgqueue.TaskID, err error) {
 	err = Search(ctx, c, filter, limit, func(page Page) error {
 		ids = append(ids, page.IDs...)

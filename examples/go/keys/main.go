@@ -39,8 +39,8 @@ func main() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		// Decoding into an any turns numbers into float64: 1.0 becomes 1, and 12345678901234567890 loses digits. Such a payload gets a
-		// different key. To preserve numbers, use your own types, json.Number or json.RawMessage.
+		// Decoding into a variable of type any turns numbers into float64: 1.0 becomes 1, and 12345678901234567890 loses digits. A payload
+		// that changes in this way gets a different key. To preserve numbers, use your own types, json.Number or json.RawMessage.
 		var value any
 		if err := json.Unmarshal([]byte(v.Payload), &value); err != nil {
 			log.Fatal(err)

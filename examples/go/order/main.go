@@ -62,11 +62,12 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	for _, parcel := range parcels {
 		log.Printf("shipping %s", parcel.Result)
 	}
-	// The parent ships, because children can outlive a parent that has been refunded.
+	// Ship here rather than in the child tasks, because a child may still run after this task has failed and the order has been refunded.
 	return write(ctx, task, "ship", "update shop_reservation set state = 'shipped' where order_id = $1")
 }
 
-// refund runs when fulfill has ended without success, even if its worker was killed.
+// refund handles the failure task of an order. It runs when fulfill has ended without success, even if the worker that ran fulfill was
+// killed.
 func refund(ctx context.Context, task *pgqueue.Task[order]) error {
 	failure, err := task.Failure(ctx)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Command produce places an order and enqueues its invoice in one transaction: both or neither.
+// Command produce places an order and enqueues its invoice in one transaction, so that both are committed or neither is.
 //
 // Usage: produce ORDER_ID REQUEST_ID, with DATABASE_URL in the environment.
 package main

@@ -32,7 +32,7 @@ func main() {
 	pgqueue.Handle(worker, sendReminder, remind)
 	http.HandleFunc("POST /orders", s.placeOrder)
 	http.Handle("GET /healthz", worker.HealthHandler())
-	http.Handle("/queue/", http.StripPrefix("/queue", pgqueueui.New(client, pgqueueui.Options{}))) // put your sign-in around it
+	http.Handle("/queue/", http.StripPrefix("/queue", pgqueueui.New(client, pgqueueui.Options{}))) // add your authentication
 	go func() { check(http.ListenAndServe(cmp.Or(os.Getenv("ADDRESS"), "127.0.0.1:8080"), nil)) }()
 	check(worker.Run(ctx))
 }
@@ -48,7 +48,7 @@ type service struct {
 	queue *pgqueue.Client
 }
 
-// placeOrder stores an order and enqueues its invoice in one transaction: both or neither.
+// placeOrder stores an order and enqueues its invoice in one transaction, so that both are committed or neither is.
 func (s service) placeOrder(w http.ResponseWriter, r *http.Request) {
 	var order Order
 	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {

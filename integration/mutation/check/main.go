@@ -1,4 +1,5 @@
-// Command check applies each mutation in turn and runs the tests that should detect it. It fails if a mutation survives.
+// Command check applies each mutation (a deliberate bug in an SQL function) in turn, and runs the tests that should detect it. It fails if
+// those tests still pass with any of the mutations.
 //
 //	go run ./integration/mutation/check [NAME...]
 package main
@@ -142,7 +143,7 @@ func (r result) problem() error {
 
 var (
 	started = regexp.MustCompile(`(?m)^=== RUN   (Test\w+)$`)
-	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // the second form matches the tests listed after a timeout
+	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // a failed test, or one still running at a timeout
 )
 
 func runTests(ctx context.Context, s *server, tests, name, pattern string) result {
