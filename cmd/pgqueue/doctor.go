@@ -114,7 +114,7 @@ func (a *app) printFindingsJSON(findings []pgqueue.Finding) error {
 
 // printFindings prints one line for each check that passed, then the problems with their remedies.
 func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
-	const maxPerCheck = 3 // findings shown per check, which may have one for each of thousands of namespaces
+	const maxPerCheck = 3 // maximum problems shown per check; a check may report one for each of thousands of namespaces
 	width := a.readingWidth()
 	counts := map[pgqueue.Severity]int64{}
 	ofCheck := map[string]int{}
@@ -152,21 +152,23 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 // simpleName matches a name that needs no escaping in a shell or in SQL.
 const simpleName = `([\w.:-]+)`
 
-// resourceKey matches a resource key in an SQL string literal. It captures the quotes too, because a class such as 'tenant:*' also needs
-// them in a shell.
+// resourceKey matches a resource key in an SQL string literal. It captures the quotes too, because a key with a wildcard, such as
+// 'tenant:*', must also be quoted in a shell.
 const resourceKey = `('[\w.:*-]+')`
 
-// Patterns for the two parts of the remedy that moves tasks to another queue.
+// Patterns for the SQL that a finding suggests for moving tasks to another queue. findInQueue matches the part that selects the tasks and
+// captures their current queue. changeQueue matches the part that moves them and captures the new queue.
 const (
 	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simpleName + "', "
 	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simpleName + "'[^`]*`"
 )
 
-// remedyMentions maps the SQL functions that a remedy names in prose to their commands.
+// remedyMentions replaces the SQL functions that a finding's remedy mentions in plain text, outside backticks, with CLI commands.
 var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command. In a command, put a positional
-// argument that can start with a dash directly after the command's name, where dashedArgument looks for it.
+// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command. If a command has a positional
+// argument whose value might start with a dash, that argument must be $1 and come right after the command's name. Only then does cliRemedy
+// keep it from being read as a flag (see dashedArgument).
 var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string
@@ -217,7 +219,8 @@ var (
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 
-// escapeUnsafeInSQL escapes the unsafeRunes in a string literal from quote_literal, without changing the literal's value.
+// escapeUnsafeInSQL makes an SQL string literal from quote_literal safe to print. If the literal has characters that unsafeRunes matches,
+// it is rewritten as an E'...' literal with \u escapes, which has the same value.
 func escapeUnsafeInSQL(literal string) string {
 	if !unsafeRunes.MatchString(literal) {
 		return literal

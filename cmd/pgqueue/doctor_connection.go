@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// The checks in this file depend on the client's side of the connection, so pgqueue.diagnose cannot make them.
+// The checks in this file need facts that only the client has, such as its clock, so the SQL function pgqueue.diagnose cannot run them.
 
 const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 

@@ -202,7 +202,8 @@ type enqueueOut struct {
 	Queue       string                 `json:"queue,omitempty"`
 	RunAfter    *time.Time             `json:"run_after,omitempty"`
 	Error       *problem               `json:"error,omitempty"`
-	// Set for a conflict: the window key's task, and the holder of the active key.
+	// These are set only if the request was rejected with a conflict. ConflictID is the task that the request's window key belongs to.
+	// HolderID is the task that holds its active key, if the error names one.
 	ConflictID *pgqueue.TaskID `json:"conflict_id,omitempty"`
 	HolderID   *pgqueue.TaskID `json:"holder_id,omitempty"`
 }
@@ -217,8 +218,8 @@ func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 	})
 }
 
-// enqueue enqueues a request, and tries up to 10 times if it gets ErrRace. It does not retry a request with NoWait, whose sender prefers
-// that error to waiting.
+// enqueue enqueues a request, making up to 10 attempts while the error is ErrRace. It does not retry a request with NoWait, because that
+// option asks for an immediate error instead of a wait.
 func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request) (pgqueue.Receipt, error) {
 	const tries = 10
 	for try := 1; ; try++ {

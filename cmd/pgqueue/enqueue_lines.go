@@ -56,7 +56,7 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	})
 }
 
-// abortedBatch is an error that aborted a batch, with a summary of the lines before it.
+// abortedBatch is the error that stopped the enqueueing of a file at the given line. summary has the counts for the earlier lines.
 type abortedBatch struct {
 	line    int
 	summary string
@@ -100,7 +100,7 @@ func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
 			return nil
 		}
 		if record.Item > 0 {
-			b.progress.setTotal(0) // the whole file is already read, so bytes do not measure progress
+			b.progress.setTotal(0) // a JSON array is read in full before its first item, so bytes read do not show progress
 		}
 		b.progress.show(b.counts(), counted.bytes)
 	}

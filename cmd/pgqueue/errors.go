@@ -39,7 +39,7 @@ var errSilent = errors.New("reported already")
 func (a *app) report(command string, err error) int {
 	var usage usageError
 	if !errors.As(err, &usage) && !a.argsValidated {
-		usage = usageError{err.Error()} // it failed before prepare ran, so this is one of cobra's untyped argument errors
+		usage = usageError{err.Error()} // an error before a.prepare has run comes from cobra's checks of the command line
 		err = usage
 	}
 	if !errors.Is(err, errSilent) {
@@ -91,7 +91,7 @@ var hints = []struct {
 	{pgqueue.ErrRace, "An open transaction holds the key: try again."},
 }
 
-// commandHints maps the SQL functions in the server's hints to their commands.
+// commandHints replaces the SQL functions that the server's hints mention with the equivalent CLI commands.
 var commandHints = strings.NewReplacer(" with pgqueue.list_schedules().", " with: pgqueue schedules")
 
 // explain turns an error into a message and a hint for the user.
@@ -117,7 +117,7 @@ func explain(err error) problem {
 			p.Hint += " The requests differ in " + strings.Join(fields, ", ") + "."
 		}
 		if errors.Is(err, pgqueue.ErrInvalidWindow) {
-			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // the CLI's name for that argument
+			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // the CLI calls SQL's window_length "window"
 		}
 		return p
 	case errors.As(err, &connect):
@@ -167,8 +167,8 @@ func address(config *pgconn.Config) string {
 	return net.JoinHostPort(config.Host, fmt.Sprint(config.Port))
 }
 
-// badURL returns the error for a database URL that does not parse. It leaves out the URL, which may contain a password; pgx's error, which
-// it includes, masks the password.
+// badURL wraps pgx's error for a database URL that does not parse. It does not add the URL to the message, because the URL may contain a
+// password. pgx masks the password in its own error text.
 func badURL(err error) error {
 	return fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err)
 }

@@ -79,7 +79,8 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 	return err
 }
 
-// escapingWriter escapes the characters in lines of JSON that could control a terminal. The values stay the same.
+// escapingWriter writes lines of JSON to w, and replaces characters that could control a terminal with \u escapes. The JSON still decodes
+// to the same values.
 type escapingWriter struct{ w io.Writer }
 
 func (r escapingWriter) Write(lines []byte) (int, error) {

@@ -7,8 +7,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// warnOfRetry prints warnings before a retry that would run an outdated payload, discard a failure task, skip saved steps that a failure
-// task may have undone, or be rejected.
+// warnOfRetry prints a warning for each risk that w reports for a retry: a task has been superseded, so its payload is outdated; its
+// failure task has not started and would be discarded; it is past its expiry; or its failure task may have undone its work. The last two
+// warnings are omitted if options has the flags that deal with them.
 func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	if w.Superseded > 0 {
 		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))

@@ -64,7 +64,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	complete(cmd, "queue", a.queueNames)
 }
 
-// flagsOnly rejects positional arguments with a clear message, for commands that take only a filter.
+// flagsOnly is the cobra argument validator for commands that take only flags. It rejects any positional argument.
 func flagsOnly(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return usagef("%s takes flags only, got argument %q", cmd.CommandPath(), args[0])
@@ -104,7 +104,8 @@ var errNegativeLimit = usagef("--limit must not be negative")
 
 const serverClock = "select pg_catalog.clock_timestamp()" //sql:connection
 
-// taskFilter converts the flags to a filter. An age counts from the server's clock, which may differ from this machine's.
+// taskFilter converts the flags to a filter. If --since or --before is an age such as 2h, it queries the server's current time and
+// subtracts the age from that, because this machine's clock may differ.
 func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilter, error) {
 	now := time.Time{}
 	if f.since.Age > 0 || f.before.Age > 0 {
@@ -164,7 +165,8 @@ func (j *jsonFilter) Set(text string) error {
 	return nil
 }
 
-// nonEmptyFlag is a flag whose value must not be empty: a script's unset variable would otherwise mean all tasks.
+// nonEmptyFlag is a flag that rejects an empty value. An empty filter matches all tasks, so a script that passed an unset shell variable
+// would otherwise select them all by accident.
 type nonEmptyFlag string
 
 func (f *nonEmptyFlag) String() string { return string(*f) }
@@ -181,7 +183,7 @@ func (f *nonEmptyFlag) Set(text string) error {
 	return nil
 }
 
-// momentFlag is a flag for a time or an age.
+// momentFlag is a flag for a point in time, given as a timestamp or as an age such as 2h, meaning two hours ago.
 type momentFlag struct{ parse.Moment }
 
 func (m *momentFlag) Type() string { return "time" }

@@ -64,7 +64,8 @@ type memberOut struct {
 	Error  *string            `json:"error"`
 }
 
-// readGroup loads a group. With follow, it polls until the task no longer waits for its members.
+// readGroup loads the task with this ID and the members of its group. With follow, it first polls once a second, showing a progress bar,
+// until the task no longer waits for those members.
 func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, follow bool) (out groupOut, err error) {
 	bar := a.newProgress(0)
 	defer bar.end()

@@ -63,8 +63,8 @@ func (g *guard) tell(what string, group int) error {
 
 func (g *guard) close() error { return errors.Join(g.in.Close(), g.cmd.Wait()) }
 
-// gateScript runs its command after a line arrives on file descriptor 3. If the worker dies first, the read fails and the command never
-// runs.
+// gateScript waits for the worker to write a line to file descriptor 3, then runs the shell command in $1. If the worker dies first, the
+// read fails and the command never runs.
 const gateScript = `read -r go <&3 && exec 3<&- && exec sh -c "$1"`
 
 // gatedShell returns a shell command that, once started, waits until open is called. The caller can thus register the command's process

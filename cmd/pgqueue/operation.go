@@ -21,19 +21,20 @@ type operation struct {
 	verb string
 	// done is the word that is printed for a task that the action changed, such as RETRIED.
 	done string
-	// operand names an argument that comes before the IDs, if there is one.
+	// operand is the name, as shown in the usage line, of a required positional argument before the task IDs. It is empty if there is none.
 	operand string
 	// flags, if set, defines flags that the help should list before the many filters.
 	flags func(*pflag.FlagSet)
 	// action validates the command's own flags and its operand, and returns the bulk action to apply.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
-	// effect, if set, describes the command's arguments in a sentence for the preview.
+	// effect, if set, returns a sentence for the preview that says what the command will do to the tasks.
 	effect func() string
 	// queue, if set, returns the queue that the command sends tasks to, or "".
 	queue func() string
 
-	// Optional hooks: warn prints notes before the confirmation, and describe adjusts the output for a changed task. searched is called
-	// after a search by filter. It gets the filter as the user gave it, without the action's default states.
+	// Optional hooks. warn prints warnings before the confirmation prompt, and describe adjusts the output for a changed task. searched is
+	// called after a search by filter, and gets the filter as the user gave it. That is, without --status, the filter does not have the
+	// states that the action selects by default.
 	warn     func(w bulk.Warnings, tasks int)
 	describe func(*operationResult)
 	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error

@@ -23,7 +23,7 @@ type operationResult struct {
 	Error        *problem        `json:"error,omitempty"`
 	RunAfter     *time.Time      `json:"run_after,omitempty"`
 	Paused       bool            `json:"paused,omitempty"`
-	// Reason explains SKIPPED and UNCHANGED.
+	// Reason says why the task was not changed, if Done is SKIPPED or UNCHANGED.
 	Reason   string          `json:"reason,omitempty"`
 	CopyID   *pgqueue.TaskID `json:"copy_id,omitempty"`
 	Replaced bool            `json:"replaced,omitempty"`

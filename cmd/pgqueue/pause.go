@@ -37,7 +37,8 @@ type pausable struct {
 
 func pausableOf(p pgqueue.Pause) pausable { return pausable{p.PauseTarget, p.Queue} }
 
-// parts returns what kind of thing p is, both in words and as the name of a JSON field, and p's name.
+// parts returns p's kind for messages (such as "task type"), the same kind as a JSON field name (such as "task_name"), and the name of the
+// queue, task type or fairness key.
 func (p pausable) parts() (kind, field, name string) {
 	switch {
 	case p.TaskName != "":
@@ -85,8 +86,8 @@ func pausables(queues, names, keys []string) (all []pausable, err error) {
 	case len(all) == 0 || slices.Contains(all, pausable{}):
 		return nil, usagef("expected at least one queue name, --name TYPE or --fairness-key KEY")
 	case len(all) != max(len(queues), len(names), len(keys)):
-		// Reject a mix of queues, types and keys. It looks like a filter for the tasks that match them all, but each would be paused in
-		// full.
+		// Reject a mix of queues, types and keys. The user probably means only the tasks that match all of them, but the command would
+		// pause the whole queue, the whole type and the whole key.
 		return nil, usagef("pass queues, --name or --fairness-key, not several of them: a task type or fairness key is paused in all queues")
 	}
 	return all, nil

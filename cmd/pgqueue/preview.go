@@ -73,7 +73,8 @@ func excerpt(value []byte) string {
 	return shorten(oneLine(string(value)), width)
 }
 
-// printCounts prints a row for each of the most frequent types, with a column for each state that occurs.
+// printCounts prints a table of task counts, with a row for each task type, most frequent first, and a column for each state that occurs.
+// With more than 10 types, the tenth row adds up all the remaining ones.
 func (a *app) printCounts(counts map[string]map[pgqueue.TaskStatus]int64) {
 	sum := func(of map[pgqueue.TaskStatus]int64) (total int64) {
 		for _, n := range of {

@@ -14,8 +14,9 @@ func newProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// groupAlive reports whether p's process group has a process that is not a zombie. Signal 0 cannot tell, because zombies stay in their
-// group until they are reaped, and PID 1 of a container often reaps none. So it also reads the process states in /proc.
+// groupAlive reports whether p's process group has a process that is not a zombie. Probing the group with signal 0 is not enough: zombies
+// stay in their group until they are reaped, and PID 1 of a container often reaps none. So groupAlive also reads the process states in
+// /proc.
 func groupAlive(p *os.Process) bool {
 	if syscall.Kill(-p.Pid, 0) != nil {
 		return false

@@ -18,11 +18,12 @@ import (
 // request holds the unparsed fields of an enqueue by name, from a JSON line or from flags.
 type request map[string]json.RawMessage
 
-// requestField describes one field of a request. Its name is the key in a JSON line and, with dashes, the flag.
+// requestField describes one field of a request. name is the field's key in a line of JSON. With dashes instead of underscores, it is also
+// the name of the flag.
 type requestField struct {
 	name, kind string
 	field      func(r *pgqueue.Request) any
-	zero       string // error text for an explicit zero, which the client would treat as "not set"
+	zero       string // if set, an explicit zero value is rejected with this text, since the client would treat it as "not set"
 	usage      string // the flag's help text; empty if the field has no flag
 }
 
@@ -153,7 +154,7 @@ func syntaxError(text []byte) error {
 func (r request) withDefaults(defaults request) request {
 	merged := maps.Clone(defaults)
 	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
-		if r[pair[0]] != nil || r[pair[1]] != nil { // mutually exclusive, so either one in a line overrides both defaults
+		if r[pair[0]] != nil || r[pair[1]] != nil { // the two fields are mutually exclusive, so setting either drops the defaults of both
 			delete(merged, pair[0])
 			delete(merged, pair[1])
 		}

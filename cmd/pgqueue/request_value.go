@@ -100,8 +100,9 @@ func readKeys(value json.RawMessage) (keys []string, err error) {
 	return keys, nil
 }
 
-// hasLoneSurrogate reports whether the JSON string value has an escape for an unpaired UTF-16 surrogate. Decoding replaces each of those
-// with U+FFFD, which would make different keys equal, so it checks whether decoded has more U+FFFD characters than value.
+// hasLoneSurrogate reports whether value, a JSON string, has a \u escape for an unpaired UTF-16 surrogate. Decoding replaces such an escape
+// with U+FFFD, which would make different keys equal. To detect that, it checks whether the decoded text has more U+FFFD characters than
+// value itself spells out.
 func hasLoneSurrogate(value json.RawMessage, decoded string) bool {
 	plain := bytes.ReplaceAll(value, []byte(`\\`), nil)
 	given := bytes.Count(plain, []byte("\ufffd")) + bytes.Count(bytes.ToLower(plain), []byte(`\ufffd`))

@@ -151,7 +151,8 @@ func (r *runner) attach(cmd *exec.Cmd, t *task, stdout *capture, stderr *tail) {
 	}
 }
 
-// startGuarded starts a command from gatedShell, and lets it run only once the guard knows its process group.
+// startGuarded starts a command from gatedShell, registers its process group with r.guard, and only then lets it proceed by calling open.
+// The guard process can thus kill the command if this worker is killed at any point.
 func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error) error {
 	err := cmd.Start()
 	if closeErr := started(); closeErr != nil {
@@ -167,13 +168,14 @@ func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error
 	if err := r.guard.add(cmd.Process.Pid); err != nil {
 		r.app.log.Warn("the command may keep running if this worker is killed", "task", t.ID, "error", err)
 	}
-	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: the command was stopped before it passed the gate
+	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: the command was stopped while it waited for open
 		r.app.log.Warn("the command's gate", "error", err)
 	}
 	return nil
 }
 
-// setResult stores the command's stdout as the task's result. Output that cannot be stored does not fail the task.
+// setResult stores the command's stdout as the task's result if --result is set. If the output is too long or is not JSON, it only logs a
+// warning, and the task still succeeds.
 func (r *runner) setResult(t *task, stdout *capture) {
 	if !r.options.result {
 		return
@@ -195,7 +197,7 @@ func (r *runner) setResult(t *task, stdout *capture) {
 	}
 }
 
-// capture buffers up to maxResult bytes and discards the rest.
+// capture buffers a command's stdout. Once a write would exceed maxResult bytes in total, it sets over and discards all further output.
 type capture struct {
 	mu   sync.Mutex
 	buf  bytes.Buffer

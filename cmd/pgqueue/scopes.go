@@ -87,7 +87,8 @@ pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 	return cmd
 }
 
-// change returns a function that makes the change that the flags request, or nil if they request none.
+// change validates the flags and returns a function that applies them to a resource key, or nil if they request no change. given reports
+// whether a flag was passed, and note prints a message for the user.
 func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (func(context.Context, *pgqueue.Client, string) error, error) {
 	var options pgqueue.ScopeOptions
 	if given("capacity") {

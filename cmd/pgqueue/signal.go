@@ -98,8 +98,8 @@ func describeSignal(name string, value json.RawMessage, replace bool) string {
 }
 
 // checkSignalTarget validates --id, --name and --active-key. oneTask means that they identify a single task, and filtered that other filter
-// flags are set. Scripts may pass unused ones of the three as empty strings, but only with oneTask: otherwise an unset shell variable would
-// widen a filter.
+// flags are set. With oneTask, any of the three flags that is not needed may be passed as an empty string. Without it, an empty value is an
+// error, because an unset shell variable would silently make the filter match more tasks.
 func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 	text := func(flag string) string { return cmd.Flag(flag).Value.String() }
 	keyed := text("name")+text("active-key") != ""

@@ -44,7 +44,7 @@ type queueCounts struct {
 	pgqueue.QueueStat
 
 	waiting pgqueue.WaitingCount
-	expired int64 // in the last hour
+	expired int64 // number of tasks that expired in the last hour
 }
 
 func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {

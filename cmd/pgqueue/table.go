@@ -23,14 +23,14 @@ func table(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, 0, 1)
 }
 
-// listing prints rows of left-aligned text, with the longest text in the last column.
+// listing prints a table with left-aligned columns. The last column is for long text, such as an error, which may be wrapped on a terminal.
 func listing(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
-// writeColumns prints a table. left is the number of left-aligned columns; the rest are right-aligned. long is the index of the column with
-// the longest text. On a terminal, the table is fitted to the width, and a cell of that column that does not fit gets its own lines.
-// Otherwise nothing is truncated.
+// writeColumns prints a table. The first left columns are left-aligned, and the rest right-aligned. long is the index of the column for
+// long text. On a terminal, IDs are shortened, the table is fitted to the terminal's width, and a cell of column long that does not fit is
+// printed on lines of its own. If w is not a terminal, nothing is shortened.
 func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	terminal := terminalWidth(w)
 	rows = append([][]string{head}, rows...)
@@ -105,8 +105,8 @@ func writeHalves(w io.Writer, rows [][]string, widths []int, left int) bool {
 	return true
 }
 
-// informative reports whether a cell has a value that makes its column worth showing. A count of 0 is not such a value, but 0 as a capacity
-// or a name is.
+// informative reports whether a cell makes its column, whose heading is head, worth showing. "", "-" and "0" do not, except that "0" is
+// meaningful as a capacity or as the name of a key, queue or task type.
 func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
@@ -159,8 +159,8 @@ func shorten(text string, width int) string {
 	return runewidth.Truncate(text, width-width/2, "") + runewidth.TruncatePrefix(text, width/2, "…")
 }
 
-// shortID returns the last 8 digits of an ID. The start is a timestamp, but the end differs even between tasks that were created together.
-// All commands accept it as an ID suffix.
+// shortID returns the last 8 hex digits of a task ID, which all commands accept in place of the full ID. The first digits would not do:
+// they are a timestamp, which tasks that were created together share.
 func shortID(id string) string { return id[len(id)-8:] }
 
 // terminalWidth returns the width of a terminal, or 0 if w is not one.

@@ -49,7 +49,7 @@ func oneID(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// idSuffix matches an ID suffix.
+// idSuffix matches the last 4 or more characters of a task ID, which commands accept in place of the full ID.
 var idSuffix = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
 
 func checkIDs(args []string) error {
@@ -111,7 +111,7 @@ type taskOut struct {
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 	Steps        []stepOut       `json:"steps"`
 	FairnessKey  *string         `json:"fairness_key"`
-	// StepErrors are the failed steps whose error is stored because the handler continued after it.
+	// StepErrors are the steps that returned an error after which the handler continued. The errors of such steps are saved with the task.
 	StepErrors []stepOut  `json:"step_errors"`
 	Children   []childOut `json:"children"`
 	// FailureTaskID is the failure task that was enqueued when this task ended. If this task is itself a failure task, FailedTaskID is the
@@ -125,7 +125,7 @@ type taskOut struct {
 	ExpiresAt *time.Time   `json:"expires_at"`
 	// Expired means that the task was discarded because it could not start before ExpiresAt.
 	Expired bool `json:"expired"`
-	// CopyOf has the tasks that this one was copied from, and CopyIDs its own copies.
+	// CopyOf lists the tasks that this task was copied from, and CopyIDs the copies that were made of this task.
 	CopyOf  []pgqueue.TaskID `json:"copy_of"`
 	CopyIDs []pgqueue.TaskID `json:"copy_ids"`
 	Actions []actionOut      `json:"actions"`
@@ -199,7 +199,7 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	return nil
 }
 
-// readKeysOfTask adds the holder of the task's active key, and its open windows.
+// readKeysOfTask fills in out.KeyHolderID, the current holder of the task's active key, and out.Windows, the task's unexpired window keys.
 func readKeysOfTask(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	if out.ActiveKey != nil {
 		keys, err := c.ExplainKey(ctx, out.Name, *out.ActiveKey, "")
@@ -220,7 +220,7 @@ func readKeysOfTask(ctx context.Context, c *pgqueue.Client, out *taskOut) error 
 	return nil
 }
 
-// readHistory adds the task's unsuccessful attempts, its steps and its children.
+// readHistory loads the task's unsuccessful attempts, its steps and its children into out.
 func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	attempts, err := c.Attempts(ctx, out.ID)
 	if err != nil {
@@ -238,7 +238,8 @@ func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	return nil
 }
 
-// readDependencies adds what the task waits for, its fairness key, failure links, place in a sequence and expiry.
+// readDependencies loads into out what the task waits for, which task superseded it, its fairness key, its failure task (or the task whose
+// failure it handles), its position in a sequence and its expiry.
 func readDependencies(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	explained, err := c.ExplainTask(ctx, out.ID)
 	if err != nil {

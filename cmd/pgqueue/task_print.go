@@ -103,7 +103,8 @@ func (a *app) printTask(t taskOut, reasons []string) {
 // printStatus prints a task's status, and a line for each of the reasons why it waits.
 func (a *app) printStatus(t taskOut, reasons []string) {
 	status := string(t.Status)
-	// If the task was discarded, or waits only for its group as a whole, the reason goes on the status line instead of a line of its own.
+	// Put the reason on the status line, instead of a "waits for" line, in two cases: the task waits only for its group as a whole, or it
+	// was discarded because a member of its group did not succeed. In the second case, reasons is empty.
 	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
 		status, reasons = taskState(t.Status, t.WaitsFor), nil
 	}
@@ -144,7 +145,8 @@ func (a *app) printTimes(t taskOut) {
 	}
 }
 
-// policyValue formats a field of a task's policy, whose numbers are milliseconds.
+// policyValue formats the value of one field of a task's policy JSON. A number is a duration in milliseconds or, for expires_at, a Unix
+// time in milliseconds.
 func policyValue(name string, v json.RawMessage) string {
 	var milliseconds int64
 	switch {

@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// readRepairs adds what operators have done to a task: the actions in the audit log, oldest first, and its copies.
+// readRepairs loads into t what operators have done to the task: its entries in the audit log, oldest first, the copies that were made of
+// it, and the tasks that it was copied from.
 func readRepairs(ctx context.Context, c *pgqueue.Client, t *taskOut) error {
 	actions, err := c.TaskActions(ctx, t.ID)
 	if err != nil {

@@ -90,7 +90,8 @@ func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.Tas
 
 func createdAt(id pgqueue.TaskID) string { return parse.FormatTime(time.Unix(id.Time().UnixTime())) }
 
-// noMatch reports an empty search, and suggests the flag that was probably meant.
+// noMatch tells the user that no task matches. If the filter uses --error or --payload, which are easy to misuse, it suggests
+// --error-contains or --payload-contains instead.
 func (a *app) noMatch(filter pgqueue.TaskFilter) {
 	a.note("no task matches")
 	if filter.Error != "" {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// unsafeRunes matches DEL, C1 controls and bidirectional text controls. Most programs pass them through, but they can control a terminal or
-// reorder the displayed text.
+// unsafeRunes matches DEL, the C1 control characters and the bidirectional text controls. JSON encoders and SQL quoting leave them
+// unescaped, but they can control a terminal or reorder the displayed text.
 var unsafeRunes = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
 // escapeUnsafe replaces the characters that unsafeRunes matches with JSON escapes.
@@ -27,7 +27,7 @@ func oneLine(text string) string {
 	return printable(strings.Join(strings.Fields(text), " "))
 }
 
-// pretty indents JSON that is too long for the rest of an 80-column line after its label.
+// pretty returns JSON unchanged if it fits on an 80-column line after a printField label, and otherwise indented over several lines.
 func pretty(text json.RawMessage) string {
 	const short = 66
 	if len(text) <= short {

@@ -91,7 +91,7 @@ func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token strin
 	return serveHTTP(ctx, listener, signin.Guard(page, token))
 }
 
-// announce prints the web UI's URL. token is empty unless it was generated.
+// announce prints the web UI's URL, and the sign-in token unless it is empty. The caller passes a token only if it generated one.
 func (a *app) announce(address net.Addr, allowWrite bool, token string) error {
 	host, port, err := net.SplitHostPort(address.String())
 	if err != nil {

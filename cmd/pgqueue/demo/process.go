@@ -23,10 +23,10 @@ type process struct {
 	err    error         // set before ended is closed
 
 	mu       sync.Mutex
-	expected bool // the demo has stopped or killed it
+	expected bool // the demo has begun to stop or kill the process, so its exit is expected
 }
 
-// startWorker starts a worker process. lost is called if it exits unexpectedly.
+// startWorker starts a worker process. If the process exits before stop or kill is called, lost is called with the reason.
 func startWorker(command []string, name, url, namespace string, lost func(error)) (*process, error) {
 	p := &process{name: name, cmd: exec.Command(command[0], command[1:]...), ended: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), workerURL+"="+url, workerNamespace+"="+namespace, workerName+"="+name)
@@ -82,7 +82,7 @@ func (p *process) running() bool {
 	}
 }
 
-// sendCommand writes a command to the process's stdin. If the process has exited, it returns nil.
+// sendCommand writes a command to the process's stdin. It ignores a write error if the process has already exited.
 func (p *process) sendCommand(text string) error {
 	if _, err := io.WriteString(p.orders, text+"\n"); err != nil && p.running() {
 		return fmt.Errorf("tell %s to %s: %w", p.name, text, err)
@@ -100,7 +100,8 @@ func (p *process) kill() error {
 	return nil
 }
 
-// stop shuts the process down gracefully, and kills it after timeout. It does nothing if the process has exited.
+// stop asks the process to shut down gracefully and waits for it. If timeout passes or ctx ends first, stop kills the process and returns
+// an error. It does nothing if the process has already exited.
 func (p *process) stop(ctx context.Context, timeout time.Duration) error {
 	p.expect()
 	if !p.running() {

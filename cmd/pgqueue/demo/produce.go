@@ -18,14 +18,15 @@ const (
 )
 
 const (
-	// maxPending is the backlog at which producers wait for the workers, so that the demo ends in time with any input.
+	// maxPending is the number of pending tasks above which the producers pause. It keeps the backlog small enough for the workers to
+	// finish soon after the last enqueue, however large the input is.
 	maxPending = 1000
 	// callTimeout limits one enqueue, in case the server stops responding.
 	callTimeout = 30 * time.Second
 )
 
-// produce runs all producers concurrently, with the deliveries spread evenly over time. It stops early when ctx ends, but lets the enqueues
-// in flight finish, because the outcome of a cancelled one would be unknown.
+// produce runs all producers concurrently. They make one enqueue for each of the plan's deliveries, evenly spaced in time. produce stops
+// early when ctx ends, but lets the enqueues in flight finish, because a cancelled enqueue may or may not have created a task.
 func (r *run) produce(ctx context.Context) {
 	begin, all, spread := time.Now(), r.plan.deliveries, r.spread()
 	var group sync.WaitGroup

@@ -64,7 +64,7 @@ func (r *run) run(ctx context.Context) (_ summary, err error) {
 	delivered := make(chan struct{})
 	var helpers sync.WaitGroup
 	defer func() {
-		fail(nil) // stop the goroutines; an earlier cause is kept
+		fail(nil) // cancel ctx to stop the goroutines; if ctx was already cancelled, it keeps its cause
 		helpers.Wait()
 	}()
 	helpers.Go(func() {
@@ -95,8 +95,8 @@ func (r *run) run(ctx context.Context) (_ summary, err error) {
 	return r.summarize(ctx)
 }
 
-// awaitWorkers waits until all workers have a lease. Otherwise the worker to be killed might start only after the others have done all the
-// work.
+// awaitWorkers waits until every worker has opened a lease. Otherwise the worker that killOne is going to kill might start only after the
+// other workers have run all the tasks.
 func (r *run) awaitWorkers(ctx context.Context) error {
 	for names := map[string]bool{}; len(names) < len(r.processes); sleep(ctx, 20*time.Millisecond) {
 		working, err := r.client.Workers(ctx)
@@ -120,7 +120,8 @@ func (r *run) spread() time.Duration {
 	return min(max(time.Second*time.Duration(len(r.plan.deliveries))/defaultRate, minSpread), maxSpread)
 }
 
-// watch updates the display until all tasks are delivered and finished, progress stalls, or ctx ends.
+// watch polls the task counts, records them in r and updates the display. Once the producers are done (delivered is closed), it returns
+// when no task is pending or none has finished for stallTimeout. It also returns when ctx ends.
 func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 	ticker := time.NewTicker(redrawEvery)
 	defer ticker.Stop()
@@ -174,9 +175,9 @@ func (r *run) workers() []workerState {
 	return states
 }
 
-// killOne simulates a crash. Once a third of the deliveries are made or a third of feedTime has passed, it makes the second worker's
-// handlers hang. It kills that worker once all its slots hold a task. The required number of tasks drops by one every half second, to a
-// minimum of one. If ctx ends first, it returns nil and kills no worker.
+// killOne simulates a crash. Once a third of the enqueues have been made or a third of feedTime has passed, it makes the second worker's
+// handlers hang. It then kills that worker as soon as the worker holds enough tasks: at first one for each of its slots, then one fewer
+// every half second, down to one. If ctx ends first, killOne returns nil and kills no worker.
 func (r *run) killOne(ctx context.Context) error {
 	for r.ledger.read().Offered < len(r.plan.deliveries)/3 && time.Since(r.begin) < feedTime/3 {
 		if !sleep(ctx, 10*time.Millisecond) {

@@ -27,7 +27,7 @@ type input struct {
 	events []event
 	// skipped counts the lines that could not be parsed as events.
 	skipped int
-	// redeliver is the default percentage of events to deliver twice. It is 0 if the file already contains redeliveries.
+	// redeliver is the percentage of events to enqueue twice. The default is 0 for NDJSON input, which can contain its own duplicates.
 	redeliver int
 	// notes explain why this input was chosen.
 	notes []string
@@ -115,7 +115,7 @@ func lines(r io.Reader, f func(line []byte) bool) error {
 
 const maxKey = 512
 
-// fitKey returns text if it is a valid key, and otherwise its digest.
+// fitKey returns text if pgqueue accepts it as an active key or window key, and otherwise a hash of text.
 func fitKey(text string) string {
 	if text == "" || len(text) > maxKey || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		return digest([]byte(text))

@@ -31,15 +31,16 @@ var (
 
 const (
 	checkPause = 10 * time.Millisecond
-	// The interval between full checks, which read the READY tasks as well as the running ones. It is longer because many tasks are READY.
+	// fullCheckPause is the interval between full checks, which read the READY tasks as well as the running ones. It is longer than
+	// checkPause because there are many READY tasks to read.
 	fullCheckPause = 200 * time.Millisecond
-	// A task that could run must not stay blocked. It counts as a violation once the task has waited for over maxWait, and maxWakeSteps
-	// calls of wake_step have finished in that time. Counting calls allows for a slow machine. One call is not enough, because claims that
-	// contend for a key may block the task again.
+	// A blocked task whose resource keys all have a free slot must be unblocked soon. It counts as a violation once the task has waited for
+	// over maxWait, and maxWakeSteps calls of wake_step (which unblocks such tasks) have finished in that time. Requiring the calls avoids
+	// false reports on a slow machine. One call is not enough, because claims that contend for a key may block the task again.
 	maxWait      = 2 * time.Second
 	maxWakeSteps = 5
-	// Once a blocked task with several resource keys has been due for this long, the queue reserves a slot for it at the keys that do not
-	// block it.
+	// reserveAfter mirrors a delay in the queue's SQL. If a task needs several resource keys and is still blocked by one of them this long
+	// after it became due, the queue reserves a slot for it in each of its other keys.
 	reserveAfter = time.Minute
 	// Records of task starts are dropped after this long, because no check needs older ones.
 	forgetAfter = 10 * time.Second
@@ -70,7 +71,8 @@ type wait struct {
 	reported  bool
 }
 
-// observations records the recent starts and waits for each resource key. Old entries are dropped.
+// observations holds what the checks have seen recently. By resource key, last is when a task last started, and holders are the tasks that
+// holders.sql last returned. withRate has the start times of the runs that use rateKey, and waiting the blocked tasks that could run.
 type observations struct {
 	last     map[string]time.Time
 	holders  map[string][]uuid.UUID
@@ -78,7 +80,7 @@ type observations struct {
 	waiting  map[uuid.UUID]wait
 }
 
-// watchLimits checks snapshots of the queue while the load runs.
+// watchLimits calls check repeatedly until ctx ends, to detect violations of the resource keys' limits while the test runs.
 func (l *limits) watchLimits(ctx context.Context) error {
 	var last time.Time
 	for {
@@ -249,8 +251,8 @@ func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	return err
 }
 
-// note records that run s of a task with these keys started at the given time. It keeps the latest start for each key, and every start for
-// the rate-limited key.
+// note records that a task with these resource keys started at the given time. s identifies that run of the task. It keeps the latest start
+// time for each key, and all start times for rateKey.
 func (l *limits) note(s start, at time.Time, keys []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

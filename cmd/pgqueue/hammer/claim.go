@@ -19,9 +19,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, since many are killed. Until the context
-// disturbing ends, sessions also fail and snooze tasks and abandon leases. It ignores PQ009 (invalid state), which a call returns if its
-// lease has expired.
+// claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, because the test kills sessions on purpose.
+// While the second context, disturbing, is active, sessions also fail and snooze tasks and abandon leases. claimAll records every error
+// except PQ009 (invalid state), which a call returns if its lease has expired.
 func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	for ctx.Err() == nil {
 		err := l.session(ctx, disturbing, number)
@@ -32,7 +32,8 @@ func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	}
 }
 
-// session claims tasks until its backend is killed or it abandons its lease.
+// session claims and finishes tasks on one connection, under one lease. It returns when ctx ends, the lease expires or is abandoned on
+// purpose, or a call fails. The error is nil if the connection was lost, because disturb kills backends.
 func (l *limits) session(ctx, disturbing context.Context, number int) error {
 	conn, err := l.pool.Acquire(ctx)
 	if err != nil {
@@ -41,7 +42,8 @@ func (l *limits) session(ctx, disturbing context.Context, number int) error {
 	l.backends[number].Store(conn.Conn().PgConn().PID())
 	err = l.claimUnder(ctx, disturbing, conn, number)
 	killed := conn.Conn().IsClosed()
-	// Close the connection so that the pool drops it. Otherwise another caller could get a backend that is about to be killed.
+	// Close the connection so that the pool drops it. Its PID is still in l.backends, so disturb could otherwise kill the backend while
+	// another goroutine uses it.
 	closing := conn.Conn().Close(context.WithoutCancel(ctx))
 	conn.Release()
 	if killed {

@@ -53,7 +53,8 @@ var ErrNotOK = errors.New("a guarantee was violated")
 
 const (
 	stopTimeout = time.Minute
-	// The lease of the workers in the uniqueness tests. These do not test leases, so it must never expire.
+	// leaseLength is the length of the workers' leases in runs without Options.Limits. Those runs do not test lease expiry, so the leases
+	// are long enough to need no renewal.
 	leaseLength   = 24 * time.Hour
 	checkInterval = time.Second
 	maxShown      = 20
@@ -210,7 +211,7 @@ func (r *run) print(summary any, line string, ok bool) error {
 	return nil
 }
 
-// clean deletes the run's tasks from a database that the user supplied.
+// clean deletes the run's finished tasks if the user supplied the database. A temporary server needs no cleanup.
 func (r *run) clean(ctx context.Context) error {
 	if r.options.DatabaseURL == "" {
 		return nil

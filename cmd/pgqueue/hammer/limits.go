@@ -26,10 +26,10 @@ const (
 	stuckAfter = 20 * time.Second
 )
 
-// limits is a run in which sessions claim tasks with resource keys.
+// limits is the state of the stress test that Options.Limits selects, which checks the concurrency and rate limits of resource keys.
 type limits struct {
 	*run
-	// changing makes checks and limit changes mutually exclusive, so that a check knows since when each limit has applied.
+	// changing guards scopes. A check holds it from its query to its verdict, so that no key's limits change in between.
 	changing sync.RWMutex
 	scopes   map[string]scope
 	// backends holds the PIDs of the claiming sessions, for disturb to kill.
@@ -42,8 +42,8 @@ type limits struct {
 	totals     limitsSummary
 }
 
-// scope holds a key's declared limits. The field since is when they last changed: tasks that started before then may legitimately exceed
-// them.
+// scope holds the limits that the test has set for a resource key. The field since is when they last changed. Tasks that started before
+// then were admitted under the old limits, so more than capacity of them may still be running.
 type scope struct {
 	capacity    int
 	since       time.Time
@@ -201,7 +201,7 @@ func (l *limits) change(ctx context.Context, key string, f func(*scope) error) e
 		s.since, err = l.clock(ctx)
 	}
 	if err != nil {
-		s.since = time.Now().Add(time.Hour) // the change may or may not have committed, so stop checking this key
+		s.since = time.Now().Add(time.Hour) // the key's limits are now unknown; a future time makes the checks skip the key
 	}
 	l.scopes[key] = s
 	return err
@@ -255,7 +255,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// clean deletes the run's tasks, reopens its keys and removes their declared limits.
+// clean calls run.clean, then reopens the test's resource keys and removes their declared limits.
 func (l *limits) clean(ctx context.Context) error {
 	errs := []error{l.run.clean(ctx)}
 	for key := range l.scopes {

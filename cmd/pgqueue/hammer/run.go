@@ -29,8 +29,8 @@ type run struct {
 	summary  summary
 	problems []string
 	found    int
-	// created maps each task to the key of the enqueue that created it, and reused to the key of an enqueue that returned it as a
-	// duplicate.
+	// created maps the ID of each task to the key of the enqueue that created it. reused maps the ID of each task that an enqueue returned
+	// as a duplicate to the key of that enqueue.
 	created, reused map[pgqueue.TaskID]string
 	// held maps a key to the ID of the task with that key that a worker is running. The key is taken from the task's payload, so this shows
 	// that a key is in use without relying on the enqueue code under test.
@@ -122,7 +122,8 @@ func (r *run) run(ctx context.Context) error {
 	return r.reconcile(ctx)
 }
 
-// connect opens a connection for each session that enqueues singly, so that connecting does not count toward the test's duration.
+// connect acquires a connection for each producer in advance, so that connecting does not count toward the test's duration. With
+// Options.Batches it returns none, because the producers then use the pool.
 func (r *run) connect(ctx context.Context) ([]*pgxpool.Conn, error) {
 	if r.options.Batches {
 		return nil, nil
@@ -192,7 +193,9 @@ func (r *run) add(l *ledger) {
 	maps.Copy(r.reused, l.reused)
 }
 
-// reconcile checks the receipts against each other, and their number against the stored tasks.
+// reconcile records a violation if the enqueue receipts are inconsistent. Each reused task must have been created with the same key, and
+// the number of created tasks must equal the settled plus the pending ones. Without Options.Batches, each call must also have produced a
+// receipt or an error.
 func (r *run) reconcile(ctx context.Context) error {
 	for id, key := range r.reused {
 		if made, known := r.created[id]; !known {

@@ -17,7 +17,7 @@ import (
 
 func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Keys)) }
 
-// declared is a type whose active key the server derives from the payload, so that the batches also test keys that the client does not
+// declared is a task type whose active key the server derives from the payload, so that the batches also test keys that the client does not
 // send.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
@@ -55,8 +55,9 @@ func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	}
 }
 
-// windowOf returns the current window key for an active key. The single enqueues send both keys, while some batch requests send the window
-// key alone. It changes after every four batches, counted over all sessions, so that several sessions race for an unused window key.
+// windowOf returns the window key that is currently paired with an active key. The single enqueues send both keys, while some batch
+// requests send the window key alone. The window key changes after every four batches, counted over all sessions, so that several sessions
+// race to be the first to use it.
 func (r *run) windowOf(key string) string { return fmt.Sprint(key, " window ", r.batches.Load()/4) }
 
 func (r *run) outcome(o pgqueue.Outcome, key string, l *ledger) {
@@ -87,8 +88,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Send only a window key: that of the key at the mirrored position in the batch. A single enqueue takes this window key
-			// together with the active key at the mirrored position, so it can compete with the batch for both.
+			// Send only a window key, the one paired with active key number Keys-1-n. The batch may also request that active key, at the
+			// mirrored position. A single enqueue requests both keys together, so it can compete with the batch for both.
 			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
@@ -100,8 +101,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 	return requests, keys
 }
 
-// work claims tasks and randomly completes or discards each, to test both ways of releasing a key. Once the context over has ended, it
-// returns as soon as a claim finds no task. Worker number 0 also prunes.
+// work claims tasks and randomly completes or discards each, to test both ways of releasing a key. The second context, over, ends when the
+// producers are done. After that, work returns as soon as a claim finds no task. Worker number 0 also prunes.
 func (r *run) work(ctx, over context.Context, number int) {
 	lease, err := gen.OpenLease(ctx, r.pool, gen.OpenLeaseParams{Worker: fmt.Sprint("hammer ", number), Length: length(leaseLength), Namespace: &r.namespace})
 	if err != nil {

@@ -27,7 +27,7 @@ func (s session) expired() bool {
 	return time.Since(s.began) >= maxSessionAge || time.Since(s.used) >= idleTimeout
 }
 
-// begin returns the secret of a new session.
+// begin starts a session and returns its secret. It also deletes the expired sessions.
 func (s *sessions) begin() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

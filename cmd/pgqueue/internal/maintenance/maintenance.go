@@ -36,7 +36,7 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Service is the maintenance of a database.
+// Service runs a [pgqueue.Maintainer] for the configured namespace, or one for each namespace of the database.
 type Service struct {
 	pool   *pgxpool.Pool
 	config Config
@@ -111,7 +111,8 @@ func (s *Service) watchNamespaces(ctx context.Context) {
 	}
 }
 
-// update starts a maintainer for each namespace that has none, and stops those of namespaces that are gone.
+// update lists the namespaces and starts a maintainer for each that has none running, except the default namespace, which Run maintains. It
+// also stops the maintainers of namespaces that are no longer listed.
 func (s *Service) update(ctx context.Context) error {
 	namespaces, err := s.list(ctx)
 	if err != nil {
