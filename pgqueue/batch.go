@@ -58,7 +58,8 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 	}))
 }
 
-// checkBatchSize applies the server's limit before an oversized batch is encoded and sent.
+// checkBatchSize returns an error if a batch of n elements exceeds the server's limit, so that it is rejected before it is encoded and
+// sent. what names the elements in the error.
 func checkBatchSize(what string, n int) error {
 	const limit = 250_000
 	if n > limit {
@@ -67,8 +68,8 @@ func checkBatchSize(what string, n int) error {
 	return nil
 }
 
-// sendValid checks the requests and sends them. With ContinueOnConflict, one that fails its check gets the error as its outcome, as if the
-// server had rejected it.
+// sendValid checks the requests, sends them with send, and returns their outcomes. A request that fails its check fails the whole call, or
+// with ContinueOnConflict gets the error as its outcome, as if the server had rejected it.
 func (c *Client) sendValid(ctx context.Context, requests []Request, options BatchOptions,
 	send func(context.Context, gen.EnqueueArraysParams) ([]gen.Receipt, error),
 ) ([]Outcome, error) {
@@ -87,7 +88,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 	if len(rejected) > 0 {
 		requests = slices.Clone(requests)
 		for i := range rejected {
-			requests[i] = Request{} // keeps the other items' positions; the server rejects its empty name
+			// Send an empty request in its place, so that the other items keep their positions. The server rejects it for having no name.
+			requests[i] = Request{}
 		}
 	}
 	p := c.arrays(requests)
@@ -105,7 +107,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 // checkAll returns the result of Check for each request. Nothing can be sent until all are checked, so a large batch is checked on several
 // cores.
 func checkAll(requests []Request) []error {
-	const minPart = 250 // checking this many requests takes about a millisecond
+	// minPart is the smallest part of the batch that a goroutine is given. Checking that many requests takes about a millisecond.
+	const minPart = 250
 	errs := make([]error, len(requests))
 	size := max(minPart, len(requests)/runtime.GOMAXPROCS(0)+1)
 	check := func(from int) {
@@ -145,7 +148,8 @@ func (t *TaskType[T]) EnqueueManyTx(ctx context.Context, c *Client, tx DB, args 
 	return receiptsFrom(c.EnqueueManyTx(ctx, tx, t.Requests(args, options...), BatchOptions{}))
 }
 
-// receiptsFrom converts the outcomes of an all-or-nothing batch.
+// receiptsFrom returns the receipts of a batch's outcomes, or err if it is not nil. It ignores each outcome's Err, so it is only for
+// batches without ContinueOnConflict, where a rejection fails the whole call.
 func receiptsFrom(outcomes []Outcome, err error) ([]Receipt, error) {
 	if err != nil {
 		return nil, err
@@ -157,7 +161,8 @@ func receiptsFrom(outcomes []Outcome, err error) ([]Receipt, error) {
 	return receipts, nil
 }
 
-// batchGroup returns the group that a batch joins, or nil. It rejects the fields that cannot differ between items.
+// batchGroup returns the ID of the group that a batch's requests join, or nil. It returns an error if their GroupIDs differ or if a request
+// sets NoWait, because both settings apply to the whole batch.
 func batchGroup(requests []Request) (group *TaskID, err error) {
 	first := -1
 	for i := range requests {

@@ -15,7 +15,8 @@ import (
 
 const (
 	maxChildren = 10_000
-	// maxChildrenNameBytes is less than maxStepNameBytes, because waitName builds longer step names from it.
+	// maxChildrenNameBytes limits the name passed to SpawnChildren. It is less than maxStepNameBytes, because waitName adds a prefix and a
+	// suffix to that name to form the step names of the waits.
 	maxChildrenNameBytes = 175
 )
 
@@ -44,7 +45,7 @@ type Children[R any] struct {
 // childWaits tracks the calls of one wait method of Children. Each call is numbered, so that it has its own step name.
 type childWaits struct {
 	calls    atomic.Int32
-	returned atomic.Bool // the method has returned its child, and a further call would return the same one
+	returned atomic.Bool // AwaitFirst or AwaitFirstSuccess has returned a child, so another call would return the same child
 }
 
 // Child is the state of a child task at the time when a wait of [Children] ended.
@@ -88,9 +89,9 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 	return &Children[R]{IDs: ids, steps: steps, name: name}, nil
 }
 
-// spawn enqueues the children and returns their IDs as JSON. An error is returned as failure only if it is certain that nothing was
-// enqueued, because the handler may react to a failure by taking another branch. If children may have been stored, the error is returned as
-// err, which ends the attempt.
+// spawn enqueues the children and returns their IDs as JSON. It has two error results. failure is the step's own error, to which the
+// handler may react by taking another branch, so it is used only if nothing was enqueued for certain. If children may have been stored, the
+// error is returned as err, which ends the attempt.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
@@ -128,7 +129,7 @@ func (s *runSteps) spawn(ctx context.Context, client *Client, name string, reque
 
 // rejectedRequest reports whether an enqueue was rejected because of the request itself, which means that nothing was stored.
 func rejectedRequest(err error) bool {
-	// PQ001 to PQ007 are the errors that an enqueue raises for its request; see sentinels.
+	// An enqueue raises PQ001 to PQ007 for a problem with the request's keys or window; see the map sentinels in errors.go.
 	var rejected *Error
 	return unstorable(err) || errors.As(wrap(err), &rejected) && rejected.Code >= "PQ001" && rejected.Code <= "PQ007"
 }
@@ -233,8 +234,9 @@ func (c *Children[R]) await(
 	return rows, result.State == gen.StepStateTimedOut, nil
 }
 
-// summary returns the error for children that have not all succeeded. After a timeout it does not wrap their failures, so that a handler
-// can tell the two cases apart.
+// summary returns the error that a wait reports for the children in rows. If the wait timed out, that is ErrChildTimeout, which does not
+// wrap any child's error, so that a handler can tell a timeout from a failure. Otherwise it wraps the error of the first child that failed,
+// or is nil if none did.
 func (c *Children[R]) summary(rows []ChildInfo, timedOut bool) error {
 	var pending, failed int
 	var first error
@@ -295,7 +297,8 @@ type failedWait struct {
 	err  error
 }
 
-// childWaitFailed records the error of a wait, if there is one, and returns it. See runSteps.failedWaits.
+// childWaitFailed returns err, the result of the wait for children with this step name. If err is not nil, it first records it in
+// s.returned and s.failedWaits, so that the wait can be reopened if the handler then fails.
 func (s *runSteps) childWaitFailed(name string, err error) error {
 	if err != nil {
 		s.mu.Lock()

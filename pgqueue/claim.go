@@ -15,11 +15,12 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 type claimResult struct {
 	tasks          int
 	bytes          int  // total size of their payloads and metadata
-	unprefetchable bool // at least one of them is of a kind that must not be prefetched; see startsWhenClaimed
+	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
 }
 
 // claim claims due tasks and starts a run for each, in slots that the caller has reserved. The runs' contexts do not end with ctx, so that
-// handlers can finish during a graceful shutdown.
+// handlers can finish during a graceful shutdown. If the database rejects the lease, claim removes it. After any other error of a call that
+// was sent, it retires the lease, because the claim may have committed without the worker learning which tasks it got.
 func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
 	w.health.claimingSince.CompareAndSwap(nil, new(time.Now()))
 	defer func() { w.recordClaim(err) }()

@@ -6,18 +6,20 @@ import (
 )
 
 const (
-	// streamGap is the longest gap between tasks that counts as a stream. During a stream, the worker polls instead of being notified. With
+	// Tasks that arrive less than streamGap apart count as a stream. During a stream, the worker polls instead of being notified. With
 	// longer gaps, notifications find tasks sooner than polling does.
 	streamGap = 10 * time.Millisecond
-	// streamPollInterval is the polling interval during a stream. Polling is cheaper then, because a claim, its outcomes and a notification
-	// cost nearly the same for one task as for many, and PostgreSQL serializes commits that notify.
+	// streamPollInterval is the polling interval during a stream. Polling is cheaper than notifications then, for two reasons. Each poll
+	// collects several tasks, and claiming them and writing their outcomes costs nearly the same as for one task. Also, producers need not
+	// send NOTIFY, which makes PostgreSQL serialize their commits.
 	streamPollInterval = 5 * time.Millisecond
-	// A wake-up is futile if the claim after it finds no task. When futile wake-ups in quick succession outnumber useful ones by
-	// maxFutileWakes, the worker polls for pollingPeriod, as during a stream. Such wake-ups come from tasks that are rate-limited, delayed
-	// or of other types, so notifications would serialize their producers' commits for nothing.
+	// A wake-up, usually by a notification, is futile if the claim after it finds no task. When futile wake-ups in quick succession
+	// outnumber useful ones by maxFutileWakes, the worker turns notifications off and polls for pollingPeriod, as during a stream. Futile
+	// wake-ups come from tasks that are rate-limited, delayed or of types that the worker does not handle. Notifying it of such tasks would
+	// serialize their producers' commits for nothing.
 	maxFutileWakes = 8
-	// maxFutileTime also starts polling, once futile wake-ups have lasted this long. Counting them is not enough, because claims are slow
-	// when they wait behind the producers' commits.
+	// The worker also switches to polling once a series of futile wake-ups has lasted for maxFutileTime. maxFutileWakes alone could take
+	// too long to reach, because each claim is slow while it waits behind the producers' commits.
 	maxFutileTime = 150 * time.Millisecond
 	pollingPeriod = 2 * time.Second
 )
@@ -32,11 +34,11 @@ type claimPacer struct {
 
 	streaming       bool
 	found           time.Time // when a claim last returned tasks
-	registeredUntil time.Time // until then, the worker is certainly registered as waiting
-	recheck         bool      // the last claim registered the worker, so claim again for tasks enqueued just before that
+	registeredUntil time.Time // until this time, the worker is certainly registered for notifications
+	recheck         bool      // the last claim registered for notifications; the next one looks for tasks enqueued before it
 	pause           time.Duration
 
-	wokenSoon   bool // the last wait was ended by a wake-up within idleAfter
+	wokenSoon   bool // a wake-up ended the last wait less than idleAfter after that wait began
 	futileWakes int
 	futileSince time.Time
 	pollUntil   time.Time
@@ -45,7 +47,8 @@ type claimPacer struct {
 // polling reports whether the worker has turned notifications off because they brought no tasks.
 func (p *claimPacer) polling() bool { return time.Now().Before(p.pollUntil) }
 
-// countWake records whether the claim that followed a wake-up found tasks.
+// countWake updates the count of futile wake-ups after a claim that returned this many tasks, and switches to polling at maxFutileWakes or
+// maxFutileTime. It counts a claim only if it followed an early wake-up (wokenSoon).
 func (p *claimPacer) countWake(tasks int) {
 	switch {
 	case !p.wokenSoon || p.noListen:
@@ -61,8 +64,8 @@ func (p *claimPacer) countWake(tasks int) {
 	p.wokenSoon = false
 }
 
-// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0 during a
-// stream, and nil if the worker does not listen.
+// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0, which turns
+// notifications off, while the worker polls every streamPollInterval. It is nil if the worker does not listen.
 func (p *claimPacer) waitFor() *time.Duration {
 	var wait time.Duration
 	switch {
@@ -89,15 +92,17 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 		p.wake.wait(ctx, streamPollInterval)
 		return
 	case wasStreaming:
-		// Tasks enqueued during the stream sent no notification, and some are committed only now. So poll again soon, then with longer and
-		// longer pauses.
+		// The stream has ended. Enqueues made during it sent no notification, and some of them may not have committed yet. So poll again
+		// soon, and then with longer and longer pauses.
 		p.registeredUntil, p.pause = time.Time{}, streamPollInterval
 		return
 	}
 	registered := p.noListen || p.recheck || start.Before(p.registeredUntil)
 	pause := jitter(p.pause)
 	if tasks == 0 {
-		p.registeredUntil = start.Add(3 * p.poll / 2) // only half of waitFor, because pgqueue._register_waiter may skip a renewal
+		// The empty claim registered the worker for 3 * p.poll (see waitFor). Rely on only half of that time, because
+		// pgqueue._register_waiter does not extend a registration that is recent.
+		p.registeredUntil = start.Add(3 * p.poll / 2)
 	} else {
 		registered = registered && (p.noListen || time.Until(p.registeredUntil) > pause)
 	}

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// After an empty claim, a busy worker skips a batch type for emptyClaimSkipFactor times as long as that claim took, up to
-	// maxEmptyClaimSkip. Such a claim makes the database count the due tasks to see whether they fill a batch, which is too expensive to
-	// repeat every few milliseconds.
+	// After a claim for a type with a batch handler returns nothing, a busy worker skips that type for emptyClaimSkipFactor times as long
+	// as the claim took, up to maxEmptyClaimSkip. Such a claim makes the database count the due tasks to see whether they fill a batch,
+	// which is too expensive to repeat every few milliseconds.
 	emptyClaimSkipFactor = 10
 	maxEmptyClaimSkip    = 100 * time.Millisecond
 )
 
-// claimSource is a set of task types that are claimed together: one type with a batch handler, or all types with plain handlers.
+// claimSource is a set of task types that are claimed together: one type with a batch handler, or all types with plain (single-task)
+// handlers.
 type claimSource struct {
 	batch     *batchType // nil for the plain handlers
 	lastTurn  int
@@ -26,14 +27,14 @@ type claimSource struct {
 	rank      int
 }
 
-// claimScheduler divides a worker's free slots among its sources.
+// claimScheduler divides a worker's free slots among its claim sources: each type with a batch handler, and all other types together.
 type claimScheduler struct {
 	w       *Worker
 	sources []*claimSource
 	turn    int
 
 	prefetcher prefetcher
-	backlog    bool // the last plain claim returned as many tasks as requested, and all could be prefetched
+	backlog    bool // the last claimPlain got as many tasks as it requested, and all were eligible for prefetching
 }
 
 // claimSummary adds up one round of claims, with at most one claim per source.
@@ -54,15 +55,16 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 	return t
 }
 
-// claim claims once from each source, until no slot is free or ctx ends. The database calls use the context claiming, which outlasts ctx,
-// because a cancelled claim may still commit.
+// claim makes one claim for each source in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends. The
+// database calls use the context in the parameter claiming, which outlasts ctx, because a cancelled claim may still commit.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
 	for _, s := range t.sources {
 		if t.w.slots.taken() >= t.w.config.Concurrency || ctx.Err() != nil {
 			break
 		}
-		if (c.more || p.streaming) && time.Now().Before(s.skipUntil) { // the worker is about to claim again anyway
+		// Skip a batch type whose last claim was empty, but only if another round follows soon, so that its tasks are not delayed long.
+		if (c.more || p.streaming) && time.Now().Before(s.skipUntil) {
 			continue
 		}
 		t.turn++
@@ -81,8 +83,9 @@ func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c 
 	return c, err
 }
 
-// prioritize sorts the sources for the next round. Those with less than an equal share of the slots come first, least recently claimed
-// first. With round-robin alone, a source with slow handlers would end up with nearly all slots.
+// prioritize sorts the sources for the next round of claims. Those that occupy less than an equal share of the slots come first, least
+// recently claimed first. The others follow, fewest slots first, and sources whose skipUntil has not passed come last. With round-robin
+// alone, a source with slow handlers would end up with nearly all slots.
 func (t *claimScheduler) prioritize() {
 	if len(t.sources) == 1 {
 		return
@@ -108,7 +111,8 @@ func (t *claimScheduler) prioritize() {
 	})
 }
 
-// claimPlain claims a task for each free slot, and prefetches short tasks.
+// claimPlain claims a task for each free slot, for the types without a batch handler, and adds the result to c. If tasks have been
+// finishing quickly, it also prefetches: it claims extra tasks, which wait in the worker for a slot.
 func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimSummary) error {
 	w := t.w
 	prefetch := min(w.prefetchSize(&t.prefetcher, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
@@ -127,7 +131,8 @@ func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *c
 	return err
 }
 
-// claimBatch claims a batch for one slot. The database returns nothing while a partial batch should still wait.
+// claimBatch claims one batch of s's task type for one slot, and adds the result to c. The database returns no tasks while too few are due
+// to fill the batch and BatchConfig.Wait has not passed.
 func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.ClaimParams, c *claimSummary) error {
 	w, config := t.w, s.batch.config
 	p.BatchOf, p.MaxTasks, p.PrefetchBytes = &s.batch.name, new(cmp.Or(s.maxTasks, config.Size)), new(int64(config.MaxBytes))
@@ -148,6 +153,8 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
 	c.tasks += result.tasks
-	c.more = true // even after a partial batch, which MaxBytes or the limit on crash suspects may have cut short
+	// More tasks may be due even if the batch was not full. It may have been cut short by MaxBytes, or by the limit on how many tasks that
+	// were running in a crashed worker may run together.
+	c.more = true
 	return err
 }

@@ -92,7 +92,8 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 // Namespace returns the namespace of the client's tasks.
 func (c *Client) Namespace() string { return c.namespace }
 
-// ownNamespace returns the client's namespace for an options struct, and rejects options that name another one.
+// ownNamespace returns the client's namespace, to be stored in the Namespace field of an options struct. given is that field's current
+// value. It returns an error if given names a different namespace.
 func (c *Client) ownNamespace(given *string) (*string, error) {
 	if name := value(given); name != "" && name != c.namespace {
 		return nil, invalidArgument("Namespace is %q, but the client's is %q: leave it nil, or use a client with that Config.Namespace", name, c.namespace)

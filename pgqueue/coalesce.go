@@ -23,10 +23,11 @@ const (
 	minParallelBatch = 16
 	// batchOverlapAfter is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
 	batchOverlapAfter = 20 * time.Millisecond
-	// batchLinger is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they
-	// have their results, and waiting for them keeps batches large.
+	// batchLinger is the longest that the next batch waits for the callers of the previous batch to enqueue again. Callers in a loop do so
+	// as soon as they have their results, and waiting for them keeps batches large.
 	batchLinger = 100 * time.Microsecond
-	// Every caller waits for the whole batch, so these limits on its enqueues and bytes bound their latency.
+	// maxCoalesced and maxCoalescedBytes limit a batch's number of enqueues and its bytes of payload and metadata. That bounds the latency
+	// of an enqueue, because every caller waits for the whole batch.
 	maxCoalesced      = 500
 	maxCoalescedBytes = 1 << 20
 )
@@ -41,7 +42,8 @@ type coalescer struct {
 	batches   int // batches in flight or about to be sent
 	sent      int // enqueues in those batches
 	queue     []*coalesced
-	// When the latest batch returned, and how many enqueues were queued or in a batch at that moment.
+	// returnedAt is when the latest batch got its reply, or had been in flight for batchOverlapAfter if that was sooner. callers is how
+	// many enqueues were queued or in a batch at that moment.
 	returnedAt time.Time
 	callers    int
 }
@@ -71,8 +73,8 @@ type coalescedBatch struct {
 	waiting  int
 }
 
-// coalescible reports whether a request may share a batch. NoWait and GroupID apply to a whole call, and Latest takes a slower path in a
-// batch.
+// coalescible reports whether a request may be batched with other callers' requests. NoWait and GroupID rule that out, because they would
+// apply to the whole batch. So does Latest, which the database handles more slowly in a batch.
 func (r *Request) coalescible() bool {
 	return !r.NoWait && !r.Latest && r.GroupID == TaskID{}
 }
@@ -105,7 +107,8 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 	return e.receipt, e.err
 }
 
-// startBatch starts a sender goroutine if there is none, or another one if the queue is long enough. It requires q.mu.
+// startBatch starts a sendBatch goroutine if there is none, or if there are fewer than maxBatches and at least minParallelBatch enqueues
+// are queued. The caller must hold q.mu.
 func (q *coalescer) startBatch() {
 	if q.batches == 0 || q.batches < maxBatches && len(q.queue) >= minParallelBatch {
 		q.batches++
@@ -156,7 +159,8 @@ func (q *coalescer) shouldLinger() bool {
 	return len(q.queue) < batchSize(q.callers) && time.Since(q.returnedAt) < batchLinger
 }
 
-// take removes the next batch from the queue. If the batch would be empty, it returns nil and the calling goroutine must exit.
+// take removes the next batch from the queue and returns it, leaving out withdrawn enqueues. If the batch would be empty, it decrements
+// q.batches and returns nil, and the calling goroutine must exit.
 func (q *coalescer) take() *coalescedBatch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -189,8 +193,8 @@ func (q *coalescer) take() *coalescedBatch {
 	return b
 }
 
-// withdraw marks an enqueue whose caller's context has ended, so that it is not sent. If it has already been sent, it may still commit; its
-// batch is cancelled once all callers have withdrawn.
+// withdraw marks an enqueue whose caller's context has ended, so that it is not sent. An enqueue that is already in a batch may still
+// commit. That batch is cancelled once all of its callers have withdrawn.
 func (q *coalescer) withdraw(e *coalesced) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -28,7 +28,8 @@ func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	return &TaskType[T]{name: name, options: options}
 }
 
-// wholeMilliseconds rounds a positive duration to the database's resolution, but never to 0.
+// wholeMilliseconds rounds a positive duration to whole milliseconds, the resolution of durations in pgqueue's SQL, but never to 0. It
+// returns other durations unchanged.
 func wholeMilliseconds(d time.Duration) time.Duration {
 	if d <= 0 {
 		return d

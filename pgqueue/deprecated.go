@@ -48,8 +48,8 @@ type ExecutionResult struct {
 	Took      time.Duration
 }
 
-// appendTo appends the Claimed and Written hooks to middleware, as one Middleware. The other hooks cannot be converted, because they need
-// the worker's name or need to tell a batch from a single request.
+// appendTo appends the Claimed and Written hooks to middleware, as one Middleware. The other hooks cannot become middleware: Execute needs
+// the worker's name, and Enqueue and EnqueueMany need to tell a single request from a batch.
 func (h *Hooks) appendTo(middleware []Middleware) []Middleware {
 	if h.Claimed == nil && h.Written == nil {
 		return middleware
@@ -92,7 +92,7 @@ func (h *Hooks) wrapHandler(worker string, next handler) handler {
 			Metadata: r.Metadata, Waited: r.ClaimedAt.Sub(r.RunAfter),
 		})
 		start := time.Now()
-		err = errExited // remains only if the handler calls runtime.Goexit
+		err = errExited // overwritten below, unless the handler calls runtime.Goexit
 		defer func() {
 			if p := recover(); p != nil {
 				err = r.panicked(p)

@@ -11,26 +11,28 @@ import (
 )
 
 const (
-	// drainPause is the pause between a drain's claims while it expects more work.
+	// drainPause is the pause between claims while a drain (the run of a worker with ExitWhenEmpty) expects more work.
 	drainPause = 20 * time.Millisecond
-	// slowDrainAfter is how long a drain may claim nothing before it logs that and slows its polling to slowDrainPause.
+	// Once a drain has claimed nothing for slowDrainAfter, it logs that it is still waiting, and pauses for slowDrainPause between claims.
 	slowDrainAfter = 5 * time.Second
 	slowDrainPause = 250 * time.Millisecond
-	// maxDrainErrors is how many consecutive times the database may reject a drain's maintenance before the drain fails.
+	// A drain fails once its maintenance calls have failed maxDrainErrors times with no success in between. Failures during a database
+	// outage do not count.
 	maxDrainErrors = 5
 )
 
-// drainer decides when a worker with ExitWhenEmpty is finished. An empty claim does not prove that: see pgqueue.drain_step.
+// drainer decides when a worker with ExitWhenEmpty has no work left. An empty claim does not prove that, for example because claims skip
+// locked tasks; see pgqueue.drain_step.
 type drainer struct {
 	w         *Worker
-	idleSince time.Time // when its claims began to be empty; zero after a claim that returned tasks
+	idleSince time.Time // when the worker's claims began to be empty; zero after a claim that returned tasks or failed
 	slow      bool
 	failures  int // consecutive failed maintenance rounds
 	rejected  int // how many of those failures were not caused by an outage
 }
 
-// start reclaims the tasks of expired leases and runs due schedules before the first claim, so that those tasks run in their normal order.
-// An error is only logged, because the method finished repeats this work and fails if the error persists.
+// start reclaims the tasks of expired leases and runs due schedules before the first claim, so that the resulting tasks run in their normal
+// order and not after all others. An error is only logged, because drainer.finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
@@ -39,8 +41,9 @@ func (d *drainer) start(ctx context.Context) {
 	}
 }
 
-// finished reports whether the drain is complete. It is called after an empty claim, and pauses before it returns false. busy means that
-// the worker had unfinished tasks when that claim began.
+// finished is called after an empty claim. It runs a round of maintenance and reports whether the drain is complete. If not, it usually
+// pauses before it returns. busy means that the worker had unfinished tasks when the claim began, in which case it only pauses. It returns
+// an error after maxDrainErrors failed rounds.
 func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	w := d.w
 	if busy {

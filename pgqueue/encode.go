@@ -10,10 +10,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxValueBytes limits results, progress, steps and signals. A payload's limit belongs to its type, so the database checks it.
+// maxValueBytes limits the JSON size of a task's result, its progress, a step's result and a signal's value. It does not apply to payloads:
+// their limit is declared per task type, so the database checks it.
 const maxValueBytes = 1 << 20
 
-// marshal encodes a value that a task stores. what names the value in the error.
+// marshal encodes v as JSON, or returns an ErrInvalidArgument. what names the value in that error, such as "payload".
 func marshal(what string, v any) (json.RawMessage, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -22,7 +23,8 @@ func marshal(what string, v any) (json.RawMessage, error) {
 	return text, nil
 }
 
-// encodeValue returns JSON that the database accepts as a result, progress, step or signal.
+// encodeValue encodes a result, progress value, step result or signal as JSON. It returns an error if jsonb cannot store that JSON or it
+// exceeds maxValueBytes. what names the value in the error.
 func encodeValue(what string, v any) (json.RawMessage, error) {
 	text, err := marshal(what, v)
 	if err != nil {
@@ -31,19 +33,21 @@ func encodeValue(what string, v any) (json.RawMessage, error) {
 	return text, checkJSONSize(what, text, maxValueBytes)
 }
 
-// encode returns the payload for args. It rejects arguments that encoding/json would silently drop or make equal to others.
+// encode returns args as a JSON payload. It rejects two cases in which encoding/json silently loses data: a struct with only unexported
+// fields and, with UniquePayload, invalid UTF-8, which could give different arguments the same payload and so the same key.
 func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 	payload, err := marshal("payload", args)
 	if err != nil {
 		return nil, err
 	}
 	o := &t.options
-	// Arguments with only unexported fields are allowed if the type has key functions, since those may be all that reads the fields.
+	// Arguments with only unexported fields are allowed if the type has key functions, because the fields may exist only to compute keys.
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
 	if string(payload) == "{}" && (o.UniquePayload || !keysReadArgs) && onlyUnexported(args) {
 		return nil, invalidArgument("%T has only unexported fields, so its payload is always {}: export them or implement json.Marshaler", args)
 	}
-	// encoding/json writes \ufffd for invalid UTF-8. A json.RawMessage can contain that escape too, so confirm by searching args.
+	// encoding/json writes \ufffd for invalid UTF-8. A valid json.RawMessage can contain that escape too, so if the payload has it, check
+	// whether args really contains invalid UTF-8.
 	if o.UniquePayload && bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
 		return nil, invalidArgument("a string is not valid UTF-8, so UniquePayload cannot tell it from others: use []byte for binary data")
 	}
@@ -64,8 +68,8 @@ func onlyUnexported(args any) bool {
 	return true
 }
 
-// hasInvalidUTF8 reports whether any string in v that encoding/json would encode is invalid UTF-8. seen stops at cycles, which a custom
-// marshaler can hide from the encoder.
+// hasInvalidUTF8 reports whether any string in v that encoding/json would encode is invalid UTF-8. seen holds the values already visited,
+// so that the recursion ends on cyclic data. json.Marshal rejects most cycles, but not one inside a value with a custom marshaler.
 func hasInvalidUTF8(v reflect.Value, seen map[reflect.Value]bool) bool {
 	if !v.IsValid() || v.IsZero() || seen[v] {
 		return false

@@ -41,7 +41,8 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 				found = *fresh
 			}
 		}
-		if server := serverError(err); server != nil && server.Code == codeDeadlock { // logged, because callers may assert the error's type
+		// Log the advice instead of wrapping the error with it, because callers may use a type assertion on the driver's error.
+		if server := serverError(err); server != nil && server.Code == codeDeadlock {
 			c.log.WarnContext(ctx, "deadlock in EnqueueTx: to enqueue several tasks with keys in one transaction, call EnqueueManyTx once",
 				"error", err)
 		}
@@ -59,8 +60,8 @@ func receiptOrError(g gen.Receipt, err error) (Receipt, error) {
 	return receiptFrom(g), nil
 }
 
-// tryEnqueue calls the try_ form of the SQL function, which returns a rejection in the receipt, so that it does not abort the caller's
-// transaction.
+// tryEnqueue sends one request with the SQL function try_enqueue or try_enqueue_unique. These return a rejection in the receipt instead of
+// raising it, so a rejection does not abort the caller's transaction.
 func (c *Client) tryEnqueue(ctx context.Context, db gen.DB, r Request) (gen.Receipt, error) {
 	p := c.single(r)
 	if r.Unique {

@@ -17,17 +17,17 @@ func errorType(err error) string {
 	if err == nil {
 		return ""
 	}
-	if f, ok := err.(*frozenError); ok { //nolint:errorlint // wrapped errors have their turn below
+	if f, ok := err.(*frozenError); ok { //nolint:errorlint // the recursion below examines wrapped errors
 		return f.kind
 	}
 	name := fmt.Sprintf("%T", err)
-	if copied, ok := err.(*errcopy.Error); ok { //nolint:errorlint // as above
+	if copied, ok := err.(*errcopy.Error); ok { //nolint:errorlint // the recursion below examines wrapped errors
 		name = copied.Type
 	}
 	if !genericErrorType.MatchString(name) {
 		return name
 	}
-	switch e := err.(type) { //nolint:errorlint // it looks at this error alone; those in it have their turn
+	switch e := err.(type) { //nolint:errorlint // this switch unwraps one level, so it must match err itself
 	case interface{ Unwrap() error }:
 		return errorType(e.Unwrap())
 	case interface{ Unwrap() []error }:

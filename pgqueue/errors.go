@@ -116,7 +116,8 @@ type errorDetail struct {
 	TaskID   *uuid.UUID `json:"task_id"`
 	HolderID *uuid.UUID `json:"holder_id"`
 	Cause    string     `json:"cause"`
-	// FreshReadKey is set if the snapshot may be stale: reading this active key with a new snapshot may show that its holder is still
+	// FreshReadKey is the active key of an enqueue that failed with ErrRace because the key's holder changed after the transaction's
+	// snapshot. It is set only if Client.freshRead may resolve that race, by checking under a new snapshot that the holder is still
 	// pending.
 	FreshReadKey *string `json:"fresh_read_key"`
 
@@ -132,7 +133,7 @@ func detailOf(text string) (d errorDetail) {
 	return d
 }
 
-// wrap converts a server error that has a sentinel to *Error, and returns other errors unchanged.
+// wrap converts a server error to an *Error if it corresponds to one of this package's Err variables, and returns other errors unchanged.
 func wrap(err error) error {
 	server := serverError(err)
 	if server == nil {
@@ -191,8 +192,8 @@ func isLockTimeout(err error) bool {
 	return server != nil && server.Code == codeLockTimeout
 }
 
-// addRemedy adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL
-// function that grants the privilege for that call.
+// addRemedy adds advice to the error of an application's first database call: to migrate if the schema is missing or incomplete, or to
+// grant a privilege if role lacks one. grant names the SQL function that grants it. Other errors are returned unchanged.
 func addRemedy(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {

@@ -22,7 +22,7 @@ type run struct {
 	cancel context.CancelCauseFunc
 
 	phase      atomic.Int32
-	handlerCtx context.Context // ctx with the timeout; set before phaseRunning
+	handlerCtx context.Context // ctx plus the task's timeout; set before phase becomes phaseRunning
 	worker     *Worker
 	steps      atomic.Pointer[runSteps]
 
@@ -37,26 +37,29 @@ type run struct {
 
 	// members is set only in a placeholder run, which has no task of its own and occupies one slot for a whole batch.
 	members []*run
-	// batched means that the task was claimed for a batch handler, and round is set once that batch starts. repeat means that another task
-	// interrupted the batch, so this one must run again without using an attempt.
+	// batched means that the task was claimed for a batch handler, and round is set once that batch starts. repeat means that this task
+	// must run again without using an attempt, because the batch handler panicked, or was interrupted by another task's cancellation or
+	// timeout.
 	batched, repeat bool
 	round           *batchRound
 }
 
-// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to change phaseRunning, to phaseReturned and
-// phaseDetached respectively. The winner frees the slot.
+// Values of run.phase, which is 0 until the handler starts. The handler's goroutine changes phaseRunning to phaseReturned when the handler
+// ends. The watchdog changes it to phaseDetached when it stops waiting for a stuck handler. Only one of the two succeeds, and that one
+// frees the slot.
 const (
 	phaseRunning = iota + 1
 	phaseReturned
 	phaseDetached
 )
 
-// keyed reports whether the task has resource keys, in which case other tasks may be waiting for its outcome.
+// keyed reports whether the task has resource keys. Other tasks may be blocked on those keys until this task's outcome is written.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
-// mayHaveCrashed reports whether the task may have been running in a worker that crashed. A crash costs the tasks of a batch no attempt, so
-// for them the only sign is a lease number above that of a first claim. A first claim has lease number 1 or, after a failover,
-// firstAfterFailover plus the server's timeline in the low three bits; see pgqueue._next_lease_number.
+// mayHaveCrashed reports whether the task may have been running in a worker that crashed. Usually the sign is an attempt above 1. But a
+// crash does not use up an attempt of a batched task, so there the sign is a lease number that shows an earlier claim. A first claim has
+// lease number 1 or, after a failover, firstAfterFailover with the server's WAL timeline in the low three bits; see
+// pgqueue._next_lease_number.
 func (r *run) mayHaveCrashed() bool {
 	const firstAfterFailover, timelineBits = 1<<24 + 8, 0b111
 	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^timelineBits != firstAfterFailover
@@ -97,7 +100,7 @@ func (w *Worker) execute(r *run) {
 	r.phase.Store(phaseRunning)
 	defer w.finish(r)
 	r.invoke(func() {
-		r.err = errExited // remains only if the handler calls runtime.Goexit
+		r.err = errExited // overwritten below, unless the handler calls runtime.Goexit
 		defer func() {
 			if p := recover(); p != nil {
 				r.err = r.panicked(p)
@@ -113,7 +116,9 @@ func (w *Worker) execute(r *run) {
 	})
 }
 
-// finish decides what to store for a run. It is called after the handler and middleware have returned, panicked or called runtime.Goexit.
+// finish queues a run's outcome, after the handler and middleware have returned, panicked or called runtime.Goexit. It queues nothing if
+// the watchdog has detached the run, if the task must run again in another batch, or if the handler failed after a shutdown or a lost lease
+// cancelled its context.
 func (w *Worker) finish(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)
@@ -137,7 +142,8 @@ func interrupted(cause error) bool {
 	return errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost)
 }
 
-// queueOutcome queues a run's outcome for the writer.
+// queueOutcome queues a run's outcome for the goroutine that writes outcomes to the database. cause is why the handler's context ended, or
+// nil. If that was a timeout or the task's cancellation, it is added to the handler's error.
 func (w *Worker) queueOutcome(r *run, cause error) {
 	switch {
 	case r.err == nil && r.completed:

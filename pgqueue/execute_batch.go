@@ -17,17 +17,19 @@ import (
 // innermost handler differs: it joins the batch, and waits for the result of the one handler call that all tasks share.
 
 const (
-	// firstStallTimeout is how long tasks that have joined a batch wait for those that are still in middleware. The wait must be bounded,
-	// because that middleware may need something that the joined tasks hold, such as a connection. Once that timeout has passed for a task
-	// type, its later batches wait only for laterStallTimeout.
+	// firstStallTimeout is how long the tasks that are ready for the batch handler wait for the batch's tasks that are still in middleware.
+	// The wait must be bounded, because that middleware may need something that the waiting tasks hold, such as a connection. Once this
+	// wait has timed out for a task type, the type's later batches wait only for laterStallTimeout.
 	firstStallTimeout = time.Second
 	laterStallTimeout = 20 * time.Millisecond
 )
 
-// errRepeat is the error that middleware sees for a task that must run again because another task interrupted its batch.
+// errRepeat is the error that middleware sees for a task that must run again, because the batch handler panicked or was interrupted by
+// another task's cancellation or timeout.
 var errRepeat = fmt.Errorf("another task interrupted the batch: %w", Snooze(0))
 
-// errLeftBatch is the result for a task that the watchdog detached, or whose middleware returned, before the batch handler was called.
+// errLeftBatch is what join returns if the batch ended without passing the task to the batch handler. That happens if the task's middleware
+// returned without waiting for join, or if the watchdog gave up on the task as stuck.
 var errLeftBatch = errors.New("the task's batch has ended without it")
 
 // batchRound is one execution of the tasks of a batch. It usually makes one call of the handler.
@@ -38,8 +40,8 @@ type batchRound struct {
 	stackMarker *run // a dummy run, whose address identifies the handler's goroutine in a stack dump
 
 	joined chan *batchMember
-	left   chan *run     // receives each task that has finished or was detached
-	done   chan struct{} // closed when all tasks have left
+	left   chan *run     // receives each task that has finished, or that the watchdog has given up on
+	done   chan struct{} // closed once every task has been received from left
 
 	panicked    atomic.Bool
 	loggedStuck atomic.Bool // the handler has been logged as stuck
@@ -93,11 +95,12 @@ func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	w.executeRounds(kind, repeats[half:])
 }
 
-// execute starts each task's goroutine, and calls the batch handler once every task has either joined or left. Calls of the handler overlap
-// only if the watchdog has detached the earlier one.
+// execute starts each task's goroutine, and returns when all tasks have left the batch (see leave). It calls the batch handler once every
+// remaining task has called join. If middleware delays some tasks too long (see firstStallTimeout), it calls the handler without them, and
+// again when they have joined. Two calls overlap only if the watchdog has given up on the earlier one as stuck.
 func (b *batchRound) execute(runs []*run) {
 	defer close(b.done)
-	present := make(map[*run]int, len(runs)) // the position of each task that has not left
+	present := make(map[*run]int, len(runs)) // the index in runs of each task that has not left the batch
 	for i, r := range runs {
 		present[r], r.round = i, b
 		go func() {
@@ -175,7 +178,8 @@ func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 // cause returns why the task's context has ended, or nil.
 func (m *batchMember) cause() error { return cmp.Or(context.Cause(m.ctx), context.Cause(m.run.ctx)) }
 
-// call runs the handler and gives each member its result.
+// call calls the batch handler with those members whose context has not ended; the others get their context's cause as their error. It then
+// wakes every member to read its result, and closes returned.
 func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 	defer func() {
 		for _, m := range all {
@@ -216,8 +220,8 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	var stops []func() bool
 	for _, m := range members {
 		stops = append(stops, context.AfterFunc(m.ctx, func() {
-			// Do not forward a member's timeout. ctx gets the earliest deadline below, so that its Err is DeadlineExceeded and not
-			// Canceled.
+			// Do not cancel ctx when a member times out, because ctx.Err would then be Canceled. Instead, ctx is given the members'
+			// earliest deadline below, so that its Err is DeadlineExceeded.
 			if !errors.Is(m.ctx.Err(), context.DeadlineExceeded) {
 				cancel(context.Cause(m.ctx))
 			}
@@ -243,9 +247,10 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 // tasks that failed to run again. took is the duration of the call.
 func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait for the deadlines that are
-		// nearly due. Otherwise their tasks would be repeated, only to interrupt the next call too.
-		const tolerance = 20 // nearly due means within 1/20 of the call's duration
+		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait until the failed tasks
+		// whose deadline is nearly due have timed out too. Otherwise they would run again, and their timeouts would interrupt that call as
+		// well.
+		const tolerance = 20 // "nearly due" is at most 1/20 of the call's duration after ctx's deadline
 		limit := deadline.Add(took / tolerance)
 		for _, m := range members {
 			if own, ok := m.ctx.Deadline(); ok && !own.After(limit) && m.err != nil {
@@ -299,13 +304,16 @@ func (b *batchRound) repeat(members []*batchMember) {
 		switch {
 		case committed[m.run]:
 			m.err = nil
-		case err == nil || !m.run.completed: // a task whose commit could not be checked keeps its error, which is ignored if it did commit
+		// If the check failed, a task that was passed to CompleteTx may have committed, so it is not repeated. It keeps its error, which
+		// the database ignores if it did commit.
+		case err == nil || !m.run.completed:
 			m.repeat = true
 		}
 	}
 }
 
-// endedRuns returns the runs whose task is no longer running. It waits for a transaction that has locked one.
+// endedRuns asks the database which runs' tasks are no longer running under their lease number, and returns those runs. If another
+// transaction has locked one of the tasks, it waits for that transaction to end, up to callTimeout.
 func (w *Worker) endedRuns(runs []*run) (map[*run]bool, error) {
 	if len(runs) == 0 {
 		return nil, nil

@@ -152,8 +152,9 @@ func (t *TaskType[T]) failureType() Definition {
 	return t.options.OnFailure
 }
 
-// checkFailureTypes returns an error if a handler's type has OnFailure but the database has no failure task declared for it, since that
-// task would silently never run. If the database has a different one, it only warns, because a newer deployment may have declared that.
+// checkFailureTypes returns an error if a handled task type has OnFailure but the database has no failure task declared for that type,
+// since the failure task would silently never run. If the database's declaration differs from OnFailure, it only warns, because the
+// declaration may come from a newer deployment.
 func (w *Worker) checkFailureTypes(ctx context.Context) error {
 	var wanted []gen.DeclareTaskParams
 	for _, h := range w.handlers {

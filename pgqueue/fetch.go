@@ -9,10 +9,11 @@ import (
 // maxLeaseWait is the longest pause between claims while the worker has no lease.
 const maxLeaseWait = 100 * time.Millisecond
 
-// fetch claims tasks while there are free slots, until ctx ends. It claims one task per free slot, and prefetches more if tasks are short.
-// With ExitWhenEmpty it also returns when no work is left, or with an error if it cannot determine that.
+// fetch is the worker's claim loop, which runs until ctx ends. It claims one task per free slot, and prefetches more if tasks finish
+// quickly. With ExitWhenEmpty it also returns when no work is left, or with an error if the check for remaining work keeps failing.
 func (w *Worker) fetch(ctx context.Context) error {
-	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
+	// A cancelled claim may still commit, and the worker would not learn which tasks it got. So when ctx ends, a claim in flight gets a
+	// grace period before it is cancelled.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
 	defer cancel()
 	f := fetcher{w: w, scheduler: newClaimScheduler(w), drainer: drainer{w: w}}
@@ -41,8 +42,8 @@ type fetcher struct {
 	failures  int // consecutive failed claims
 
 	last  claimSummary // the latest round of claims
-	start time.Time    // when it began
-	busy  bool         // the worker had unfinished tasks at that time
+	start time.Time    // when that round began
+	busy  bool         // the worker had unfinished tasks when that round began
 }
 
 // claim makes one round of claims, and resets the state that its result makes obsolete: the cached next due time, the drain's idle time and
@@ -52,8 +53,8 @@ func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.w.claimNow.reset()
 	f.start = time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
-	// A claim does not report that a partial batch has started to wait, so if any batch handler has a Wait, the next due time is always
-	// queried again.
+	// Discard the cached time at which the next task is due. If a batch handler has a BatchConfig.Wait, do so even after an empty claim:
+	// the claim may have left a partial batch waiting, which it does not report, and the worker must wake when that wait ends.
 	if f.last.tasks > 0 || err != nil || f.pacer.timer.batchWait > 0 {
 		f.pacer.timer.forget()
 	}
@@ -118,7 +119,8 @@ func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	return true
 }
 
-// handBack returns the prefetched tasks that have not started to their old positions in the queue, and counts them.
+// handBack gives up the prefetched tasks that have not started, and returns their number. It passes them to the outcome writer, which puts
+// them back at their old positions in the queue.
 func (w *Worker) handBack() int {
 	var runs []*run
 	for _, r := range w.slots.withdraw() {

@@ -14,9 +14,10 @@ const (
 	freshReadLimits  = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'" //sql:connection
 )
 
-// freshRead tries to resolve a race in a REPEATABLE READ or SERIALIZABLE transaction whose snapshot shows a pending key holder that has
-// since changed. It reads the key again on another connection at READ COMMITTED, and returns the holder if that is still pending. In every
-// other case, including an exhausted pool or a blocking table lock, it returns nil in bounded time, and the caller reports ErrRace.
+// freshRead tries to resolve the race error in raced, which an enqueue gets at REPEATABLE READ or SERIALIZABLE if the pending task that
+// holds its active key has changed since the snapshot. It reads the key again on another connection at READ COMMITTED. If the same task
+// still holds the key and is pending, it returns a receipt for that task. In every other case, including an exhausted pool or a blocking
+// table lock, it returns nil in bounded time, and the caller reports ErrRace.
 func (c *Client) freshRead(ctx context.Context, taskName string, raced gen.Receipt) *gen.Receipt {
 	d := detailOf(string(raced.ErrorDetail))
 	if d.FreshReadKey == nil || d.HolderID == nil {

@@ -103,7 +103,7 @@ func (c *Client) enqueueGraph(ctx context.Context, g *Graph, options GraphOption
 	})))
 }
 
-// items encodes the graph for enqueue_many. requests are the graph's own, after middleware.
+// items encodes the graph's tasks and dependencies as the JSON for enqueue_many. requests is g.requests, as changed by middleware.
 func (g *Graph) items(requests []Request) (json.RawMessage, error) {
 	items := make([]map[string]any, len(requests))
 	for i, waits := range g.waits {

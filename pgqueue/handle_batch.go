@@ -90,7 +90,7 @@ func (w *Worker) checkBatches() error {
 	return nil
 }
 
-// shortestBatchWait returns the smallest positive Wait, or 0.
+// shortestBatchWait returns the smallest positive BatchConfig.Wait among the worker's batch handlers, or 0 if there is none.
 func (w *Worker) shortestBatchWait() (shortest time.Duration) {
 	for _, name := range w.batchNames {
 		if wait := w.handlers[name].batch.config.Wait; wait > 0 {
@@ -165,7 +165,9 @@ func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
 		if err != nil {
 			return wrap(err)
 		}
-		if len(lost) > 0 { // tx is not a transaction, so the guard's lock was released and a task has been reclaimed since
+		// This can happen only if tx is not a transaction. The locks that guardTasks took were then released immediately, and a task has
+		// been reclaimed since.
+		if len(lost) > 0 {
 			return ErrLeaseLost
 		}
 	}

@@ -29,9 +29,9 @@ type Health struct {
 // healthState is the worker state that Health reports.
 type healthState struct {
 	heartbeat       atomic.Pointer[time.Time]
-	claimingSince   atomic.Pointer[time.Time] // when the first claim after the last successful one began; nil if there is none
+	claimingSince   atomic.Pointer[time.Time] // when the oldest claim since the last successful one began; nil if none has begun
 	claimError      atomic.Pointer[string]
-	claimsReported  bool // the claim failures have been logged
+	claimsReported  bool // recordClaim has logged that the worker cannot claim, and no claim has succeeded since
 	draining        atomic.Bool
 	stuck, detached atomic.Int64
 }
@@ -69,14 +69,15 @@ func (w *Worker) Health() Health {
 	return h
 }
 
-// cannotClaim reports whether claims have failed or hung for claimTimeout.
+// cannotClaim reports whether the worker has been trying to claim for at least claimTimeout, and every claim has failed or is still
+// hanging.
 func (w *Worker) cannotClaim() bool {
 	since := w.health.claimingSince.Load()
 	return since != nil && time.Since(*since) >= w.claimTimeout()
 }
 
-// recordClaim updates the worker's health after a claim, and logs when claims have failed for claimTimeout although the database is
-// available, and when they succeed again.
+// recordClaim updates the worker's health with the result of a claim. It logs one error once claims have been failing for claimTimeout,
+// unless the database is unavailable. After such an error, it also logs the next successful claim.
 func (w *Worker) recordClaim(err error) {
 	v := &w.health
 	if err == nil {

@@ -13,13 +13,13 @@ import (
 func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 
 // checkJSON rejects what PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers out of numeric's
-// range. It also rejects values over maxJSONBytes, counting numbers with all their digits written out: 1e131000 is short here but huge in
-// the database, where it would delay every call in its batch.
+// range. It also rejects values over maxJSONBytes, counting numbers with all their digits written out: 1e131000 is short as text but huge
+// in the database, where it would delay the other enqueues in the same batch. what names the value in the error.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }
 
-// checkJSONSize is like checkJSON, and also limits the size, which it counts as the database does.
+// checkJSONSize is like checkJSON, but also rejects a value of more than limit bytes. It measures the size as the database does.
 func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	if text == nil {
 		return nil
@@ -79,7 +79,7 @@ func badEscape(text []byte) string {
 	}
 }
 
-// hexUnit reads \uXXXX at the beginning of text, or returns -1.
+// hexUnit returns the value of the \uXXXX escape at the beginning of text, or -1 if there is none.
 func hexUnit(text []byte) int {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return -1

@@ -14,47 +14,52 @@ import (
 )
 
 const (
-	// maxHeartbeats is how many heartbeats of a lease can be in flight.
+	// maxHeartbeats is how many heartbeats of a lease can be in flight: another is sent after each callTimeout, and each is cancelled after
+	// maxHeartbeats times that long.
 	maxHeartbeats = 3
-	// tasksPerLease is how many tasks a worker claims before it replaces its lease. Closing or reclaiming a lease reads every task claimed
-	// under it that is not archived yet, and nothing is archived while an old snapshot is open.
+	// tasksPerLease is how many tasks a worker claims before it replaces its lease. This bounds the cost of closing or reclaiming a lease,
+	// which reads every task that was claimed under it and is not archived yet. Those tasks can be many, because archiving stops while
+	// another transaction holds an old snapshot.
 	tasksPerLease = 200_000
-	// maxLeases limits the leases that long tasks keep open, because each needs its own heartbeats.
+	// A worker that already has maxLeases open leases does not replace its lease after tasksPerLease tasks. A replaced lease stays open
+	// until its last task ends, and needs its own heartbeats.
 	maxLeases = 4
 )
 
 type lease struct {
 	id uuid.UUID
-	// requestedAt is when open_lease was called. The first expiry counts from then.
+	// requestedAt is when open_lease was called. Until the first renewal, the expiry timer counts from this time.
 	requestedAt time.Time
 	// expiry fires if heartbeats stop succeeding. It cancels the handlers under the lease before the database can give their tasks to other
 	// workers, even if the database is unreachable.
 	expiry *time.Timer
-	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
+	// renewed is when the newest successful heartbeat was sent. Replies can arrive out of order, so extend ignores those to older
+	// heartbeats.
 	renewed time.Time
 	lost    bool
 	claimed int // tasks claimed under it
-	// inSync is set if the lease retired only because of tasksPerLease. The worker then knows all of its tasks, and has none to hand back.
+	// inSync is set if the lease was retired (gets no more claims) only because it reached tasksPerLease. No reply was lost, so the worker
+	// knows every task that the database has under this lease, and none needs to be returned to the queue.
 	inSync bool
 }
 
 // leases tracks a worker's leases and the runs under them. Usually there is one lease. If the reply to a claim or an outcome is lost, the
-// database may assign tasks to the lease that the worker is not running. The lease is then retired: it gets no more claims, its known runs
-// continue, and its other tasks return to the queue. A lease is also retired after tasksPerLease tasks.
+// database may show tasks as running under the lease although the worker is not running them. The lease is then retired: it gets no more
+// claims, its known runs continue, and its other tasks return to the queue. A lease is also retired after tasksPerLease tasks.
 type leases struct {
 	w              *Worker
 	instance       string          // stored in each lease's details, so that all these leases are listed as one worker
 	needsAttention signal          // wakes maintain to close a retired lease or open a new one
 	failover       context.Context // ends at the next failover
 
-	// claiming is locked during a claim, so that reconcile can wait until that claim's runs have been added to runs.
+	// claiming is locked during a claim. After a failover, reconcile locks it to wait until that claim's runs have been added to l.runs.
 	claiming sync.Mutex
 	// heartbeats tracks the heartbeats in flight, including those that renew has stopped waiting for.
 	heartbeats sync.WaitGroup
 
 	mu      sync.Mutex
 	current *lease // used for new claims; nil while there is none
-	inUse   *lease // a claim is in flight under it, so closing it would hand back tasks that are about to start
+	inUse   *lease // the lease of the claim in flight, or nil; closing it would requeue tasks that are about to start
 	all     []*lease
 	runs    map[*run]struct{} // runs whose handler is running or whose outcome is not written yet
 }
@@ -86,8 +91,9 @@ func (l *leases) open(ctx context.Context) error {
 
 var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
-// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at sentAt. The server
-// starts counting later, and the last 10% of the lease is reserved for handlers to stop.
+// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at sentAt. Counting from
+// sentAt is safe, because the server starts the lease's term later, when it gets the call. The last 10% of the term is reserved for
+// handlers to stop.
 func (l *leases) remaining(sentAt time.Time) time.Duration {
 	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(sentAt)
 }
@@ -115,8 +121,9 @@ func (l *leases) close(ctx context.Context, held *lease, keep []uuid.UUID) (hand
 	return handedBack, err
 }
 
-// maintain renews the leases until ctx ends, with one statement per lease regardless of its tasks. It replaces a retired lease immediately.
-// The time until the next round counts from the start of the current one, so a round that timed out is repeated without further delay.
+// maintain renews the leases until ctx ends, with one statement per lease regardless of its tasks. It also opens a new lease as soon as the
+// current one is retired, cleans up retired leases, and runs reconcile in a goroutine. The time until the next round of renewals counts
+// from the start of the current round, so a round that timed out is repeated without further delay.
 func (l *leases) maintain(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
@@ -149,7 +156,8 @@ func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	return time.Now()
 }
 
-// reopen opens a new lease. It has the same timeout as a renewal, because it delays the renewal of leases that still have running tasks.
+// reopen opens a new lease and reports whether that succeeded. It gives up after callTimeout, as renew does, because maintain cannot renew
+// the older leases, which may still have running tasks, until it returns.
 func (l *leases) reopen(ctx context.Context) bool {
 	opening, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -161,8 +169,8 @@ func (l *leases) reopen(ctx context.Context) bool {
 }
 
 // renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A slower heartbeat stays in flight while
-// maintain sends another on a different connection: cancelling the slow one would close its connection, and on a server that is only slow,
-// each retry would take longer than the one before.
+// maintain sends another on a different connection. Cancelling the slow one would close its connection, so on a server that is slow but
+// working, the retry would also have to reconnect and would take even longer.
 func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
 	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
@@ -177,7 +185,9 @@ func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	}
 }
 
-// heartbeat renews one lease and applies the result.
+// heartbeat renews one lease in the database. On success, it resets the lease's expiry timer and cancels the handlers of tasks that have
+// been cancelled. If the lease has ended, it removes it, which cancels all handlers under it. It returns false if the call failed or the
+// lease had expired.
 func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callTimeout())
 	defer cancel()
@@ -189,13 +199,13 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return true // the worker is shutting down
 	case err != nil:
-		if ctx.Err() == nil { // otherwise renew has reported it
+		if ctx.Err() == nil { // if ctx timed out, renew has already logged a warning
 			l.w.warn("renew lease", err)
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// The lease did not expire: releaseRetired called close_lease to keep only the known tasks, but their outcomes had just been
-		// committed, so the call closed the lease. No task is affected.
+		// The lease was closed by this worker, and did not expire. releaseRetired asked close_lease to keep it open for the tasks that the
+		// worker was running, but their outcomes had just been committed, so close_lease closed it. No task is affected.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
@@ -232,8 +242,8 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 			continue
 		}
 		keep, inSync := l.tasks(held)
-		// An inSync lease has nothing to hand back. Keep it open while it has tasks, and until the next lease has been opened, because
-		// open_lease copies the worker's start time from this one.
+		// An inSync lease has no unknown tasks to return to the queue. Keep it open while it has runs, and until the next lease has been
+		// opened, because open_lease copies the worker's start time from this lease.
 		if inSync && (len(keep) > 0 || l.forClaims() == nil) {
 			continue
 		}
@@ -262,7 +272,8 @@ func (l *leases) retire(held *lease) {
 	l.needsAttention.notify()
 }
 
-// lose cancels the tasks under a lease, because other workers may soon claim them, or already have.
+// lose retires a lease that has expired or is about to, logs the reason once, and cancels the handlers under it, because other workers may
+// soon claim their tasks, or already have.
 func (l *leases) lose(held *lease, reason error) {
 	l.retire(held)
 	l.mu.Lock()
@@ -331,7 +342,7 @@ func (l *leases) dueForReplacement() bool {
 	return true
 }
 
-// retired reports whether a lease can get no more tasks.
+// retired reports whether a lease can get no more tasks: it is not the lease for new claims, and no claim is in flight under it.
 func (l *leases) retired(held *lease) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -383,7 +394,7 @@ func (l *leases) add(runs ...*run) {
 	}
 }
 
-// replace swaps a run for a new one of the same attempt, when a batched task is repeated.
+// replace tracks next instead of old. Both are runs of the same attempt of a task, which is being passed to its batch handler again.
 func (l *leases) replace(old, next *run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
