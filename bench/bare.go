@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// bareSchema is the baseline that no queue can beat: the fewest tables, indexes and statements that do the work, with none of the
-// guarantees.
+// bareSchema creates the tables of the bare SQL baseline, which shows the lowest cost that a queue could have. It has only the tables and
+// indexes needed to store and claim tasks, and gives none of a queue's guarantees, such as retries or crash recovery.
 const bareSchema = `
 create schema bare;
 create table bare.plain (id bigint generated always as identity primary key, payload jsonb not null);
@@ -44,10 +44,10 @@ const (
 
 func bareSystem() system { return bareWith("bare", 1, bareKeyed) }
 
-// bareLoopsSystem runs two claim loops on two connections, each with half of the concurrency.
+// bareLoopsSystem is the bare SQL baseline with two claim loops. Each has its own connection and half of the worker's concurrency.
 func bareLoopsSystem() system { return bareWith("bare on 2 connections", 2, bareKeyed) }
 
-// bareInsertSystem inserts without a key, so it has no uniqueness check.
+// bareInsertSystem is the bare SQL baseline with a single enqueue that inserts no key, and so does not check for duplicates.
 func bareInsertSystem() system { return bareWith("bare insert", 1, barePlain) }
 
 func bareWith(name string, loops int, insert string) system {

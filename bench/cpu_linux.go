@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// tick is the unit of CPU times in /proc (USER_HZ), which is the same on all architectures that Go supports.
+// tick is the unit of the CPU times in /proc/PID/stat (USER_HZ). It is the same on all architectures that Go supports.
 const tick = 10 * time.Millisecond
 
-// serverCPU reads the CPU time of a server's processes: the postmaster, its running children and those that have exited.
+// serverCPU reads the CPU time of a PostgreSQL server's processes: the postmaster and its children, both running and exited.
 type serverCPU struct{ postmaster int }
 
 func (s serverCPU) known() bool { return s.postmaster != 0 }
@@ -83,7 +83,7 @@ func (s serverCPU) living() (total time.Duration, err error) {
 	return total, nil
 }
 
-// gone reports whether an error means that the process exited while it was being read.
+// gone reports whether an error from reading a process's files in /proc means that the process or the file does not exist.
 func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) }
 
 type procStat struct {
@@ -120,7 +120,7 @@ func readStat(pid int) (procStat, error) {
 	return s, nil
 }
 
-// readSchedstat returns a process's CPU time in nanoseconds, which is more precise than ticks.
+// readSchedstat returns a process's CPU time from /proc/PID/schedstat, which counts nanoseconds instead of readStat's 10 ms ticks.
 func readSchedstat(pid int) (time.Duration, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid))
 	if err != nil {
@@ -161,8 +161,8 @@ func memoryOf(pid int) (now, peak int64, err error) {
 	return now, peak, nil
 }
 
-// workerMemory returns the resident memory and its peak, in bytes, of the worker process with the given PID. If that process has a child,
-// it returns the child's instead: for graphile-worker, a Node child does the work, and its parent only relays events.
+// workerMemory returns the current and peak resident memory, in bytes, of the worker process with the given PID. If that process has a
+// child, it returns the child's memory instead: for graphile-worker, a Node child does the work, and its parent only relays events.
 func workerMemory(worker int) (now, peak int64, err error) {
 	found, err := children(worker)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// serverCPU is not implemented on this system.
+// serverCPU is a stub that reports no CPU time, because the server's CPU time can be measured only on Linux.
 type serverCPU struct{}
 
 func (serverCPU) known() bool                  { return false }
@@ -22,5 +22,5 @@ func memory() (now, peak int64, err error) {
 	return int64(m.Sys - m.HeapReleased), int64(m.Sys), nil
 }
 
-// workerMemory is unknown on this system.
+// workerMemory returns zeros, because another process's memory can be measured only on Linux.
 func workerMemory(int) (now, peak int64, err error) { return 0, 0, nil }

@@ -16,8 +16,8 @@ type tally struct{ sent, created int }
 // call makes one enqueue call, for one task or many.
 type call func(ctx context.Context, random *rand.Rand) (tally, error)
 
-// drive calls f in a loop from callers goroutines for the duration length. When the last call has finished, it returns the sum of the
-// calls' tallies and the elapsed time.
+// drive starts one goroutine per caller, each of which calls f repeatedly until length has elapsed. When the last call has finished, drive
+// returns the sum of the calls' tallies and the elapsed time.
 func drive(ctx context.Context, callers int, length time.Duration, seed uint64, f call) (tally, time.Duration, error) {
 	var sent, created atomic.Int64
 	start := time.Now()
@@ -46,7 +46,7 @@ type enqueueCell struct {
 	system system
 	label  string // selects the database; see env.instance
 	producers
-	// prepare enqueues the tasks that must exist before the measurement.
+	// prepare, if set, enqueues the tasks that must exist before the measurement, and returns how many it created.
 	prepare func(ctx context.Context, q queue) (created int, err error)
 	call    func(q queue) call
 	// created returns how many of the requests sent must have created a task.

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// selectEnqueues selects what --enqueues runs: the cells and systems whose enqueue figures the documentation quotes.
+// selectEnqueues sets the workload, cell and system filters for the flag --enqueues, which measures only the enqueue figures that the
+// documentation quotes. It fails if the user has set one of these filters too.
 func (o *options) selectEnqueues() error {
 	if o.only != "" || o.cells.re != nil || o.systems.re != nil {
 		return errors.New("--enqueues cannot be combined with --only, --cells or --systems")
@@ -30,7 +31,7 @@ func enqueueScale(s scale, quick bool) scale {
 	return s
 }
 
-// measuredOnly drops the targets of systems that a run left out.
+// measuredOnly removes from list the targets that have no measurement, for example because the run left out a system that they compare.
 func measuredOnly(list []targetResult) []targetResult {
 	return slices.DeleteFunc(list, func(b targetResult) bool { return b.Measured == nil })
 }

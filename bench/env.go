@@ -25,7 +25,8 @@ var localSettings = map[string]string{
 	"max_connections": "200", "log_min_messages": "error",
 }
 
-// env is the server and its databases. Each system has its own database, so that none sees another's tables.
+// env holds a run's settings, and the PostgreSQL server and databases that it uses. Each system under test has its own database, so that it
+// does not see the tables of the other systems.
 type env struct {
 	scale
 	selection
@@ -123,22 +124,22 @@ func (e *env) close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// checkpoint flushes dirty pages, so that the next cell does not pay for earlier work.
+// checkpoint forces a PostgreSQL checkpoint, so that the next measurement is not slowed by flushing pages that earlier work has dirtied.
 func (e *env) checkpoint(ctx context.Context) error {
 	_, err := e.admin.Exec(ctx, "checkpoint")
 	return err
 }
 
-// instance is a system in a database of its own.
+// instance is a system under test, together with a database in which it is installed.
 type instance struct {
 	system
 	database, url string
-	filled        bool         // env.fill has loaded its history
+	filled        bool         // whether env.fill has already preloaded this database
 	next          atomic.Int64 // W9, W10: the highest task number used so far, so that later rounds send new keys
 }
 
-// instance returns a system's database, and creates it on first use. Workloads share the database with the empty label. Those that keep
-// their tables between rounds pass another label, and so get a separate database.
+// instance returns the database for the system s and the given label. On first use, it creates the database and installs s in it. Most
+// workloads pass an empty label, and so share one database per system. A workload that keeps its rows between rounds passes its own label.
 func (e *env) instance(ctx context.Context, s system, label string) (*instance, error) {
 	name := s.name + label
 	if i := e.instances[name]; i != nil {
@@ -155,7 +156,7 @@ func (e *env) instance(ctx context.Context, s system, label string) (*instance, 
 	return i, i.admin(ctx, s.install)
 }
 
-// emptyQueue empties a system's shared database and connects to it. The caller closes the pool.
+// emptyQueue truncates the tables in the database that workloads share for the system s, and connects to it. The caller closes the pool.
 func (e *env) emptyQueue(ctx context.Context, s system, connections int) (*instance, *pgxpool.Pool, queue, error) {
 	i, err := e.instance(ctx, s, "")
 	if err != nil {

@@ -21,20 +21,21 @@ import (
 const (
 	graphileModule  = "graphile-worker"
 	graphileVersion = "0.18.0"
-	// graphileTuned is the configuration that graphile-worker's authors use for their own benchmarks: jobs are claimed in hundreds, and
-	// outcomes are written in batches.
+	// graphileTuned is the configuration that graphile-worker's authors use for their own benchmarks: the worker claims up to 500 jobs at a
+	// time, and writes outcomes in batches.
 	graphileTuned = `{"worker": {"localQueue": {"size": 500}, "completeJobBatchDelay": 0, "failJobBatchDelay": 0}}`
 )
 
-// graphile-worker is a Node library, so its worker and its batch client run in Node. Single enqueues use its SQL interface from this
-// process, because the hop to another process would distort their cost.
+// graphileProgram is the script that runs graphile-worker, a Node library, as a worker or as a client for batch enqueues. Single enqueues
+// call the library's SQL function from this process instead, because a round trip to the Node process would distort their cost.
 //
 //go:embed graphile.mjs
 var graphileProgram []byte
 
 func graphileSystem() system { return graphileWith(graphileModule, "{}") }
 
-// graphileSQLSystem also uses the SQL interface for batches, which costs less than the Node client.
+// graphileSQLSystem is like graphileSystem, but enqueues batches by calling graphile-worker's SQL function directly, which is faster than
+// its Node client.
 func graphileSQLSystem() system {
 	s := graphileWith(graphileModule+", SQL", "{}")
 	s.open = func(_ context.Context, pool *pgxpool.Pool) (queue, error) {
@@ -62,7 +63,7 @@ func graphileWith(name, preset string) system {
 	}
 }
 
-// installGraphile downloads the library once, into the user's cache directory.
+// installGraphile writes graphile.mjs to a folder in the user's cache directory, and installs graphile-worker there unless it is present.
 func installGraphile(ctx context.Context) error {
 	folder, err := graphileFolder()
 	if err != nil {
@@ -74,7 +75,7 @@ func installGraphile(ctx context.Context) error {
 	if err := os.WriteFile(filepath.Join(folder, "graphile.mjs"), graphileProgram, 0o644); err != nil {
 		return err
 	}
-	// Npm writes this file last, so the installation is complete.
+	// npm writes .package-lock.json last, so if that file exists, an earlier installation was completed.
 	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err == nil {
 		return nil
 	}
@@ -90,12 +91,12 @@ func graphileFolder() (string, error) {
 	return filepath.Join(cache, "pgqueue-bench", graphileModule+"-"+graphileVersion), err
 }
 
-// graphileCommand runs graphile.mjs in the directory where the library is installed.
+// graphileCommand returns a command, not yet started, that runs graphile.mjs with args against the database at url.
 func graphileCommand(url string, args ...string) (*exec.Cmd, error) {
 	folder, err := graphileFolder()
 	cmd := exec.Command("node", append([]string{"graphile.mjs"}, args...)...)
 	cmd.Dir, cmd.Stderr = folder, os.Stderr
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+url) // not an argument: the URL may hold a password
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+url) // as an argument, a password in the URL would be visible in ps
 	return cmd, err
 }
 
@@ -212,8 +213,8 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 	return c, err
 }
 
-// work runs graphile-worker's own worker in a Node process, and relays its output to config. A line "N" means that N more handlers have
-// started, and a line "#N" that the sampled task with the number N has started.
+// work runs graphile-worker's own worker in a Node process until ctx ends, and reads the lines that it prints. A line "N" means that N more
+// handlers have started, so work calls config.handle N times. A line "#N" means that task number N has started, and goes to config.sample.
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
 	if config.sample != nil {

@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// graphileClient is graphile-worker's client in a Node process, which exits with the benchmark.
+// graphileClient sends batch enqueues to a Node process that runs graphile-worker's client. That process exits with the benchmark.
 type graphileClient struct {
 	mu      sync.Mutex
 	in      io.Writer

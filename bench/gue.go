@@ -11,7 +11,7 @@ import (
 	"github.com/vgarvardt/gue/v5/adapter/pgxv5"
 )
 
-// gue ships its schema as a file that its users copy; this is migrations/schema.sql of v5.8.0.
+// gueSchema is a copy of migrations/schema.sql from gue v5.8.0. gue expects its users to copy that file and run it themselves.
 const gueSchema = `
 create table gue_jobs (
 	job_id text not null primary key,

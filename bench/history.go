@@ -69,8 +69,8 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// multiply inserts the given number of copies of a table's only row, sorted by the SQL expression order. values has SQL expressions for the
-// columns that differ, in which n is the number of the copy.
+// multiply inserts the given number of copies of a table's only row. The parameter order is the SQL expression by which they are sorted.
+// values maps each column that differs from the original row to an SQL expression, in which n is the number of the copy.
 func multiply(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
 	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute

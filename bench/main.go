@@ -163,7 +163,7 @@ func (r report) write(o options) error {
 	return err
 }
 
-// choose returns the workloads whose IDs are in the comma-separated list only, in their standard order. An empty list selects all.
+// choose returns the workloads that the --only flag names, such as "W1,W5", in their standard order. If only is empty, it returns all.
 func choose(only string) ([]workload, error) {
 	all := workloads()
 	if only == "" {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// sample is one measurement of a cell. Fields that could not be measured are nil.
+// sample is the result of measuring one variant in one round. Fields that could not be measured are nil.
 type sample struct {
 	Tasks        int                `json:"tasks"`
 	Seconds      float64            `json:"seconds"`
@@ -18,7 +18,7 @@ type sample struct {
 	ClientMicros float64            `json:"client_cpu_us_per_task"`
 	Extra        map[string]float64 `json:"extra,omitempty"`
 	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
-	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // size of all tables at the end of each window
+	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // size of all tables after each period in Windows
 	Timeline     []point            `json:"timeline,omitempty"`
 }
 
@@ -43,8 +43,8 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since returns a sample for tasks that were processed in the time took: their rate, and the WAL and CPU time per task since the reading
-// before.
+// since builds a sample for the given number of tasks. Their rate is tasks divided by took. The WAL and CPU time per task come from the
+// difference between a new meter reading and the earlier one, before.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

@@ -14,11 +14,12 @@ type order struct {
 	Note     string `json:"note"`
 }
 
-// orderNote determines the payload size. It changes only between groups, when no producer is running.
+// orderNote is the Note of every order, and so determines the payload size. It needs no lock, because env.run changes it only between
+// groups of measurements, when no producer is running.
 var orderNote = noteFor(0)
 
-// noteFor returns a note that pads an order's JSON to the given number of bytes, or to about 100 if that is more. The padding is random, so
-// that it does not compress.
+// noteFor returns a note that pads an order's JSON to the given number of bytes. Even with the shortest note, the JSON has about 100 bytes.
+// The padding is random, so that it does not compress.
 func noteFor(bytes int) string {
 	const rest = len(`{"number":1000000,"customer":"customer-01000000","note":""}`)
 	note := []byte("deliver to the back door, ring twice, then wait")

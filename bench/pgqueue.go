@@ -39,7 +39,7 @@ type pgqueueQueue struct {
 	resourceKey func() string
 	// sequenceKey returns the sequence key of the nth task that load enqueues. If it is nil, the tasks have no sequence key.
 	sequenceKey func(n int) string
-	// grouped makes load enqueue a group: one task waits for all the others, which are its members.
+	// grouped makes load enqueue a pgqueue group: one of the loaded tasks waits for all the others, which are the group's members.
 	grouped bool
 }
 
@@ -129,7 +129,7 @@ func (q *pgqueueQueue) busy(ctx context.Context) (busy bool, err error) {
 	return busy, err
 }
 
-// count returns the numbers of pending and successful tasks. If there are at most 100,000, it also checks the queue's invariants.
+// count returns the numbers of pending and successful tasks. If they add up to at most 100,000, it also checks the queue's invariants.
 func (q *pgqueueQueue) count(ctx context.Context) (c counts, err error) {
 	err = q.pool.QueryRow(ctx, `select count(*) filter (where status in ('READY', 'RUNNING')), count(*) filter (where status = 'SUCCESSFUL')
 		from pgqueue.task_view`).Scan(&c.pending, &c.settled)
@@ -162,7 +162,7 @@ func (q *pgqueueQueue) work(ctx context.Context, config workConfig) error {
 	return w.Run(ctx)
 }
 
-// pgqueueSQLSystem calls pgqueue's SQL functions without the Go client, as an application in any language would.
+// pgqueueSQLSystem makes single keyed enqueues through SQL instead of the Go client, as an application in another language would.
 func pgqueueSQLSystem() system {
 	s := pgqueueSystem()
 	s.name = "pgqueue, SQL"
@@ -203,7 +203,7 @@ func pgqueueKeysSystem() system {
 	return s
 }
 
-// pgqueueGroupSystem loads its tasks as a group.
+// pgqueueGroupSystem loads its tasks as a pgqueue group, in which one task waits for all the others.
 func pgqueueGroupSystem() system {
 	s := pgqueueSystem()
 	s.name = grouped

@@ -27,7 +27,7 @@ type panel struct {
 
 var throughputPanel = panel{title: "Throughput (tasks/s)", value: func(p point) float64 { return p.Rate }}
 
-// plots has the layout of each workload that records timelines.
+// plots has the x-axis label and the four charts for each workload whose samples have a Timeline.
 var plots = map[string]struct {
 	xLabel string
 	panels [4]panel
@@ -93,7 +93,8 @@ func (g group) draw(b *strings.Builder, position int, chart panel) {
 	b.WriteString("</g>\n")
 }
 
-// axis returns the ticks of a vertical axis that includes top, and a function for the height of a value. A logarithmic axis starts at 1.
+// axis returns the tick values of a y-axis that reaches at least the value top, and a function that converts a value to its height in
+// pixels. A logarithmic axis starts at 1.
 func (chart panel) axis(top float64) (ticks []float64, height func(float64) float64) {
 	if chart.logarithmic {
 		decades := max(1, math.Ceil(math.Log10(top)))
@@ -110,7 +111,7 @@ func (chart panel) axis(top float64) (ticks []float64, height func(float64) floa
 	return ticks, func(y float64) float64 { return y / top * axesHeight }
 }
 
-// tickStep returns a round step that divides a range into at most six parts.
+// tickStep returns the distance between axis ticks: 1, 2 or 5 times a power of ten, such that span is divided into at most six parts.
 func tickStep(span float64) float64 {
 	unit := math.Pow(10, math.Floor(math.Log10(span/6)))
 	for _, factor := range []float64{1, 2, 5} {

@@ -105,9 +105,9 @@ func (g group) table(b *strings.Builder) {
 	}
 }
 
-// counterpart returns the name of the variant that the variant name is compared with. Of the given systems, it picks the last that the
-// group has, or returns "" if there is none. If name ends in a suffix such as ", window keys", and the group has the picked system with
-// that suffix too, it returns that variant.
+// counterpart returns the name of the variant that the report compares with the variant called name. That is the last of systems that g
+// contains, or "" if it contains none. If name has a suffix such as ", window keys", and g also contains the chosen system with that
+// suffix, counterpart returns the name with the suffix.
 func (g group) counterpart(name string, systems ...string) (found string) {
 	for _, system := range systems {
 		if g.samples(system) != nil {

@@ -23,8 +23,8 @@ var (
 	plainOrder  = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{})
 	uniqueOrder = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{UniqueWhileActive: order.key})
 
-	// Once a type with a key is registered, enqueues of its name without a key are rejected. Workloads load tasks named taskName without a
-	// key, so these types need other names.
+	// The following types do not use taskName, because workloads load tasks of that name without a key. Once a type with a key is
+	// registered, pgqueue rejects enqueues of its name that have no key.
 	headlineOrder = pgqueue.Define("ship", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key})
 	windowOrder   = pgqueue.Define("charge", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueRequest: order.key, Window: orderWindow})
 	latestOrder   = pgqueue.Define("index", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key, Latest: true})
@@ -40,7 +40,8 @@ type requestKind struct {
 }
 
 var (
-	// headline is an ordinary application's request: a registered type with a timeout, an active key and trace metadata.
+	// headline is the request that the benchmark's main enqueue figures are measured with. Like an ordinary application's request, it has a
+	// registered type with a timeout, an active key and trace metadata.
 	headline       = registered(headlineOrder)
 	withoutOptions = requestKind{task: uniqueOrder}
 	// keyFromPayload has the server derive the active key from the payload. Only SQL can declare its selector, $.number.
@@ -70,7 +71,7 @@ func pgqueueWindowSystem() system    { return pgqueueSending(windowKeys, registe
 func pgqueueLatestSystem() system    { return pgqueueSending(", LATEST", registered(latestOrder)) }
 func pgqueueSelectorSystem() system  { return pgqueueSending(", key from the payload", keyFromPayload) }
 
-// pgqueueTenantsSystem sends the headline request for 20 tenants, each of which may run two tasks at a time.
+// pgqueueTenantsSystem adds one of 20 tenants' resource keys to each default (headline) request. Each tenant may run two tasks at a time.
 func pgqueueTenantsSystem() system {
 	kind := headline
 	kind.tenants = 20
@@ -83,7 +84,7 @@ func pgqueueTenantsSystem() system {
 	return pgqueueSending(", tenant limits", kind)
 }
 
-// pgqueueSending returns a pgqueue system that sends the given kind of request instead of the headline one.
+// pgqueueSending returns a pgqueue system whose keyed enqueues send the given kind of request. suffix is appended to the system's name.
 func pgqueueSending(suffix string, kind requestKind) system {
 	s := pgqueueSystem()
 	s.name += suffix

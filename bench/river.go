@@ -19,13 +19,13 @@ const riverMinCooldown = river.FetchCooldownMin
 type riverOptions struct {
 	cooldown time.Duration // minimum time between insert notifications, and between fetches
 	window   time.Duration // if set, jobs are unique for this period instead of while pending
-	untraced bool          // unique jobs have no metadata
+	untraced bool          // if set, unique jobs are inserted without trace metadata
 }
 
 func riverSystem() system { return riverWith(riverName, riverOptions{}) }
 
-// riverTunedSystem fetches as often as River allows. River's default cooldown of 100 ms limits a worker of concurrency 100 to 1,000 jobs/s.
-// It also suppresses insert notifications, so that some jobs wait for the next poll.
+// riverTunedSystem is River with the shortest allowed FetchCooldown. The default cooldown of 100 ms limits a worker of concurrency 100 to
+// 1,000 jobs/s. That default also suppresses some insert notifications, so that their jobs wait for the next poll.
 func riverTunedSystem() system {
 	return riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown})
 }
@@ -63,7 +63,8 @@ type riverArgs order
 
 func (riverArgs) Kind() string { return taskName }
 
-// riverUnique makes jobs unique while they are pending, as in the other systems. River's default also counts completed jobs.
+// riverUnique makes a job unique only while it is pending, as in the other systems. By default, River would also treat a new job as a
+// duplicate of a completed one.
 var riverUnique = river.UniqueOpts{ByArgs: true, ByState: []rivertype.JobState{
 	rivertype.JobStateAvailable, rivertype.JobStatePending, rivertype.JobStateRetryable, rivertype.JobStateRunning, rivertype.JobStateScheduled,
 }}
@@ -75,8 +76,9 @@ type riverQueue struct {
 	client *river.Client[pgx.Tx]
 }
 
-// uniqueOpts returns the options that make a River job equivalent to the headline request. They set no type or timeout: River has no types
-// to register, and its worker applies the timeout, a minute by default.
+// uniqueOpts returns the options that give a River job the same uniqueness and trace metadata as pgqueue's request (see headline). That
+// request also has a registered type and a timeout, but River has no types to register, and its worker applies the timeout, a minute by
+// default.
 func (q *riverQueue) uniqueOpts() *river.InsertOpts {
 	opts := &river.InsertOpts{UniqueOpts: riverUnique}
 	if q.window > 0 {

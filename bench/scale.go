@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// scale sets how much work the benchmark does. A cell is one variant of a workload, measured once per round. W1, W2 and so on are the
-// workloads in README.md.
+// scale sets how much work the benchmark does. W1, W2 and so on are the workloads in README.md. A round measures each variant of a workload
+// once.
 type scale struct {
 	rounds        int
 	slowRounds    int                // rounds of the workloads that need long preparation
 	latencyRounds int                // rounds of the latency workloads, such as W6
 	budget        time.Duration      // time limit of the whole run, met by skipping rounds; 0 for no limit
 	weights       map[string]float64 // shares of the budget, by workload
-	cell, warm    time.Duration      // measured time and warm-up of the timed workloads
+	cell, warm    time.Duration      // for fixed-time measurements: how long to measure, and to warm up first
 	tasks         int                // W5: tasks in the backlog
-	slowTasks     int                // W5: fewer tasks for slow systems; the figures are per task, so they stay comparable
+	slowTasks     int                // W5: backlog for slow systems; the figures are per task, so they stay comparable
 	latencies     int                // W6: tasks whose latency is measured
 	pending       int                // W7: tasks in the long backlog
 	snapshot      int                // W8, W27: tasks to run
@@ -39,7 +39,7 @@ type longScale struct {
 	peerLength time.Duration // replaces length for the other queues, and for pgqueue with a retention of 0
 	history    int           // W17: finished tasks to preload
 	baseline   time.Duration // W24: how long to measure before the snapshot is taken
-	rate       int           // W24, tasks per second
+	rate       int           // W24: tasks to enqueue per second
 }
 
 func newScale(o options) scale {
@@ -67,7 +67,7 @@ func newScale(o options) scale {
 	return s
 }
 
-// quickWeights divide the time budget. Each is roughly the seconds that its workload takes.
+// quickWeights are the workloads' relative shares of the time budget with --quick. Each is roughly the seconds that its workload takes.
 var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W3": 14, "W4": 40, "W5": 28, "W6": 15, "W7": 20, "W8": 26, "W9": 28, "W10": 12, "W12": 35}
 
 // budgetOf returns the share of the remaining time budget that goes to left[0], where left lists the workloads that have yet to run. It

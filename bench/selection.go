@@ -15,7 +15,7 @@ func (p *pattern) set(text string) (err error) {
 
 func (p *pattern) matches(name string) bool { return p.re == nil || p.re.MatchString(name) }
 
-// selection narrows a run to some tables (cells) and rows (systems) of the report.
+// selection holds the flags --cells and --systems, which limit a run to the report's tables and rows, respectively, whose names match.
 type selection struct{ cells, systems pattern }
 
 func (s selection) filter(groups []group) []group {

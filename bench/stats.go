@@ -17,7 +17,7 @@ func median(values []float64) float64 {
 	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
-// percentile returns the smallest of the sorted values that at least p percent of them do not exceed.
+// percentile returns the pth percentile (0 to 100) of the sorted values by the nearest-rank method, or NaN if there are none.
 func percentile(sorted []float64, p int) float64 {
 	if len(sorted) == 0 {
 		return math.NaN()
@@ -73,8 +73,8 @@ func pick(samples []sample, m measure) []float64 {
 	return values
 }
 
-// ratio divides the figure m of each sample in a by that of the same round in b, and returns the median, or NaN if no round has both.
-// Dividing within a round cancels out changes in the machine's speed between rounds.
+// ratio returns the median of m(a[i]) / m(b[i]) over the rounds i, or NaN if no round gives a finite quotient. Dividing within a round
+// cancels out changes in the machine's speed between rounds.
 func ratio(a, b []sample, m measure) float64 {
 	var ratios []float64
 	for i := range min(len(a), len(b)) {

@@ -16,20 +16,20 @@ type system struct {
 	module string // the module whose version is reported
 	// install creates the tables in an empty database.
 	install func(ctx context.Context, conn *pgx.Conn) error
-	// tables lists the tables to empty between cells.
+	// tables lists the tables to truncate or vacuum between measurements.
 	tables func(ctx context.Context, conn *pgx.Conn) ([]string, error)
 	open   func(ctx context.Context, pool *pgxpool.Pool) (queue, error)
 }
 
-// queue is a system that is connected to a pool.
+// queue is the interface through which workloads use a system under test. system.open creates one on a connection pool.
 type queue interface {
-	// enqueue enqueues a task that is unique by its number while it is pending, and reports whether it was created.
+	// enqueue enqueues a task whose unique key is derived from number. It returns false if the task was a duplicate and so was not created.
 	enqueue(ctx context.Context, number int) (created bool, err error)
-	// enqueueMany does the same for many in one call.
+	// enqueueMany is like enqueue, but sends a task for each of numbers in one call, and returns how many were created.
 	enqueueMany(ctx context.Context, numbers []int) (created int, err error)
 	// enqueuePlain enqueues a task without a key, and wakes the worker immediately if the system can.
 	enqueuePlain(ctx context.Context, number int) error
-	// load enqueues many tasks without a key. With half, every second task is due only in an hour.
+	// load enqueues the given number of tasks to build a backlog. If half is true, every other task is delayed by an hour.
 	load(ctx context.Context, tasks int, half bool) error
 	// busy reports whether any task is pending.
 	busy(ctx context.Context) (bool, error)
@@ -41,13 +41,13 @@ type queue interface {
 type workConfig struct {
 	concurrency int
 	handle      func()
-	// Only the systems that W17 and W24 run support the following fields.
+	// Only pgqueue, River and graphile-worker support sample and sampleEvery, and only pgqueue and River support retention.
 	sample      func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
 	sampleEvery int
 	retention   time.Duration // how long finished tasks are kept; 0 for the default
 }
 
-// start is the handler for the task with this number.
+// start is what a system's handler calls for the task with the given number. It calls c.sample if that task is sampled, and then c.handle.
 func (c workConfig) start(number int) {
 	if c.sample != nil && number%c.sampleEvery == 0 {
 		c.sample(number)

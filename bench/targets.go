@@ -15,7 +15,8 @@ type targetResult struct {
 	Met      bool     `json:"met"`
 }
 
-// workloadTargets has the function that lists each workload's targets.
+// workloadTargets maps a workload's ID to the function that compares one of its groups with the performance targets, and adds the results
+// to a targetList.
 var workloadTargets = map[string]func(group, *targetList){
 	"W1": singleTargets, "W2": duplicateTargets, "W3": hotKeyTargets, "W4": batchTargets, "W5": drainTargets, "W6": latencyTargets,
 	"W7": backlogTargets, "W8": snapshotTargets, "W9": historyTargets, "W10": pruningTargets, "W11": sustainedTargets, "W12": resourceKeyTargets,
@@ -61,7 +62,7 @@ func (t *targetList) atMost(target float64, what string, value float64) {
 	t.add(fmt.Sprintf("at most %g", target), what, value, value <= target)
 }
 
-// ratioTo divides pgqueue's figure by another system's.
+// ratioTo returns pgqueue's value of m divided by that of the variant named other in the current group, as the median over the rounds.
 func (t *targetList) ratioTo(other string, m measure) float64 {
 	return ratio(t.group.samples(pgqueueName), t.group.samples(other), m)
 }
@@ -74,8 +75,8 @@ func (t *targetList) ratioAtMost(target float64, other string, m measure, what s
 	t.atMost(target, what+", pgqueue / "+other, t.ratioTo(other, m))
 }
 
-// aheadOfPeers adds the target that pgqueue's rate for the headline request is at least target times that of River or graphile-worker,
-// whichever is faster. It counts as measured only if the run included both.
+// aheadOfPeers adds a result that is met if pgqueue's rate is at least target times the rate of the faster of two variants, whose names are
+// in river and graphile. If the run did not include both, the result is reported as not measured.
 func (t *targetList) aheadOfPeers(target float64, river, graphile string) {
 	t.atLeast(target, "headline rate, pgqueue / the faster peer", min(t.ratioTo(river, rate), t.ratioTo(graphile, rate)))
 }

@@ -13,14 +13,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// traffic is the state of a long run, which the producers, the worker's reports and the recorder share.
+// traffic is the shared state of a long run (W17 or W24). Producers record the batches that they send, observe records the task starts that
+// the worker process reports, and env.record reads the counts periodically.
 type traffic struct {
 	name     string
 	pool     *pgxpool.Pool
 	queue    queue
 	worker   *workerProcess
 	batch    int           // tasks per enqueue call
-	progress chan struct{} // signalled when a batch of tasks has started
+	progress chan struct{} // signaled when a batch of tasks has started
 
 	mu      sync.Mutex
 	sentAt  []time.Time // when each batch was sent
@@ -28,7 +29,7 @@ type traffic struct {
 	waits   []float64 // ms from enqueue to start of each task that was sampled since the last call of read
 }
 
-// point is one interval of a long run. Sizes are those at its end.
+// point holds the measurements of one time interval of a long run. The table and memory sizes are read at the end of the interval.
 type point struct {
 	Seconds      float64  `json:"seconds"`
 	Rate         float64  `json:"tasks_per_second"`
@@ -40,8 +41,9 @@ type point struct {
 	WorkerPeakMB float64  `json:"worker_peak_megabytes"`
 }
 
-// runTraffic calls load while a worker process is running, checks that as many tasks ran as were sent, and empties the tables. It returns
-// load's sample, with the worker's CPU time added. Each enqueue call that load makes must send spec.Mark tasks.
+// runTraffic starts a worker process and calls load, which enqueues tasks and measures the run. It then checks that as many tasks ran as
+// were sent, and empties the tables. It returns load's sample, with the worker's CPU time added. Each enqueue call that load makes must
+// send exactly spec.Mark tasks, because the worker reports its progress in steps of that size.
 func (i *instance) runTraffic(ctx context.Context, connections int, spec workerSpec, load func(context.Context, *traffic) (sample, error)) (s sample, err error) {
 	pool, q, err := i.connect(ctx, connections)
 	if err != nil {
@@ -132,7 +134,8 @@ func (r *traffic) drain(ctx context.Context) error {
 	}
 }
 
-// reading holds the counters of a run at one moment, and the sorted waits since the previous reading.
+// reading holds the counters of a run at one moment. waits has the enqueue-to-start latencies, sorted and in milliseconds, of the tasks
+// that were sampled since the previous reading.
 type reading struct {
 	at      time.Time
 	started int
@@ -149,7 +152,8 @@ func (r *traffic) read(ctx context.Context) (now reading, err error) {
 	return now, err
 }
 
-// record measures for the duration length, in equal intervals, and returns a sample with a point for each.
+// record measures the running traffic until length has elapsed. It divides that time into the given number of equal intervals, prints a
+// progress line after each, and returns a sample whose Timeline has one point per interval.
 func (e *env) record(ctx context.Context, r *traffic, length time.Duration, intervals int) (s sample, err error) {
 	start, err := e.read(ctx)
 	if err != nil {

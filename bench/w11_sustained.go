@@ -16,8 +16,8 @@ const (
 	sustainedPending = 1000 // backlog limit, so that the tables grow only by retained tasks
 )
 
-// W11: a service that enqueues and works in one process, run until its tables should have stopped growing. The retention is short, and only
-// the service's own worker prunes.
+// W11: whether table size and throughput level off in a long-running service, which enqueues and runs tasks in one process. The retention
+// is short, and only the service's own worker prunes.
 func workload11() workload {
 	return workload{"W11", "a service that goes on and on", func(e *env) []group {
 		if e.sustained == 0 {

@@ -25,7 +25,7 @@ const (
 	keyHold    = 5 * time.Millisecond // how long a handler runs, and so holds the key
 )
 
-// W12: the cost of resource keys, and how fully their limits are used.
+// W12: the cost of resource keys, and how close workers come to the throughput that a key's capacity or rate limit allows.
 func workload12() workload {
 	return workload{"W12", "limits per resource key", func(e *env) []group {
 		cost := group{Name: fmt.Sprintf("W5 with resource keys, and beside %d tasks that wait for one", e.waiting), rounds: e.rounds}
@@ -54,7 +54,7 @@ func workload12() workload {
 	}}
 }
 
-// fillWaiting blocks tasks on a resource key that another task holds for longer than any run lasts.
+// fillWaiting enqueues the given number of tasks, and leaves them blocked on a resource key that one further task holds for a day.
 func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 	if tasks == 0 {
 		return nil
@@ -70,8 +70,8 @@ func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// holdOneKey claims under a lease of a day until no task is claimable. The tasks must share one resource key or sequence, so that one of
-// them stays RUNNING and all the others are blocked behind it.
+// holdOneKey opens a lease that lasts a day, and claims until no task is claimable. The tasks must share one resource key or sequence, so
+// that one of them stays RUNNING and all the others are blocked behind it.
 func holdOneKey(ctx context.Context, pool *pgxpool.Pool) error {
 	var lease string
 	if err := pool.QueryRow(ctx, "select pgqueue.open_lease('holder', '1 day')::text").Scan(&lease); err != nil {
@@ -116,10 +116,11 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 	})
 }
 
-// startAtRate measures the start rate under a rate limit, by the server's clock.
+// startAtRate runs a backlog whose resource key has a rate limit. From the start times that the server recorded, it reports the most starts
+// within any second, and the achieved start rate as a fraction of the allowed rate.
 func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	limits := fmt.Sprintf("rate => %d, per => '1 second'", keyRate)
-	// With one extra task, the limit allows the last start exactly e.rated after the first.
+	// The + 1 is for the task that starts at time 0, so that the rate limit allows the last task to start exactly e.rated after the first.
 	return e.workOneKey(ctx, limits, int(keyRate*e.rated.Seconds())+1, func() {}, func(ctx context.Context, pool *pgxpool.Pool) (map[string]float64, error) {
 		var limit, used float64
 		err := pool.QueryRow(ctx, `select max(w.starts), $1 / extract(epoch from max(w.started_at) - min(w.started_at))
@@ -179,7 +180,7 @@ func (e *env) prepareOneKey(ctx context.Context, limits string, tasks int) (*ins
 	return i, pool, q, nil
 }
 
-// cleanUpOneKey checks the task counts and empties the tables.
+// cleanUpOneKey fails unless the numbers of pending and settled tasks equal want, and then empties the tables.
 func (i *instance) cleanUpOneKey(ctx context.Context, q queue, want counts) error {
 	found, err := q.count(ctx)
 	if err != nil {

@@ -37,8 +37,8 @@ func workload13() workload {
 	}}
 }
 
-// runDue makes many schedules due at the same time, and measures how late their tasks are created. With killing, it kills and replaces one
-// worker process every half second. It fails unless each schedule creates exactly one task.
+// runDue makes many schedules due at the same time, and measures how late their tasks are created. If killing is true, it kills and
+// replaces one worker process every half second. It fails unless each schedule creates exactly one task.
 func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) (s sample, err error) {
 	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 1)
 	if err != nil {
@@ -99,8 +99,8 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 	return s, i.cleanUp(ctx, false)
 }
 
-// awaitSchedules polls until every schedule has run. After each poll that finds a schedule still waiting, it calls between with the number
-// of the poll, counted from 0.
+// awaitSchedules polls until every schedule has run. After each poll that finds a schedule still waiting, it calls the function between,
+// passing the number of the poll, counted from 0.
 func awaitSchedules(ctx context.Context, pool *pgxpool.Pool, between func(turn int) error) error {
 	for turn := 0; ; turn++ {
 		if err := pause(ctx, 500*time.Millisecond); err != nil {

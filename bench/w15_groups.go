@@ -79,7 +79,8 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 }
 
 // completeConcurrently completes the tasks from several sessions, and returns the time at which all were complete. Meanwhile another
-// session enqueues, claims and completes one task after another in a different queue. otherLatencies has the milliseconds that each took.
+// session enqueues, claims and completes one task after another in a different queue. otherLatencies has the milliseconds that each of that
+// session's tasks took from enqueue to completion.
 func completeConcurrently(ctx context.Context, pool *pgxpool.Pool, tasks []claimed) (end time.Time, otherLatencies []float64, err error) {
 	var next atomic.Int64
 	errs := make([]error, completers+1)
@@ -114,7 +115,8 @@ func completeConcurrently(ctx context.Context, pool *pgxpool.Pool, tasks []claim
 
 // checkReleased checks that exactly want tasks, which were waiting for their group, can now be claimed.
 func checkReleased(ctx context.Context, pool *pgxpool.Pool, lease string, want int) error {
-	// The group's task is released immediately or by the next wake_step, which workers call once a second. Force that call now.
+	// The task that waits for the group is released either when its last member completes, or by a later wake_step, which workers call once
+	// a second. No worker runs here, so make the maintenance jobs due and call wake_step directly.
 	if _, err := pool.Exec(ctx, "update pgqueue.chore set due_at = now()"); err != nil {
 		return err
 	}

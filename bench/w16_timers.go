@@ -11,7 +11,7 @@ import (
 
 const timerDelay = 200 * time.Millisecond
 
-// delayedQueue enqueues every task with timerDelay.
+// delayedQueue is a pgqueue queue whose enqueuePlain delays each task by timerDelay.
 type delayedQueue struct{ *pgqueueQueue }
 
 func (q delayedQueue) enqueuePlain(ctx context.Context, number int) error {

@@ -16,7 +16,7 @@ const (
 	trialLength    = 20 * time.Second
 )
 
-// W17: the highest throughput that a system sustains while it prunes a large history and is monitored.
+// W17: the highest throughput that a system sustains while it prunes a large history and a metrics exporter queries it.
 func workload17() workload {
 	return workload{"W17", "steady state", func(e *env) []group {
 		if e.long.length == 0 {
@@ -62,7 +62,8 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 	return e.sustain(ctx, system, i, e.long.length, retention)
 }
 
-// summarize reduces a timeline of at least four equally long intervals to the figures that have targets.
+// summarize computes W17's summary figures, such as the table growth and the worker's peak memory, and returns them by name. The timeline
+// must have at least four intervals of equal length.
 func summarize(timeline []point) map[string]float64 {
 	n := len(timeline)
 	last := timeline[n-1]

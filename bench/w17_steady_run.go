@@ -17,7 +17,7 @@ const (
 	scrapeInterval  = 15 * time.Second
 )
 
-// sustain measures a system at full load for the duration length. Producers and a worker process run together with the periodic query of a
+// sustain measures a system at full load until length has elapsed. Producers and a worker process run together with the periodic query of a
 // metrics exporter. retention is how long finished tasks are kept, or 0 for the system's default.
 func (e *env) sustain(ctx context.Context, system steadySystem, i *instance, length, retention time.Duration) (sample, error) {
 	spec := workerSpec{Mark: steadyBatch, SampleEvery: steadySampling, Retention: retention, Length: length}
@@ -34,7 +34,7 @@ func (e *env) sustain(ctx context.Context, system steadySystem, i *instance, len
 		})
 		load.Go(func() (err error) {
 			defer close(done)
-			s, err = e.record(loading, r, length, max(4, int(length/scrapeInterval))) // each point includes one scrape
+			s, err = e.record(loading, r, length, max(4, int(length/scrapeInterval))) // about one scrape per interval
 			return err
 		})
 		if err := load.Wait(); err != nil {
@@ -46,7 +46,7 @@ func (e *env) sustain(ctx context.Context, system steadySystem, i *instance, len
 	})
 }
 
-// saturate enqueues batches as fast as the worker starts them.
+// saturate enqueues batches until done is closed. It waits whenever another batch would leave more than steadyBacklog tasks unstarted.
 func (r *traffic) saturate(ctx context.Context, done <-chan struct{}) error {
 	for {
 		select {
@@ -84,8 +84,8 @@ func (r *traffic) scrape(ctx context.Context, query string, done <-chan struct{}
 	}
 }
 
-// readLags adds to figures the retention, and how many seconds pruning and archiving are behind. A system that postponed that work would
-// show an inflated throughput. It adds nothing for a system that keeps no finished tasks.
+// readLags stores in figures the retention, and how many seconds pruning and archiving are behind. The lags matter because a system that
+// postponed that work would show an inflated throughput. It stores nothing for a system that keeps no finished tasks.
 func (r *traffic) readLags(ctx context.Context, system steadySystem, retention time.Duration, figures map[string]float64) error {
 	if system.ages == "" {
 		return nil

@@ -11,8 +11,8 @@ import (
 type steadySystem struct {
 	system
 
-	// preload inserts the rows of pastTasks as finished tasks, and recount runs once after the last insert. Each is empty for a system that
-	// does not need it.
+	// preload is an INSERT ... SELECT that stores finished tasks, and to which pastTasks is appended as the FROM clause. recount is a
+	// statement that runs once after the last insert. Each is empty for a system that does not need it.
 	preload, recount string
 	// scrape is the query that a metrics exporter runs.
 	scrape string
@@ -64,9 +64,9 @@ func steadySystems() []steadySystem {
 	}}
 }
 
-// preload fills the empty tables with finished tasks, and returns the finish time of the oldest. The finish times are spread evenly over
-// about span and must reach up to the moment when preload returns, because pruning would later idle during any gap. So it loads in parts,
-// and before each part estimates again when it will be done.
+// preload fills the empty tables with finished tasks, and returns the finish time of the oldest. The finish times are spread evenly over a
+// period of about span, which must end when preload returns. If it ended earlier, no task would have a finish time in the gap, and pruning
+// would later have nothing to do for that long. So preload inserts in ten parts, and before each part estimates again when it will be done.
 func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
 	const parts = 10
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {

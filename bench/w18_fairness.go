@@ -18,8 +18,8 @@ const (
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
 	// tasksPerKey is the number of tasks per key in the variant with the most keys. All variants run the same total number of tasks as that
-	// one. The value makes a run last several archiving intervals. In a shorter run, a faster variant would gain by leaving more archiving
-	// undone.
+	// one. The value is large enough that archiving runs several times during a measurement. In a shorter one, a fast variant would look
+	// even faster, because more of its archiving would happen after the measurement.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000
@@ -59,8 +59,9 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 	})
 }
 
-// drainKeys measures a worker on a backlog that is spread evenly over the given number of fairness keys. future is the number of further
-// keys, each with one task that is not yet due. heavy, if not empty, is a key or a pattern such as "tenant:*" that gets weight 10.
+// drainKeys returns a variant that measures a worker on a backlog that is spread evenly over the given number of fairness keys. future is
+// the number of further keys, each with one task that is not yet due. heavy, if not empty, is a key or a pattern such as "tenant:*" that
+// gets weight 10.
 func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
@@ -84,7 +85,7 @@ func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 }
 
 // onBacklog returns a variant that loads the backlog h, opens a lease and runs measure, which claims through SQL. measure returns the
-// number of tasks that it started, and a value that is reported under the name figure.
+// number of tasks that it started, and a value that is stored in the sample as Extra[figure].
 func (e *env) onBacklog(name, figure string, h history, measure func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error)) variant {
 	return variant{Name: name, run: func(ctx context.Context, _ int) (s sample, err error) {
 		if err := e.fill(ctx, h); err != nil {
@@ -145,9 +146,9 @@ func (e *env) shares(claimSize int) variant {
 	})
 }
 
-// newKeyDelay enqueues tasks for new fairness keys behind another key's backlog, one at a time, and measures the largest number of
-// single-task claims that it takes to start one of them. The backlog's tasks share a resource key with the given capacity, and the
-// measurement first claims 5 of them. state says in the variant's name whether that reaches the capacity.
+// newKeyDelay returns a variant that enqueues tasks, one at a time, behind the backlog of a different fairness key. It measures the largest
+// number of single-task claims needed to start one of the new tasks. The backlog's tasks share a resource key with the given capacity, and
+// 5 of them are claimed beforehand. state is text for the variant's name that says whether those 5 fill the capacity.
 func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

@@ -24,7 +24,7 @@ const (
 // stepRunner starts n tasks and returns when all are complete.
 type stepRunner func(ctx context.Context, n int) error
 
-// stepSystem runs five-step tasks in this process.
+// stepSystem is a system that W19 uses to run tasks of five steps each, with the worker in the benchmark's own process.
 type stepSystem struct {
 	system
 	start func(ctx context.Context, pool *pgxpool.Pool) (run stepRunner, stop func() error, err error)
@@ -137,8 +137,8 @@ func startEach(n int, f func(number int) error) error {
 	return all.Wait()
 }
 
-// untilComplete waits until the query pending returns no rows. It starts to poll only when unhandled has reached 0, so that polling does
-// not slow the handlers.
+// untilComplete waits until the SQL query in pending returns no rows. unhandled counts the tasks whose handlers have not yet returned.
+// Polling starts only when that count has reached 0, so that it does not slow the handlers.
 func untilComplete(ctx context.Context, pool *pgxpool.Pool, unhandled *atomic.Int64, pending string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()

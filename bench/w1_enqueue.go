@@ -73,8 +73,8 @@ func (p producers) String() string {
 	return fmt.Sprintf("%d callers on %d connections", p.callers, p.connections)
 }
 
-// systems returns the systems to compare: first, second, third and rest. It omits rest if there are more callers than connections. The
-// extra callers would only wait for a connection there, so the result would repeat that with one caller per connection.
+// systems returns the systems to compare: first, second, third and rest. It omits rest if there are more callers than connections. In those
+// systems the extra callers would only wait for a connection, so the result would be the same as with one caller per connection.
 func (p producers) systems(first, second, third system, rest ...system) []system {
 	compared := []system{first, second, third}
 	if p.callers > p.connections {

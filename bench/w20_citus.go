@@ -62,7 +62,7 @@ func citusTargets(g group, t *targetList) {
 // citusStep does one unit of the measured work, such as an enqueue or a batch, and returns how many tasks that covered.
 type citusStep func() (int, error)
 
-// citusWork sets up the work of one namespace, and returns the step to repeat. Goroutines that it starts in the errgroup background must
+// citusWork sets up the work of one namespace, and returns the step to repeat. It may start goroutines with background.Go, and these must
 // exit when ctx ends.
 type citusWork func(ctx context.Context, at citusTarget, background *errgroup.Group) (citusStep, error)
 
@@ -185,7 +185,7 @@ func inGo(ctx context.Context, at citusTarget, background *errgroup.Group) (citu
 	}, nil
 }
 
-// repeatSteps runs the steps concurrently, each in a loop for the duration length, and returns the sum of their task counts.
+// repeatSteps runs the steps concurrently, repeating each until length has elapsed, and returns the sum of their task counts.
 func repeatSteps(steps []citusStep, length time.Duration) (total int, err error) {
 	var all errgroup.Group
 	var mu sync.Mutex

@@ -26,7 +26,8 @@ type topology struct {
 	routed bool
 }
 
-// citusTarget is where a namespace's calls go. router is nil without routing.
+// citusTarget is a namespace and the means to connect to it. If router is nil, all calls go through pool to the coordinator or the only
+// server. Otherwise they go directly to the node that stores the namespace.
 type citusTarget struct {
 	namespace string
 	pool      *pgxpool.Pool

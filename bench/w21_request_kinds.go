@@ -1,6 +1,6 @@
 package main
 
-// W21: enqueues of other kinds of request, compared with the headline request (see requests.go).
+// W21: enqueue throughput with other request options, such as window keys or LATEST, compared with the default request (see headline).
 func workload21() workload {
 	return workload{"W21", "kinds of request", func(e *env) []group {
 		var groups []group

@@ -80,8 +80,8 @@ func (r *traffic) enqueueAt(ctx context.Context, next func() time.Time, done <-c
 	}
 }
 
-// recordSnapshot measures the traffic without an old snapshot, and then holds one for the duration length. It returns the sample of the
-// second period, with the first period prepended to the timeline as a single point.
+// recordSnapshot first measures the traffic without an old snapshot. It then holds a snapshot in another session, and measures again until
+// length has elapsed. It returns the second sample, with the first measurement prepended to its timeline as a single point.
 func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, length time.Duration) (s sample, err error) {
 	if err := pause(ctx, min(liveWarmUp, e.long.baseline)); err != nil {
 		return s, err
@@ -104,15 +104,16 @@ func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, lengt
 	return s, nil
 }
 
-// liveFigures are the figures of W24, with the factor by which each may exceed its baseline.
+// liveFigures are the figures that W24 reports. The target for each is to stay within limit times its value before the snapshot was taken.
 var liveFigures = []struct {
 	name  string
 	of    func(point) float64
 	limit float64
 }{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
 
-// extremes applies the function of to the points of a W24 sample. It returns the value before the snapshot, the value in the last interval
-// with the snapshot, and the highest value in any such interval. worst is NaN if the function returns NaN for one of those intervals.
+// extremes returns three values of one figure in a W24 sample: before the snapshot, in the last interval with the snapshot, and the highest
+// in any interval with the snapshot. The parameter of extracts the figure from a point. worst is NaN if any interval with the snapshot has
+// a NaN.
 func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
 	values := make([]float64, len(s.Timeline))
 	for n, p := range s.Timeline {

@@ -12,7 +12,7 @@ import (
 // because each start waits for two commits, the previous task's outcome and the claim.
 const keyBacklog = 1500
 
-// W25: the rate of one resource key of capacity 1 that has a backlog, with an old snapshot and without.
+// W25: the throughput of a backlog whose tasks share one resource key of capacity 1, with and without an old snapshot in another session.
 func workload25() workload {
 	return workload{"W25", "one resource key with an old snapshot", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("one resource key of capacity 1 with a backlog, for %s with an old snapshot", e.keyLength), rounds: 1}

@@ -21,7 +21,7 @@ const (
 // W27: how much sequences slow down their own tasks, and tasks outside any sequence.
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
-		// Enough tasks that both cells include archiving, which starts after a second.
+		// e.snapshot is used only as a task count that is large enough for both variants to include archiving, which starts after a second.
 		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshot), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
 			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshot, mark: 1000}))
@@ -85,7 +85,7 @@ func fillSequence(ctx context.Context, i *instance, tasks int) error {
 	return q.load(ctx, tasks, false)
 }
 
-// fillHeldSequence makes tasks wait behind one that runs for longer than any measurement.
+// fillHeldSequence enqueues the given number of tasks in one sequence, behind one further task that it claims and leaves RUNNING.
 func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	if tasks == 0 {
 		return nil

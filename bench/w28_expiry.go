@@ -20,7 +20,7 @@ const arrivalInterval = 20 * time.Millisecond
 // the handler recognizes them.
 var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
 
-// W28: workers come back to a queue whose whole backlog has expired, and new tasks arrive behind it.
+// W28: workers start on a queue whose whole backlog has expired, while new tasks arrive behind that backlog.
 func workload28() workload {
 	return workload{"W28", "expiry", func(e *env) []group {
 		name := fmt.Sprintf("%d tasks that expired together, in front of live ones", e.pending)
@@ -28,7 +28,8 @@ func workload28() workload {
 	}}
 }
 
-// expiryRun is what the workers and the producer of W28 have seen.
+// expiryRun holds the counters of a W28 run: how many unexpired tasks were sent and started, and how many expired tasks wrongly started
+// (stale). longestWait is the longest time from enqueue to start of an unexpired task.
 type expiryRun struct {
 	sent, started, stale atomic.Int64
 	mu                   sync.Mutex
@@ -97,8 +98,8 @@ func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
 	return s, i.empty(ctx)
 }
 
-// produce enqueues a live task every arrivalInterval until each of the backlog's expired tasks has been discarded or has wrongly started.
-// It then waits until all live tasks have started.
+// produce enqueues an unexpired task every arrivalInterval until each of the backlog's expired tasks has been discarded or has wrongly
+// started. It then waits until all the tasks that it enqueued have started.
 func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *pgxpool.Pool, backlog int) error {
 	ticker := time.NewTicker(arrivalInterval)
 	defer ticker.Stop()

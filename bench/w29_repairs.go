@@ -18,7 +18,7 @@ const (
 	notPaused    = "no pause"
 )
 
-// W29: a backlog moves to another queue while workers run it, and a worker drains a queue beside a paused backlog.
+// W29: how fast a backlog can be moved to another queue while workers run it, and how much a backlog of paused tasks slows a worker.
 func workload29() workload {
 	return workload{"W29", "repairs", func(e *env) []group {
 		return []group{
@@ -30,8 +30,8 @@ func workload29() workload {
 	}}
 }
 
-// moveBacklog measures how fast a backlog is moved to another queue. Workers serve both queues meanwhile, and until all tasks have run. The
-// sample also counts the tasks that never ran or ran again.
+// moveBacklog measures how fast a backlog is moved to another queue. Workers serve both queues during the move, and afterward until all
+// tasks have run. The sample also counts the tasks that never ran or ran more than once.
 func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {
@@ -79,7 +79,7 @@ func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	if err == nil {
 		s, err = e.since(ctx, start, moved, elapsed)
 	}
-	// Wait for as long as tasks keep starting, so that a lost task cannot hang the run.
+	// Wait until all tasks have run, but give up after 30 seconds in which no further task starts, so that a lost task cannot hang the run.
 	for seen := int64(-1); err == nil && working.Err() == nil && seen < distinct.Load(); {
 		seen = distinct.Load()
 		select {
@@ -95,7 +95,7 @@ func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	return s, errors.Join(append(errs, err, i.empty(ctx))...)
 }
 
-// moveAll moves the READY tasks of the default queue, as one audited action, and returns how many it has changed.
+// moveAll moves the READY tasks of the default queue to the queue "moved", as one action in the audit log, and returns how many it moved.
 func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error) {
 	ctx = pgqueue.WithBulkAction(ctx, "W29")
 	filter := pgqueue.TaskFilter{Queue: "default", Statuses: []pgqueue.TaskStatus{pgqueue.Ready}}
@@ -117,8 +117,8 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 	return moved, nil
 }
 
-// drainWithPausedTenant measures a worker on the tasks of 100 tenants. They are queued behind the older tasks of a paused tenant, of which
-// there are paused. If that is 0, nothing is paused.
+// drainWithPausedTenant returns a variant that measures a worker on the tasks of 100 tenants (fairness keys). These are queued behind the
+// older tasks of another tenant, which is paused. The parameter paused is the number of those older tasks; if it is 0, nothing is paused.
 func (e *env) drainWithPausedTenant(name string, paused int) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

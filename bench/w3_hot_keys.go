@@ -13,8 +13,8 @@ import (
 const (
 	hotKeys = 1000
 	zipf    = 1.1
-	// hotHold is how long each handler takes. It limits the worker to freeing 1,000 keys per second, so that all systems create about as
-	// many tasks.
+	// hotHold is how long each handler takes. At a concurrency of 100, the worker then finishes at most 1,000 tasks per second. A key can
+	// create a new task only when its previous task has finished, so all systems create about the same number of tasks.
 	hotHold = 100 * time.Millisecond
 )
 
@@ -73,7 +73,7 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
 		return s, w.killWithError(err)
 	}
-	if _, err := w.await(eventMark, 1); err != nil { // wait for the first task, because the worker's startup can outlast the cell
+	if _, err := w.await(eventMark, 1); err != nil { // wait for the first task: the worker's startup can outlast the measurement
 		return s, err
 	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)
@@ -104,7 +104,8 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.cleanUp(ctx, false)
 }
 
-// checkHandled compares the database with the numbers of tasks that were made and handled after the warm-up.
+// checkHandled fails unless the task counts in the database match made and handled, the numbers of tasks that were created and run after
+// the worker's warm-up. It also fails if the worker ran only the single task that withWorker enqueues to see that it has started.
 func checkHandled(ctx context.Context, q queue, name string, made, handled int) error {
 	found, err := q.count(ctx)
 	if err != nil {
@@ -120,7 +121,7 @@ func checkHandled(ctx context.Context, q queue, name string, made, handled int) 
 	return nil
 }
 
-// hotCall picks keys from a Zipf distribution, using a table of cumulative weights.
+// hotCall returns a call that enqueues one task, whose key it picks from a Zipf distribution by using a table of cumulative weights.
 func hotCall(q queue) call {
 	weights := make([]float64, hotKeys)
 	total := 0.0

@@ -40,7 +40,8 @@ func (e *env) bulkGroup(connections int, half bool, more ...system) group {
 	return g
 }
 
-// bulkVariant measures batch enqueues. In each batch, held keys are duplicates of pending tasks, and the rest are new.
+// bulkVariant returns a variant that measures batch enqueues. held is how many requests of each batch are duplicates of pending tasks. The
+// other requests have new keys.
 func (e *env) bulkVariant(s system, p producers, held int) variant {
 	return e.enqueueVariant(enqueueCell{
 		system: s, producers: p, prepare: prepareBulk,

@@ -30,7 +30,8 @@ func workload6() workload {
 				return e.latency(ctx, s, func(took time.Duration) time.Duration { return 20*time.Millisecond - took })
 			}})
 		}
-		// Commit latency varies more between rounds than between the systems, so this cell alternates between them within one round.
+		// Commit latency varies more between rounds than between pgqueue and River, so this variant alternates between the two task by
+		// task.
 		paired := variant{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) {
 			random := rand.New(rand.NewPCG(6, uint64(round)))
 			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())
@@ -45,8 +46,8 @@ func (e *env) latency(ctx context.Context, system system, gap func(took time.Dur
 }
 
 // latencyOf enqueues tasks one at a time, and measures the time from each enqueue to the start of its handler. gap returns the pause before
-// a task, given the latency of the previous one. With two systems, they take turns, and the names of the second system's figures start with
-// "peer_".
+// a task, given the latency of the previous one. If two systems are given, they take turns, and the second system's percentiles are stored
+// in the sample's Extra with the prefix "peer_".
 func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -99,7 +100,8 @@ type idleWorker struct {
 	latencies []float64
 }
 
-// startIdle starts a worker whose connections stay open until ctx ends.
+// startIdle empties the system's tables, and starts a worker in this process. The connections of the worker and of its producer stay open
+// until ctx ends.
 func (e *env) startIdle(ctx context.Context, system system) (*idleWorker, error) {
 	i, err := e.instance(ctx, system, "")
 	if err != nil {

@@ -2,7 +2,8 @@ package main
 
 import "fmt"
 
-// W7: W5 with a long backlog, half of it not yet due. The "alone" variants do the same work without the backlog.
+// W7: a worker's throughput, as in W5, but with a long backlog, half of which is not yet due. For comparison, the "alone" variants run the
+// same number of tasks without that backlog.
 func workload7() workload {
 	return workload{"W7", "W5 with a long queue", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks of %d pending, half of these not due", e.tasks, e.pending), rounds: e.slowRounds}
@@ -18,7 +19,7 @@ func workload7() workload {
 
 const baselineSuffix = ", alone"
 
-// longSystems returns the systems for the long variations of W5. With a time budget it omits gue, whose rate W5 already shows.
+// longSystems returns the systems that W7 and W8 compare. If the run has a time budget, it omits gue, which is slow and which W5 measures.
 func (e *env) longSystems() []system {
 	if e.budget > 0 {
 		return e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileTunedSystem(), bareSystem()})

@@ -4,7 +4,8 @@ import "fmt"
 
 const snapshotWindows = 10
 
-// W8: a long W5 while another session holds an old snapshot. The "alone" variants do the same work without the snapshot.
+// W8: a worker's throughput, as in W5, but over more tasks and while another session holds an old snapshot. For comparison, the "alone"
+// variants do the same work without the snapshot.
 func workload8() workload {
 	return workload{"W8", "W5 under an old snapshot", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks under a snapshot in another session", e.snapshot), rounds: e.slowRounds}

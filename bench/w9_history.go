@@ -5,12 +5,13 @@ import (
 	"fmt"
 )
 
-// W9: how the cost of an enqueue and of a claim grows with the number of finished tasks, keys and windows. Each size has its own database,
-// so that the rounds can alternate between sizes.
+// W9: how the cost of an enqueue and of a claim grows with the number of finished tasks and of their stored active and window keys. Each
+// history size has its own database, so that the rounds can alternate between sizes.
 func workload9() workload {
 	return workload{"W9", "growth with history", func(e *env) []group {
-		// After a checkpoint, the first write to each page logs the whole page. So measure first without a checkpoint since the tables were
-		// filled, like a busy server's long-term average, and then right after one, which is the worst case.
+		// After a checkpoint, the first write to each page logs the whole page to the WAL. So enqueues are measured twice. The first group
+		// forces no checkpoint, which resembles a busy server's long-term average. The second (cold) runs right after one, which is the
+		// worst case.
 		enqueues := group{Name: steadyEnqueue, rounds: e.slowRounds}
 		cold := group{Name: "unique enqueue, 1 connection, by history rows, right after a checkpoint", rounds: e.slowRounds}
 		claims := group{Name: "claim and complete by history rows", rounds: e.slowRounds}

@@ -20,14 +20,14 @@ type workCell struct {
 	label  string // selects the database; see env.instance
 	tasks  int    // how many tasks to measure
 	mark   int    // tasks per measurement window
-	// backlog, if set, is the size of a longer queue from which the worker runs only the measured tasks. It is kept between rounds. If no
-	// task is pending, this many are loaded, half of them not yet due.
+	// backlog, if set, is the size of a longer queue, of which the worker runs only a part. The remaining tasks are kept for the next
+	// round. If no task is pending, env.work first loads this many, half of them not yet due.
 	backlog int
 	// keep leaves the existing rows in the tables instead of emptying them.
 	keep bool
-	// vacuum vacuums the tables even with keep.
+	// vacuum makes env.work vacuum the tables before it measures, which it otherwise skips if keep is set.
 	vacuum bool
-	// snapshot makes another session hold a snapshot from before the worker's first claim.
+	// snapshot makes another session take a snapshot just before the measurement, and hold it throughout.
 	snapshot bool
 }
 
@@ -97,8 +97,8 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	return s, i.cleanUp(ctx, byHandlers)
 }
 
-// readyWorker prepares the tables for a cell, and starts and warms up a worker process. before has the task counts from which the
-// measurement starts.
+// readyWorker loads the tasks that c describes, and starts and warms up a worker process. It returns the task counts in the database at the
+// start of the measurement, and the worker, which is waiting for a call of begin.
 func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell) (before counts, w *workerProcess, err error) {
 	if before, err = q.count(ctx); err != nil {
 		return before, nil, err
@@ -137,7 +137,8 @@ func (e *env) load(ctx context.Context, q queue, tasks int, half bool) error {
 	return q.load(ctx, tasks, half)
 }
 
-// loadCell runs after the warm-up. It loads the tasks to measure, unless they come from a backlog, and returns the task counts.
+// loadCell prepares the tables after the worker's warm-up, and returns the task counts. Unless the tasks to measure come from a backlog, it
+// loads them. It also empties and vacuums the tables, depending on c.keep and c.vacuum.
 func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (before counts, err error) {
 	if c.backlog == 0 {
 		if !c.keep {
@@ -191,7 +192,8 @@ func checkWork(ctx context.Context, q queue, c workCell, before counts, handled 
 	return nil
 }
 
-// holdSnapshot opens a REPEATABLE READ transaction in another session, as a long report would.
+// holdSnapshot opens a REPEATABLE READ transaction in another session, as a long-running report would. Its snapshot keeps vacuum from
+// removing dead rows until release is called.
 func (i *instance) holdSnapshot(ctx context.Context) (release func() error, err error) {
 	conn, err := pgx.Connect(ctx, i.url)
 	if err != nil {

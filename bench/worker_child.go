@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// workerEnv holds a workerSpec as JSON. If it is set, this binary runs as a cell's worker process.
+// workerEnv is the name of an environment variable that holds a workerSpec as JSON. If it is set, this binary runs as a worker process.
 const workerEnv = "PGQUEUE_BENCH_WORKER"
 
 // workerConnections is the size of each worker's pool.
@@ -22,11 +22,11 @@ type workerSpec struct {
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
 	Warm        int           `json:"warm"`         // how many tasks to run as a warm-up, before the process reports that it is ready
-	Mark        int           `json:"mark"`         // send a mark event when the first task starts, and at every multiple of this
+	Mark        int           `json:"mark"`         // report the start of the first task, and of every Mark-th, as a mark event
 	Hold        time.Duration `json:"hold"`         // how long a handler takes
 	SampleEvery int           `json:"sample_every"` // if set, report the start of tasks whose number is a multiple of this
 	Retention   time.Duration `json:"retention"`
-	Length      time.Duration `json:"length"` // the cell's duration, if known
+	Length      time.Duration `json:"length"` // planned duration of the measurement, if known; extends the process's timeout
 }
 
 // event is a message from the worker process, sent as one line of JSON.
@@ -36,7 +36,7 @@ type event struct {
 	Tasks   int           `json:"tasks,omitempty"`
 	At      int64         `json:"at,omitempty"` // Unix time in nanoseconds
 	CPU     time.Duration `json:"cpu,omitempty"`
-	NodeCPU time.Duration `json:"node_cpu,omitempty"` // CPU time of a Node child, including its startup, so it suits only long runs
+	NodeCPU time.Duration `json:"node_cpu,omitempty"` // CPU time of a Node child; includes its startup, which distorts short runs
 	Memory  int64         `json:"memory,omitempty"`
 	Peak    int64         `json:"peak,omitempty"`
 }
@@ -110,8 +110,8 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 	return events.Encode(event{Event: eventEnd, Tasks: handled, CPU: after - before, NodeCPU: node, Memory: now, Peak: peak})
 }
 
-// workAndReport runs tasks until ctx ends, and returns how many it ran. A separate goroutine writes the mark and sample events, so that
-// handlers do not wait for the pipe.
+// workAndReport runs tasks until ctx ends, and returns how many it ran. It reports task starts to the parent process, as spec.Mark and
+// spec.SampleEvery request. A separate goroutine writes these events, so that handlers do not wait for the pipe to the parent.
 func workAndReport(ctx context.Context, q queue, spec workerSpec, events *json.Encoder) (int, error) {
 	var handled atomic.Int64
 	marks := make(chan event, 1000)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// workerProcess is a child process of this binary that runs a cell's worker.
+// workerProcess is a child process that runs this same binary as the worker for one measurement.
 type workerProcess struct {
 	cmd    *exec.Cmd
 	in     io.WriteCloser
@@ -25,7 +25,8 @@ type workerProcess struct {
 	observe func(event)
 }
 
-// cellTimeout is how long a worker may run beyond a cell's planned length, so that tasks that never finish cannot hang the benchmark.
+// cellTimeout is how long a worker may run beyond a measurement's planned length, so that tasks that never finish cannot hang the
+// benchmark.
 const cellTimeout = 10 * time.Minute
 
 // startWorker starts a worker process and waits until it has warmed up. The warm-up tasks must already be enqueued.
@@ -40,7 +41,7 @@ func startWorker(ctx context.Context, spec workerSpec) (*workerProcess, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, spec.Length+cellTimeout)
 	w := &workerProcess{cmd: exec.CommandContext(ctx, self), cancel: cancel}
-	w.cmd.Env = append(os.Environ(), workerEnv+"="+string(text)) // not an argument: the URL may hold a password
+	w.cmd.Env = append(os.Environ(), workerEnv+"="+string(text)) // as an argument, a password in the URL would be visible in ps
 	w.cmd.Stderr = &w.stderr
 	var inErr, outErr error
 	var out io.Reader
@@ -80,7 +81,7 @@ func (w *workerProcess) await(kind string, tasks int) (event, error) {
 	return event{}, w.killWithError(errors.Join(fmt.Errorf("the worker ended before it said %q", kind), w.events.Err()))
 }
 
-// killWithError kills the process and adds its stderr to err.
+// killWithError kills the worker process, waits for it to exit, and returns err joined with what the process wrote to stderr.
 func (w *workerProcess) killWithError(err error) error {
 	defer w.cancel()
 	killErr := w.cmd.Process.Kill()
@@ -91,7 +92,7 @@ func (w *workerProcess) killWithError(err error) error {
 	return errors.Join(err, killErr, waitErr, errors.New(w.stderr.String()))
 }
 
-// begin tells the worker to start.
+// begin tells the worker process, which waits after its warm-up, to start running tasks.
 func (w *workerProcess) begin() error {
 	_, err := io.WriteString(w.in, "go\n")
 	return err
@@ -121,8 +122,8 @@ func (w *workerProcess) wait() (event, error) {
 	return last, nil
 }
 
-// between returns the time from the start of the first task to the start of the nth, where n is tasks. It fails unless the worker has sent
-// a mark event for both.
+// between returns the time from the start of the first task to the start of the nth, where n is the parameter tasks. It fails unless the
+// worker has reported both starts in mark events.
 func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	var first, last int64
 	for _, m := range w.marks {
@@ -139,7 +140,8 @@ func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	return time.Duration(last - first), nil
 }
 
-// windows divides the first total tasks into consecutive runs of size tasks, and returns the tasks per second of each run.
+// windows returns the worker's rate, in tasks per second, over each consecutive block of tasks that it started. size is the number of tasks
+// per block, and total is the number of tasks to cover.
 func (w *workerProcess) windows(size, total int) ([]float64, error) {
 	var rates []float64
 	var before time.Duration

@@ -13,7 +13,7 @@ type workload struct {
 	groups    func(e *env) []group
 }
 
-// group is a set of cells that do the same work, and so can be compared.
+// group is one table of the report: a set of variants that do the same work, and so can be compared.
 type group struct {
 	Workload string    `json:"workload"`
 	Name     string    `json:"name"`
@@ -22,7 +22,7 @@ type group struct {
 	payload  int // size of each task's payload in bytes; 0 for the default
 }
 
-// variant is one cell of a group: a system, or a system in a certain state.
+// variant is one row of a group's table: a system, or a system in a certain state, such as with a long backlog. It is also called a cell.
 type variant struct {
 	Name    string   `json:"name"`
 	Samples []sample `json:"samples"`

@@ -138,7 +138,7 @@ func describeFields(object json.RawMessage, format func(name string, v json.RawM
 	return strings.Join(parts, ", ")
 }
 
-// readAudit calls each for every matching audit log entry, newest first, until each returns false.
+// readAudit passes the matching audit log entries, newest first, to the callback each, and stops when the callback returns false.
 func readAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter, pageSize int, each func(pgqueue.AuditEntry) bool) error {
 	filter.Limit = min(pageSize, auditPageSize)
 	for {
@@ -194,8 +194,8 @@ func (a *app) listAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.A
 	return nil
 }
 
-// noteActionNames prints the action names that occur in the newest entries, if --action is none of them. Actions are named after SQL
-// functions, so a user who passes the name of a CLI command may find nothing.
+// noteActionNames prints a hint that lists the action names in the newest audit log entries, if --action was given and matches none of
+// them. Actions are named after SQL functions, so a user who passes the name of a CLI command may find nothing.
 func (a *app) noteActionNames(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter) error {
 	if filter.Action == "" {
 		return nil

@@ -41,8 +41,8 @@ func complete(cmd *cobra.Command, flag string, values func(*cobra.Command) []str
 	}
 }
 
-// completionTimeout limits the query behind a tab completion. Counting the tasks of a large table takes longer, and the shell then gets no
-// suggestions.
+// completionTimeout limits the query that lists the queues for a tab completion. That query counts tasks, so on a large table it can time
+// out, and the shell then gets no suggestions.
 const completionTimeout = time.Second
 
 // queueNames lists the queues for shell completion. It never starts the development server, which would be too slow for a key press.

@@ -22,7 +22,8 @@ import (
 const (
 	databaseEnv    = "DATABASE_URL"
 	connectTimeout = 10 * time.Second
-	// requireDatabaseEnv turns off the fallback to the development server. The container image sets it.
+	// requireDatabaseEnv names an environment variable that, if set, makes a missing database URL an error instead of starting the
+	// development server. The container image sets it.
 	requireDatabaseEnv = "PGQUEUE_REQUIRE_DATABASE"
 	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many. They make their calls
 	// concurrently, because each call mostly waits for the network.

@@ -56,7 +56,7 @@ const (
 	feedTime     = 30 * time.Second
 	stallTimeout = 30 * time.Second
 
-	defaultRate = 600 // deliveries per second; sets the default spread, between minSpread and maxSpread
+	defaultRate = 600 // enqueues per second, from which a default Options.Spread between minSpread and maxSpread is derived
 	minSpread   = 4 * time.Second
 	maxSpread   = 10 * time.Second
 	stopTimeout = 30 * time.Second
@@ -148,7 +148,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return s.report(out, o)
 }
 
-// setDefaults gives the options worker and logs their defaults. Only tests set them.
+// setDefaults fills in o.worker and o.logs if they are nil, which they are except in tests.
 func (o *Options) setDefaults() error {
 	if o.worker == nil {
 		self, err := os.Executable()
@@ -179,7 +179,7 @@ func (s summary) report(out io.Writer, o Options) error {
 }
 
 // interrupted returns err or, if ctx has ended, an error that wraps context.Canceled, so that Ctrl-C is not reported as a failure of the
-// call that it cancelled.
+// call that it canceled.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", context.Canceled)

@@ -18,7 +18,7 @@ type snapshot struct {
 	counts  counts
 	tasks   progress
 	workers []workerState
-	// Deliveries and finished tasks per second, over the last rateWindow.
+	// Enqueue calls and finished tasks per second, respectively, over the last rateWindow.
 	offeredRate, settledRate float64
 }
 
@@ -54,7 +54,7 @@ func newDisplay(out io.Writer) *display {
 	return d
 }
 
-// update shows a snapshot. Without a terminal, it prints at most one per lineEvery.
+// update shows a snapshot. If the output is not a terminal, or the terminal is too small, it prints at most one log line per lineEvery.
 func (d *display) update(s snapshot) {
 	now := time.Now()
 	s.offeredRate, s.settledRate = d.rates(now, s)
@@ -86,7 +86,8 @@ func (d *display) rates(now time.Time, s snapshot) (offered, settled float64) {
 	return float64(s.counts.Offered-first.offered) / seconds, float64(s.tasks.Settled-first.settled) / seconds
 }
 
-// draw overwrites the previous block. It truncates the lines, because a wrapped line would throw off the cursor movement.
+// draw prints the lines of block over those that it printed last time. It truncates them to fit width, because it moves the cursor up one
+// row per line, and a wrapped line would take more rows.
 func (d *display) draw(block []string, width int) {
 	var b strings.Builder
 	if d.drawn > 0 {

@@ -30,9 +30,9 @@ type ledger struct {
 	mu sync.Mutex
 	counts
 	created  map[pgqueue.TaskID]bool
-	returned map[pgqueue.TaskID]bool   // every ID in a receipt or a conflict
-	windows  map[string]pgqueue.TaskID // the task that each window key returned
-	problems []string                  // violated guarantees
+	returned map[pgqueue.TaskID]bool   // every task ID that a receipt or a conflict error named
+	windows  map[string]pgqueue.TaskID // for each window key, the task ID in its latest receipt
+	problems []string                  // descriptions of receipts that violate pgqueue's guarantees
 	errors   []string
 }
 
@@ -48,7 +48,7 @@ func (l *ledger) read() counts {
 	return l.counts
 }
 
-// offer counts a delivery before its outcome is known.
+// offer counts an enqueue call that is about to be made. record counts its result afterward.
 func (l *ledger) offer() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

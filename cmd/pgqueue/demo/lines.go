@@ -10,7 +10,7 @@ import (
 	"io"
 )
 
-// maxLine is the longest line that the demo reads.
+// maxLine is the length, in bytes, of the longest input line that the demo can read.
 const maxLine = 16 << 20
 
 type lineReader struct {
@@ -41,7 +41,8 @@ func digest(text []byte) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// hashRandom returns a pseudo-random number that depends only on its arguments, so that the same file always gives the same plan.
+// hashRandom returns a pseudo-random number that depends only on its arguments, so that the same input file always leads to the same
+// enqueues. Different values of purpose give independent numbers for the same text.
 func hashRandom(purpose string, text []byte) uint64 {
 	h := sha256.New()
 	h.Write([]byte(purpose))

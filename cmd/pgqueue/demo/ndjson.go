@@ -51,8 +51,8 @@ func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 	return in, err
 }
 
-// parseObject creates an event from a JSON object. A missing, null or empty field gives no key. An event with neither key is deduplicated
-// by its whole payload.
+// parseObject creates an event from a line, or returns false if the line is not a JSON object. If a key's field is missing, null or empty,
+// the event does not get that key. An event with neither key is deduplicated by its whole payload.
 func parseObject(line []byte, fields keyFields) (event, bool) {
 	if line[0] != '{' || !json.Valid(line) {
 		return event{}, false
@@ -60,8 +60,9 @@ func parseObject(line []byte, fields keyFields) (event, bool) {
 	return event{payload: line, activeKey: jsonField(line, fields.active), windowKey: jsonField(line, fields.window)}, true
 }
 
-// jsonField returns the field at path as a key: a string's contents, or the JSON text of any other value. A field whose name contains dots
-// takes precedence over the nested path.
+// jsonField returns the value at a dot-separated path in a JSON object, for use as an active or window key: a string's contents, or the
+// JSON text of any other value. It returns "" if the field is missing, null or empty. For the path a.b, a field named "a.b" takes
+// precedence over the field b inside a.
 func jsonField(object []byte, path string) string {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(object, &members) != nil {

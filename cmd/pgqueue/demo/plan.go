@@ -23,8 +23,8 @@ type plan struct {
 const changedPercent = 10
 
 // makePlan plans a delivery for each event, and a second one for roughly the given percentage of the events that have a window key. It
-// distributes the deliveries among the producers. Those with the same window key go to different producers, so they race if they are close
-// together.
+// distributes the deliveries among the producers. Successive deliveries with the same window key go to different producers, so they race if
+// they are close together in time.
 func makePlan(in input, percent, producers int) (plan, error) {
 	type placed struct {
 		event
@@ -39,7 +39,8 @@ func makePlan(in input, percent, producers int) (plan, error) {
 		}
 		id := []byte(e.windowKey)
 		again := e
-		// Redeliver immediately, as after a sender's timeout (half of the cases), or up to 20 deliveries later, or much later.
+		// gap is how many events later the redelivery is made: 0 in half of the cases, as after a sender's timeout, and otherwise 1 to 20
+		// or 50 to 1,049.
 		gap := []int{0, 0, 1 + int(hashRandom("gap", id)%20), 50 + int(hashRandom("gap", id)%1000)}[hashRandom("when", id)%4]
 		if hashRandom("changed", id)%100 < changedPercent {
 			body, err := change(e.payload)
