@@ -29,12 +29,21 @@ comment on column pgqueue.resource_state.floors is 'Where the waiting tasks star
 
 -- These tables are read newest first, and under an old snapshot hold few rows in many pages. If the planner knew that the first index column follows the
 -- table's order, it would expect an index scan to read a share of those pages, and prefer to fetch and sort every version of the row.
-alter table pgqueue.resource_state alter column namespace set statistics 0;
-alter table pgqueue.claim_position alter column namespace set statistics 0;
-alter table pgqueue.rotation alter column namespace set statistics 0;
-alter table pgqueue.queue alter column namespace set statistics 0;
-alter table pgqueue.chore alter column namespace set statistics 0;
-alter table pgqueue.unique_lock alter column namespace set statistics 0;
+-- Citus refuses to propagate this command. New shards copy the setting from the coordinator; docs/citus.md has a command for existing ones.
+do $$
+declare
+	v_propagation constant text := current_setting('citus.enable_ddl_propagation', true);
+begin
+	perform set_config('citus.enable_ddl_propagation', 'off', true) where v_propagation is not null;
+	alter table pgqueue.resource_state alter column namespace set statistics 0;
+	alter table pgqueue.claim_position alter column namespace set statistics 0;
+	alter table pgqueue.rotation alter column namespace set statistics 0;
+	alter table pgqueue.queue alter column namespace set statistics 0;
+	alter table pgqueue.chore alter column namespace set statistics 0;
+	alter table pgqueue.unique_lock alter column namespace set statistics 0;
+	perform set_config('citus.enable_ddl_propagation', v_propagation, true) where v_propagation is not null;
+end
+$$;
 
 alter type pgqueue._room add attribute writes bigint, add attribute fence bigint, add attribute floors pgqueue._wait_floor[];
 

@@ -35,6 +35,10 @@ func TestCitusUpgrade(t *testing.T) {
 			before := value[string](t, conn, storedRows)
 
 			command(t, ".", current, "migrate", "--database-url", c.URL())
+			// The command in docs/citus.md.
+			wantAnswer(t, conn, `select bool_and(r.success)::text
+				from unnest('{pgqueue.rotation,pgqueue.queue,pgqueue.chore,pgqueue.unique_lock}'::regclass[]) t,
+					run_command_on_placements(t, 'alter table %s alter column namespace set statistics 0') r`, "true")
 			for _, node := range conns {
 				differ(t, "rows", value[string](t, node, storedRows), before)
 				wantAnswer(t, node, "select count(*) from pg_proc where pronamespace = 'pgqueue'::regnamespace and has_function_privilege('public', oid, 'execute')", "0")

@@ -27,9 +27,9 @@ type batch struct {
 func (a *app) enqueueLines(ctx context.Context, file string, defaults request, failFast bool) (err error) {
 	in, size := a.in, int64(0)
 	if file != "-" {
-		opened, err := os.Open(file)
-		if err != nil {
-			return err
+		opened, openErr := os.Open(file)
+		if openErr != nil {
+			return openErr
 		}
 		defer func() { err = errors.Join(err, opened.Close()) }()
 		in = opened

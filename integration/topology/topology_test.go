@@ -86,7 +86,8 @@ func TestN3_NewNode(t *testing.T) {
 	}
 	rows, err := admin.Query(t.Context(), `select format('%I(%s)', proname, array_to_string(array_fill('null'::text, array[pronargs]), ', '))
 		from pg_proc where pronamespace = 'pgqueue'::regnamespace and prosecdef
-			and proname not in ('cron_warning', 'fingerprint', 'next_tick', 'schema_version')`) // these read no user data
+			and proname not in ('cron_warning', 'fingerprint', 'next_tick', 'schema_version', 'set_audit_context') -- these read no user data
+			and proname <> 'list_namespaces'`)
 	must(t, err)
 	calls, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil || len(calls) < 50 {
@@ -97,7 +98,12 @@ func TestN3_NewNode(t *testing.T) {
 			denied(stranger, call)
 		}
 		exec(t, tenant, "select pgqueue.enqueue('t', namespace => 'a')")
-		for _, call := range []string{"enqueue('t', namespace => 'b')", "pause_queue('default', namespace => 'a')", "grant_admin('tenant')", "_key_states('b', '{}', '{}')"} {
+		if warnings == 0 {
+			denied(stranger, "list_namespaces()")
+		} else if n := value[int](t, stranger, "select count(*) from pgqueue.list_namespaces()"); n != 0 {
+			t.Errorf("a role without a grant sees %d namespaces", n)
+		}
+		for _, call := range []string{"enqueue('t', namespace => 'b')", "pause_queue('default', namespace => 'a')", "grant_admin('tenant')", "_key_states('b', '{}', '{}', now())"} {
 			denied(tenant, call)
 		}
 		if got := value[int](t, admin, "select count(*) from pgqueue.diagnose() d where d::text like '%PUBLIC%Citus node%'"); got != warnings {
