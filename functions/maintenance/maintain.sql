@@ -22,8 +22,8 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	-- In a chain of tasks that each depend on the previous one, one step of wake_step processes 200 tasks. So v_steps is the number of
-	-- steps that a chain of max_tasks tasks needs.
+	-- The max_steps to pass to wake_step: enough for a discard to cascade through a chain of max_tasks tasks that each depend on the
+	-- previous one. A step covers 200 of them, because it gives _advance_groups a budget of 1000, and each task in a chain costs 5.
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin

@@ -52,9 +52,9 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- Call _reopen for the finished tasks that will be changed, which are none if a start time (v_due) is given. _reopen moves an archived
-	-- task back to task_live and updates the statistics. It must run before the queue changes, so that each outcome is counted under the
-	-- queue in which it happened, and an archived task is subtracted from that queue's count of archived tasks.
+	-- Call _reopen for the finished tasks that will be changed. It moves an archived task back to task_live and updates the statistics.
+	-- It must run before the task moves to another queue, so that its outcome is counted under the old queue and, if it was archived, it
+	-- is subtracted from that queue's archived count. With a new start time (v_due), finished tasks are skipped, so none is reopened.
 	v_settled := array(
 		select t.id
 		from unnest(v_ids) i (id)
