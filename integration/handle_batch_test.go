@@ -204,11 +204,13 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
 					e.crash(t)
-					return errors.New("never written")
+					// This worker is still alive. A failure would be accepted for a LOST task unless the worker has noticed the loss of its
+					// lease first. A snooze is always rejected, so nothing is written, as in a real crash.
+					return pgqueue.Snooze(time.Hour)
 				}
 				return nil
 			}).drain(t, "[[1 2 3 4 5 6 7 8] [1 2] [3 4] [3] [4] [5 6] [7 8]]")
-			e.wantTally(t, "FAILED/1: 1, SUCCESSFUL/1: 7") // its worker still reports on the LOST task
+			e.wantTally(t, "LOST/1: 1, SUCCESSFUL/1: 7")
 		},
 		"a panic repeats only what was not committed": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 4, ", max_attempts => 1")
