@@ -47,7 +47,8 @@ func bareSystem() system { return bareWith("bare", 1, bareKeyed) }
 // bareLoopsSystem is the bare SQL baseline with two claim loops. Each has its own connection and half of the worker's concurrency.
 func bareLoopsSystem() system { return bareWith("bare on 2 connections", 2, bareKeyed) }
 
-// bareInsertSystem is the bare SQL baseline with a single enqueue that inserts no key, and so does not check for duplicates.
+// bareInsertSystem is a bare SQL baseline whose enqueue method inserts only the payload. It stores no key, so it does not detect
+// duplicates.
 func bareInsertSystem() system { return bareWith("bare insert", 1, barePlain) }
 
 func bareWith(name string, loops int, insert string) system {

@@ -20,7 +20,7 @@ func TestStats(t *testing.T) {
 	if p := percentile([]float64{1, 2, 3}, 99); p != 3 {
 		t.Errorf("99th percentile: %v", p)
 	}
-	// A round in which both systems were slow has the same weight as the others.
+	// ratio compares the samples round by round, so the second round, in which both systems were slow, counts as much as the others.
 	slow, fast := []sample{{Rate: 10}, {Rate: 1}, {Rate: 30}}, []sample{{Rate: 20}, {Rate: 2}, {Rate: 60}}
 	if r := ratio(slow, fast, rate); r != 0.5 {
 		t.Errorf("ratio: %v", r)
@@ -87,7 +87,7 @@ func TestAdapters(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkCount(ctx, t, q, 0, 0)
-			if s.name != bareHeldSystem().name { // it has no due times
+			if s.name != bareHeldSystem().name { // that system cannot delay tasks, and this check delays half of them
 				if err := q.load(ctx, 2*loadBatch, true); err != nil {
 					t.Fatal(err)
 				}

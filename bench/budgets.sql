@@ -1,6 +1,7 @@
--- The database in which bench/budgets counts instructions.
+-- This script sets up the database in which bench/budgets counts the CPU instructions that PostgreSQL executes for each call.
 
--- The reference call: a PL/pgSQL function that inserts one row. Changing it requires new budgets.
+-- The function reference inserts one row without using pgqueue. bench/budgets scales all other instruction counts by this function's count,
+-- to cancel out differences between machines. If you change it, run bench/budgets --update.
 create table reference (key text primary key, payload jsonb, created_at timestamptz);
 create function reference(key text, payload jsonb) returns void language plpgsql set search_path = public as $$
 begin
@@ -15,7 +16,8 @@ select pgqueue.declare_task('selected', timeout => '1 minute', active_key_select
 	resource_keys => array['tenant:{$.tenant}'], fairness_key => 'tenant:{$.tenant}');
 select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true, namespace => 'work');
 
--- The arguments of the batches, so that building them is not counted. The first six only warm up, and are smaller to save time.
+-- Each row of batch holds the arguments of one batch enqueue. They are built here so that building them does not add to the instruction
+-- count. The first six batches are for warm-up calls, which are not measured, so they have only 10 tasks to save time.
 create table batch as
 select n, count(*)::integer as size, array_agg(n || '-' || i) as keys,
 	jsonb_agg(jsonb_build_object('order_id', i, 'tenant', i % 50, 'note', 'deliver to the back door, ring twice, then wait')) as payloads,
@@ -24,12 +26,15 @@ from generate_series(1, 26) n, generate_series(1, case when n <= 6 then 10 else 
 group by n
 order by n;
 
--- Held keys for the duplicates, and enough windows that no index gains a level while calls are counted.
+-- The first statement enqueues the tasks whose active keys the duplicate enqueues will match.
+-- The second adds enough window keys that no B-tree index grows by a level during the measurement, which would change the instruction
+-- counts.
 select pgqueue.enqueue('keyed', active_key => 'held-' || i) from generate_series(1, 200) i;
 select pgqueue.enqueue('windowed', window_key => 'held-' || i) from generate_series(1, 1000) i;
 
--- Tasks to claim and to complete, in a namespace of their own so that the enqueues have no worker to notify.
--- One at a time, they get ascending IDs, so that the indexes have the same layout in every run.
+-- These tasks are for the measured claims and completions. They and their worker's lease are in a separate namespace, so that the measured
+-- enqueues, in the default namespace, have no worker to notify.
+-- Enqueuing the tasks one at a time gives them ascending IDs, so the indexes have the same layout in every run.
 select pgqueue.enqueue('keyed', b.payloads -> i, active_key => b.keys[i + 1], metadata => b.metadata -> i, namespace => 'work')
 from batch b, generate_series(0, b.size - 1) i;
 create table worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'work') as lease_id;

@@ -108,7 +108,7 @@ func readStat(pid int) (procStat, error) {
 		return procStat{}, fmt.Errorf("/proc/%d/stat has only %d fields", pid, len(fields))
 	}
 	var numbers [5]int64
-	// These are ppid, utime, stime, cutime and cstime, counted from the field after the name; see proc(5).
+	// These are the indexes in fields of ppid, utime, stime, cutime and cstime; see proc(5).
 	for i, field := range []int{1, 11, 12, 13, 14} {
 		if numbers[i], err = strconv.ParseInt(fields[field], 10, 64); err != nil {
 			return procStat{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)

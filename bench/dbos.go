@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// dbosSystem returns a system that runs each task as a DBOS workflow. With queued, workflows go through a DBOS queue. Otherwise the caller
-// starts them directly.
+// dbosSystem returns a system that runs each task as a DBOS workflow. If queued is true, the workflows are enqueued in a DBOS queue.
+// Otherwise they are started directly.
 func dbosSystem(queued bool) stepSystem {
 	s := system{
 		name: "DBOS, without a queue", module: "github.com/dbos-inc/dbos-transact-golang",

@@ -41,7 +41,8 @@ func drive(ctx context.Context, callers int, length time.Duration, seed uint64, 
 	return tally{int(sent.Load()), int(created.Load())}, time.Since(start), err
 }
 
-// enqueueCell configures env.enqueue, which measures enqueues for a fixed time and checks that the database holds the created tasks.
+// enqueueCell configures one measurement by env.enqueue. That method enqueues tasks for a fixed time, and then checks that the database
+// holds all tasks that were reported as created.
 type enqueueCell struct {
 	system system
 	label  string // selects the database; see env.instance
@@ -49,7 +50,7 @@ type enqueueCell struct {
 	// prepare, if set, enqueues the tasks that must exist before the measurement, and returns how many it created.
 	prepare func(ctx context.Context, q queue) (created int, err error)
 	call    func(q queue) call
-	// created returns how many of the requests sent must have created a task.
+	// created returns the number of new tasks to expect after the given number of requests. The other requests are duplicates.
 	created func(sent int) int
 }
 

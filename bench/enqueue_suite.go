@@ -19,8 +19,8 @@ func (o *options) selectEnqueues() error {
 	)
 }
 
-// enqueueScale returns s with sizes and a time budget that fit an --enqueues run into 8 minutes. With quick, the sizes are only large
-// enough to check that every cell works.
+// enqueueScale returns s with workload sizes and a time budget that keep an --enqueues run under 8 minutes. If quick is true, the sizes are
+// only large enough to check that every measurement works.
 func enqueueScale(s scale, quick bool) scale {
 	s.rounds, s.cell, s.warm = 3, time.Second, 300*time.Millisecond
 	s.sustained, s.retention = 600_000, 20*time.Second
@@ -31,7 +31,8 @@ func enqueueScale(s scale, quick bool) scale {
 	return s
 }
 
-// measuredOnly removes from list the targets that have no measurement, for example because the run left out a system that they compare.
+// measuredOnly removes from list the performance targets that have no measurement. For example, a target that compares pgqueue with River
+// has none if the run skipped River.
 func measuredOnly(list []targetResult) []targetResult {
 	return slices.DeleteFunc(list, func(b targetResult) bool { return b.Measured == nil })
 }

@@ -36,7 +36,7 @@ type env struct {
 	cpu       serverCPU
 	prefix    string
 	instances map[string]*instance
-	clusters  map[int][]*devserver.Server // the servers of each W20 cluster, by its number of worker nodes
+	clusters  map[int][]*devserver.Server // the servers of each Citus cluster in workload W20, keyed by its number of worker nodes
 	node      func() bool                 // reports whether graphile-worker can run; the first call may download it
 }
 
@@ -177,8 +177,8 @@ func (i *instance) admin(ctx context.Context, f func(context.Context, *pgx.Conn)
 	return errors.Join(f(ctx, conn), conn.Close(ctx))
 }
 
-// cleanUp empties the tables after a measurement or, with keep, only vacuums them, so that their dead rows cause no autovacuum during the
-// next measurement.
+// cleanUp truncates the tables after a measurement, or vacuums them if keep is true. Either way no dead rows remain, so autovacuum does not
+// process the tables during the next measurement.
 func (i *instance) cleanUp(ctx context.Context, keep bool) error {
 	if keep {
 		return i.vacuum(ctx)

@@ -96,7 +96,7 @@ func graphileCommand(url string, args ...string) (*exec.Cmd, error) {
 	folder, err := graphileFolder()
 	cmd := exec.Command("node", append([]string{"graphile.mjs"}, args...)...)
 	cmd.Dir, cmd.Stderr = folder, os.Stderr
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+url) // as an argument, a password in the URL would be visible in ps
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+url) // not a command-line argument, because ps would show any password in the URL
 	return cmd, err
 }
 

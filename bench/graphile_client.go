@@ -16,7 +16,7 @@ type graphileClient struct {
 	mu      sync.Mutex
 	in      io.Writer
 	calls   int
-	waiting map[int]chan int // pending calls by number; each channel receives how many jobs its call created
+	waiting map[int]chan int // calls in progress, keyed by call number; each channel receives the number of jobs that its call created
 	ended   chan struct{}
 }
 

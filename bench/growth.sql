@@ -1,4 +1,4 @@
--- The workloads of bench/growth.
+-- This script defines and runs the workloads of bench/growth, which shows how the cost of groups and resource keys grows with their size.
 set synchronous_commit = off;
 create table sample (work text, size integer, cpu_ms numeric, pages numeric);
 
@@ -70,7 +70,8 @@ begin
 			perform work(lease, case when i = 1 then 248 else 250 end);
 			commit;
 		end loop;
-		perform pgqueue.complete(id, lease_number) from pgqueue.claim(lease); -- makes the plans
+		-- a warm-up, so that the measured call uses cached query plans
+		perform pgqueue.complete(id, lease_number) from pgqueue.claim(lease);
 		select format('select pgqueue.complete(%L, %s)', id, lease_number) into query from pgqueue.claim(lease);
 		call measure(format('complete the %s member', place), n, query);
 	end loop;

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// history describes a database that is preloaded with many old rows.
+// history describes a database that is preloaded with many rows, such as finished tasks or a backlog. See env.fill.
 type history struct {
 	system system
 	label  string
@@ -57,7 +57,7 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 		return errors.Join(
 			multiply(ctx, conn, "task", rows, "n", map[string]string{
 				"id": id, "lock_key": key, "active_key": "'history:' || n", "lease_id": "md5((n / 1000)::text)::uuid",
-				"claimable": "null", // a null puts the copies in the partition task_history
+				"claimable": "null", // task is partitioned by claimable, and null selects the partition task_history
 			}),
 			execute(ctx, conn, "select pgqueue.recount_tasks()"),
 			multiply(ctx, conn, "unique_window", rows, key, map[string]string{
@@ -69,8 +69,8 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// multiply inserts the given number of copies of a table's only row. The parameter order is the SQL expression by which they are sorted.
-// values maps each column that differs from the original row to an SQL expression, in which n is the number of the copy.
+// multiply inserts the given number of copies of a table's only row, sorted by the SQL expression in order. values maps column names to SQL
+// expressions that replace the original row's values. In all these expressions, n is the number of the copy, starting at 1.
 func multiply(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
 	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute
@@ -108,7 +108,8 @@ func execute(ctx context.Context, conn *pgx.Conn, sql string) error {
 	return err
 }
 
-// enqueueOnHistory measures single enqueues of new keys in h's preloaded database. With cold, it forces a checkpoint first.
+// enqueueOnHistory measures single enqueues of new keys in h's preloaded database. If cold is true, it forces a checkpoint first, so that
+// the measurement includes the cost of full-page writes.
 func (e *env) enqueueOnHistory(ctx context.Context, h history, round int, cold bool) (s sample, err error) {
 	i, err := e.instance(ctx, h.system, h.label)
 	if err != nil {
@@ -155,7 +156,7 @@ func (e *env) enqueueOnHistory(ctx context.Context, h history, round int, cold b
 	return s, i.drain(ctx)
 }
 
-// drain runs all pending tasks, so that they do not affect later cells.
+// drain runs all pending tasks, so that they do not affect later measurements.
 func (i *instance) drain(ctx context.Context) error {
 	pool, q, err := i.connect(ctx, workerConnections)
 	if err != nil {

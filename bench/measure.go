@@ -18,7 +18,7 @@ type sample struct {
 	ClientMicros float64            `json:"client_cpu_us_per_task"`
 	Extra        map[string]float64 `json:"extra,omitempty"`
 	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
-	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // size of all tables after each period in Windows
+	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // total table size at the end of each interval whose rate is in Windows
 	Timeline     []point            `json:"timeline,omitempty"`
 }
 
@@ -43,8 +43,8 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since builds a sample for the given number of tasks. Their rate is tasks divided by took. The WAL and CPU time per task come from the
-// difference between a new meter reading and the earlier one, before.
+// since takes a new meter reading and returns a sample for the work done since the reading before. The sample's rate is tasks divided by
+// took. Its WAL bytes and CPU times are the differences between the two readings, divided by tasks.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

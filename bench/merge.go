@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// mergeReports joins the JSON files of separate runs, such as those of systems that ran concurrently, and evaluates the targets again. The
-// description of the server is taken from the first file.
+// mergeReports combines the JSON reports in the named files into one report, and evaluates the performance targets on the combined results.
+// This allows each system to be measured in a separate run. The description of the server is taken from the first file.
 func mergeReports(names []string) (merged report, err error) {
 	for n, name := range names {
 		text, err := os.ReadFile(name)

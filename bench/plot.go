@@ -46,7 +46,7 @@ var plots = map[string]struct {
 	}},
 }
 
-// plot draws the timelines of a group's first round as SVG.
+// plot returns an SVG image that charts the Timeline of each variant in g. It uses only the samples of the first round.
 func (g group) plot() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12" role="img">

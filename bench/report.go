@@ -105,9 +105,10 @@ func (g group) table(b *strings.Builder) {
 	}
 }
 
-// counterpart returns the name of the variant that the report compares with the variant called name. That is the last of systems that g
-// contains, or "" if it contains none. If name has a suffix such as ", window keys", and g also contains the chosen system with that
-// suffix, counterpart returns the name with the suffix.
+// counterpart returns the name of the variant in g with which the report compares the variant called name.
+// It chooses the last name in systems that is a variant of g, and returns "" if there is none. It prefers a variant of the chosen system
+// that has the same suffix as name. For example, the counterpart of "pgqueue, window keys" is "River, window keys" if g has that variant,
+// and otherwise "River".
 func (g group) counterpart(name string, systems ...string) (found string) {
 	for _, system := range systems {
 		if g.samples(system) != nil {

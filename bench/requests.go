@@ -23,20 +23,20 @@ var (
 	plainOrder  = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{})
 	uniqueOrder = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{UniqueWhileActive: order.key})
 
-	// The following types do not use taskName, because workloads load tasks of that name without a key. Once a type with a key is
-	// registered, pgqueue rejects enqueues of its name that have no key.
+	// The following task types have their own names instead of taskName. Once a type with a key is registered, pgqueue rejects any enqueue
+	// of that name without a key, and workloads need to enqueue taskName without one.
 	headlineOrder = pgqueue.Define("ship", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key})
 	windowOrder   = pgqueue.Define("charge", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueRequest: order.key, Window: orderWindow})
 	latestOrder   = pgqueue.Define("index", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key, Latest: true})
 	selectedOrder = pgqueue.Define("notify", pgqueue.TaskOptions[order]{Timeout: orderTimeout})
 )
 
-// requestKind describes the requests that pgqueue's keyed enqueues send.
+// requestKind describes the requests that a pgqueueQueue sends when a workload enqueues tasks with a deduplication key.
 type requestKind struct {
 	task    *pgqueue.TaskType[order]
 	traced  bool
 	tenants int                                              // if set, tasks rotate among this many resource keys
-	declare func(ctx context.Context, q *pgqueueQueue) error // nil for an undeclared type
+	declare func(ctx context.Context, q *pgqueueQueue) error // declares the task type in the database; nil if the type stays undeclared
 }
 
 var (
@@ -44,7 +44,8 @@ var (
 	// registered type with a timeout, an active key and trace metadata.
 	headline       = registered(headlineOrder)
 	withoutOptions = requestKind{task: uniqueOrder}
-	// keyFromPayload has the server derive the active key from the payload. Only SQL can declare its selector, $.number.
+	// keyFromPayload has the server derive the active key from the payload with the JSON path $.number. It declares the task type in SQL,
+	// because the Go client has no option for such a path.
 	keyFromPayload = requestKind{task: selectedOrder, traced: true, declare: func(ctx context.Context, q *pgqueueQueue) error {
 		_, err := q.pool.Exec(ctx, "select pgqueue.declare_task($1, timeout => $2, active_key_selector => '$.number')", selectedOrder.Name(), orderTimeout)
 		return err
@@ -71,7 +72,8 @@ func pgqueueWindowSystem() system    { return pgqueueSending(windowKeys, registe
 func pgqueueLatestSystem() system    { return pgqueueSending(", LATEST", registered(latestOrder)) }
 func pgqueueSelectorSystem() system  { return pgqueueSending(", key from the payload", keyFromPayload) }
 
-// pgqueueTenantsSystem adds one of 20 tenants' resource keys to each default (headline) request. Each tenant may run two tasks at a time.
+// pgqueueTenantsSystem sends the default request (see headline) with a resource key that names one of 20 tenants. Each tenant may run two
+// tasks at a time.
 func pgqueueTenantsSystem() system {
 	kind := headline
 	kind.tenants = 20

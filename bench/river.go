@@ -24,8 +24,9 @@ type riverOptions struct {
 
 func riverSystem() system { return riverWith(riverName, riverOptions{}) }
 
-// riverTunedSystem is River with the shortest allowed FetchCooldown. The default cooldown of 100 ms limits a worker of concurrency 100 to
-// 1,000 jobs/s. That default also suppresses some insert notifications, so that their jobs wait for the next poll.
+// riverTunedSystem is River with the shortest allowed FetchCooldown. With the default of 100 ms, a worker of concurrency 100 fetches at
+// most 100 jobs ten times a second, or 1,000 jobs/s. River also sends at most one insert notification per cooldown, so with the default
+// some jobs wait for the next poll.
 func riverTunedSystem() system {
 	return riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown})
 }
@@ -76,9 +77,8 @@ type riverQueue struct {
 	client *river.Client[pgx.Tx]
 }
 
-// uniqueOpts returns the options that give a River job the same uniqueness and trace metadata as pgqueue's request (see headline). That
-// request also has a registered type and a timeout, but River has no types to register, and its worker applies the timeout, a minute by
-// default.
+// uniqueOpts returns the options that give a River job the same uniqueness and trace metadata as pgqueue's default request (see headline).
+// Unlike that request, the options include no timeout, because in River the worker sets it (one minute by default).
 func (q *riverQueue) uniqueOpts() *river.InsertOpts {
 	opts := &river.InsertOpts{UniqueOpts: riverUnique}
 	if q.window > 0 {

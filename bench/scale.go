@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// scale sets how much work the benchmark does. W1, W2 and so on are the workloads in README.md. A round measures each variant of a workload
-// once.
+// scale sets how much work the benchmark does. W1, W2 and so on are the workloads in README.md. A round is one measurement of each system
+// or configuration that a workload compares.
 type scale struct {
 	rounds        int
 	slowRounds    int                // rounds of the workloads that need long preparation
@@ -15,16 +15,16 @@ type scale struct {
 	weights       map[string]float64 // shares of the budget, by workload
 	cell, warm    time.Duration      // for fixed-time measurements: how long to measure, and to warm up first
 	tasks         int                // W5: tasks in the backlog
-	slowTasks     int                // W5: backlog for slow systems; the figures are per task, so they stay comparable
+	slowTasks     int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
 	latencies     int                // W6: tasks whose latency is measured
 	pending       int                // W7: tasks in the long backlog
-	snapshot      int                // W8, W27: tasks to run
+	snapshot      int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
 	history       []int              // W9: the sizes of the history to compare, in tasks
 	pruned        int                // W10: finished tasks to prune
 	sustained     int                // W11: tasks to run; 0 skips the workload
 	retention     time.Duration      // W11: how long finished tasks are kept
 	waiting       int                // W12: tasks that wait for a resource key
-	passes        int                // W12: tasks that take turns holding one key
+	passes        int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
 	rated         time.Duration      // W12: duration of the run under a rate limit
 	schedules     int                // W13: schedules that are due together
 	awaited       int                // W14: tasks that the client awaits
@@ -36,9 +36,9 @@ type scale struct {
 // longScale is the size of the workloads that run for minutes, W17 and W24.
 type longScale struct {
 	length     time.Duration // run length per system; 0 skips both workloads
-	peerLength time.Duration // replaces length for the other queues, and for pgqueue with a retention of 0
+	peerLength time.Duration // run length for the other queue libraries, and for pgqueue with a retention of 0
 	history    int           // W17: finished tasks to preload
-	baseline   time.Duration // W24: how long to measure before the snapshot is taken
+	baseline   time.Duration // W24: how long to measure before another session opens a long-running transaction
 	rate       int           // W24: tasks to enqueue per second
 }
 

@@ -15,7 +15,7 @@ func (p *pattern) set(text string) (err error) {
 
 func (p *pattern) matches(name string) bool { return p.re == nil || p.re.MatchString(name) }
 
-// selection holds the flags --cells and --systems, which limit a run to the report's tables and rows, respectively, whose names match.
+// selection holds the flags that limit what a run measures. --cells selects the report's tables by name, and --systems selects their rows.
 type selection struct{ cells, systems pattern }
 
 func (s selection) filter(groups []group) []group {
