@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// system is one way to queue tasks: a library with its tables, or bare SQL.
+// system is a task queue implementation that the benchmark measures: either a library or a baseline written in plain SQL.
 type system struct {
 	name   string
 	module string // the module whose version is reported
@@ -42,7 +42,7 @@ type workConfig struct {
 	concurrency int
 	handle      func()
 	// Only pgqueue, River and graphile-worker support sample and sampleEvery, and only pgqueue and River support retention.
-	sample      func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
+	sample      func(number int) // if set, called at the start of each task whose number is a multiple of sampleEvery
 	sampleEvery int
 	retention   time.Duration // how long finished tasks are kept; 0 for the default
 }

@@ -15,8 +15,8 @@ type targetResult struct {
 	Met      bool     `json:"met"`
 }
 
-// workloadTargets maps a workload's ID to the function that compares one of its groups with the performance targets, and adds the results
-// to a targetList.
+// workloadTargets maps a workload's ID to the function that checks its performance targets. The function is called for each of the
+// workload's result tables (see group), and adds its results to the targetList.
 var workloadTargets = map[string]func(group, *targetList){
 	"W1": singleTargets, "W2": duplicateTargets, "W3": hotKeyTargets, "W4": batchTargets, "W5": drainTargets, "W6": latencyTargets,
 	"W7": backlogTargets, "W8": snapshotTargets, "W9": historyTargets, "W10": pruningTargets, "W11": sustainedTargets, "W12": resourceKeyTargets,
@@ -75,8 +75,8 @@ func (t *targetList) ratioAtMost(target float64, other string, m measure, what s
 	t.atMost(target, what+", pgqueue / "+other, t.ratioTo(other, m))
 }
 
-// aheadOfPeers adds a result that is met if pgqueue's rate is at least target times the rate of the faster of two variants, whose names are
-// in river and graphile. If the run did not include both, the result is reported as not measured.
+// aheadOfPeers adds the target that pgqueue's rate is at least target times that of River or graphile-worker, whichever is faster. river
+// and graphile are the names of their variants. If the run did not include both, the target is reported as not measured.
 func (t *targetList) aheadOfPeers(target float64, river, graphile string) {
 	t.atLeast(target, "headline rate, pgqueue / the faster peer", min(t.ratioTo(river, rate), t.ratioTo(graphile, rate)))
 }
@@ -84,7 +84,7 @@ func (t *targetList) aheadOfPeers(target float64, river, graphile string) {
 func singleTargets(g group, t *targetList) {
 	t.rateAtLeast(0.75, bareName)
 	target := 2.0
-	if strings.HasSuffix(g.Name, ", 1 connection") { // with one caller, neither pgqueue nor River can commit several enqueues together
+	if strings.HasSuffix(g.Name, ", 1 connection") { // a lower target, because pgqueue has no concurrent enqueues to batch
 		target = 1.3
 	}
 	t.rateAtLeast(target, riverName)
@@ -262,7 +262,8 @@ const (
 	bareName       = "bare"
 )
 
-// growth returns a system's samples in a W9 group: low for the smallest history, and high for the largest.
+// growth returns a system's samples from workload W9, which varies the number of finished tasks in the database. low has the samples for
+// the smallest number, and high those for the largest.
 func growth(g group, system string) (low, high []sample) {
 	for _, v := range g.Variants {
 		if !strings.HasPrefix(v.Name, system+", ") {

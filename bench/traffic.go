@@ -21,7 +21,7 @@ type traffic struct {
 	queue    queue
 	worker   *workerProcess
 	batch    int           // tasks per enqueue call
-	progress chan struct{} // signaled when a batch of tasks has started
+	progress chan struct{} // signaled each time the worker has started another batch of tasks
 
 	mu      sync.Mutex
 	sentAt  []time.Time // when each batch was sent
@@ -216,7 +216,7 @@ func (r *traffic) readSizes(ctx context.Context, p *point) error {
 		where relkind = 'r' and relnamespace not in ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)`).Scan(&p.TableMB)
 }
 
-// pagesOf, p50Of and p99Of return a figure of a point, or NaN if it was not measured in that interval.
+// pagesOf, p50Of and p99Of return p.Pages, p.P50 and p.P99, or NaN if the value was not measured in that interval.
 func pagesOf(p point) float64 { return orNaN(p.Pages) }
 func p50Of(p point) float64   { return orNaN(p.P50) }
 func p99Of(p point) float64   { return orNaN(p.P99) }

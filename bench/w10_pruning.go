@@ -20,8 +20,8 @@ const (
 	pruners            = 2
 )
 
-// W10: enqueue latency while two pruners delete a long history. Each round measures the latency first without and then with pruning, back
-// to back on the same history, so that changes in the machine's speed do not distort the ratio of the two latencies.
+// W10: enqueue latency while two pruners delete many settled tasks. Each round measures the latency without pruning, and immediately
+// afterwards with pruning, so that drift in the machine's speed does not distort the ratio of the two.
 func workload10() workload {
 	return workload{"W10", "enqueue beside two pruners", func(e *env) []group {
 		return []group{{
@@ -83,8 +83,9 @@ func (e *env) prune(ctx context.Context, round int) (s sample, err error) {
 	return s, i.cleanUp(ctx, false)
 }
 
-// traffic enqueues new keys at a steady pace while f runs, and returns the sorted latencies in milliseconds. It uses task numbers above the
-// counter next, and then raises the counter past them. Enqueues are not retried: any error, including a deadlock, fails the measurement.
+// traffic enqueues tasks with new keys at a steady pace while f runs, and returns the sorted latencies in milliseconds. The keys are
+// derived from numbers greater than next. traffic advances next before it returns, so that a later call uses different keys. Enqueues are
+// not retried: any error, including a deadlock, fails the measurement.
 func (e *env) traffic(ctx context.Context, q queue, next *atomic.Int64, f func(context.Context) error) ([]float64, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

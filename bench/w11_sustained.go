@@ -13,7 +13,7 @@ import (
 
 const (
 	sustainedCallers = 64
-	sustainedPending = 1000 // backlog limit, so that the tables grow only by retained tasks
+	sustainedPending = 1000 // limit on pending tasks, so that any table growth is due to finished tasks
 )
 
 // W11: whether table size and throughput level off in a long-running service, which enqueues and runs tasks in one process. The retention

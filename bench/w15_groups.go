@@ -72,7 +72,7 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 	if err := checkReleased(ctx, pool, lease, e.members-len(tasks)); err != nil {
 		return s, err
 	}
-	if _, err := q.count(ctx); err != nil { // checks the invariants
+	if _, err := q.count(ctx); err != nil { // count also runs pgqueue.check_invariants, unless the tables are large
 		return s, err
 	}
 	return s, i.cleanUp(ctx, false)
@@ -113,7 +113,8 @@ func completeConcurrently(ctx context.Context, pool *pgxpool.Pool, tasks []claim
 	return end, otherLatencies, errors.Join(errs...)
 }
 
-// checkReleased checks that exactly want tasks, which were waiting for their group, can now be claimed.
+// checkReleased checks that exactly want tasks can be claimed. It is called after all members of the group have completed, when only a task
+// that was waiting for the group can remain.
 func checkReleased(ctx context.Context, pool *pgxpool.Pool, lease string, want int) error {
 	// The task that waits for the group is released either when its last member completes, or by a later wake_step, which workers call once
 	// a second. No worker runs here, so make the maintenance jobs due and call wake_step directly.

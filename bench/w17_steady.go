@@ -32,9 +32,9 @@ func workload17() workload {
 	}}
 }
 
-// steadyState measures one system's throughput while it prunes a preloaded history. The history keeps its size only if old tasks are pruned
-// as fast as new ones finish. So a trial run first measures the throughput, and the retention is set to about the time that the system
-// needs to run as many tasks as the history has.
+// steadyState measures one system's throughput while it prunes a preloaded history of finished tasks. The history should keep its size
+// during the run, which requires a retention of about that size divided by the throughput. steadyState therefore first estimates the
+// throughput in a trial run.
 func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, err error) {
 	i, err := e.instance(ctx, system.system, " W17")
 	if err != nil {
@@ -78,8 +78,9 @@ func summarize(timeline []point) map[string]float64 {
 		sizes[i], rates[i] = p.TableMB, p.Rate
 	}
 	slices.Sort(rates)
-	// table_growth compares the peak sizes of the last and the second quarter, because sizes rise and fall with vacuum. The first quarter
-	// is skipped: a freshly loaded table has no dead rows yet.
+	// table_growth is the peak table size in the last quarter of the run, divided by the peak in the second quarter. It uses peaks because
+	// the size rises and falls with each vacuum. The first quarter is unsuitable as a baseline, because a freshly loaded table has no dead
+	// rows yet.
 	figures := map[string]float64{"table_growth": slices.Max(sizes[n-n/4:]) / slices.Max(sizes[n/4:n/2]), "table_mb": last.TableMB}
 	figures["upper_quartile_rate"] = percentile(rates, 75)
 	if first > 0 {

@@ -16,19 +16,21 @@ type steadySystem struct {
 	preload, recount string
 	// scrape is the query that a metrics exporter runs.
 	scrape string
-	// ages is a query for the age of the oldest finished task, and of the oldest that is still to be archived (null without archiving). It
-	// is empty for a system that keeps no finished tasks.
+	// ages is a query that returns two intervals: the age of the oldest finished task, and the age of the oldest that has not yet been
+	// moved to a history table. The second is null if the system has no such table. ages is empty for a system that keeps no finished
+	// tasks.
 	ages string
 }
 
-// pastTasks is a FROM clause that yields the tasks numbered $1 to $2, with finish times spread evenly from $3 to $4. $5 is the note in
-// their payloads.
+// pastTasks is a FROM clause that yields the tasks numbered $1 to $2, with finish times spread evenly from $3 to $4. $5 is the value of the
+// "note" field in their payloads.
 const pastTasks = ` from (
 	select 'history:' || n as key, $3::timestamptz + ($4::timestamptz - $3) * ((n - $1 + 1)::float8 / ($2 - $1 + 1)) as at,
 		jsonb_build_object('number', -n, 'customer', 'customer-' || n, 'note', $5::text) as payload
 	from generate_series($1::integer, $2::integer) n) p`
 
-// steadySystems returns the systems of W17. They send requests without options or metadata, like the tasks of the preloaded history.
+// steadySystems returns the systems that W17 compares. They enqueue tasks without options or metadata, so that new tasks resemble the
+// preloaded ones.
 func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
 	// Enqueue through SQL, which is faster than the Node client. This affects only the producers: the worker process looks its system up by
@@ -37,7 +39,7 @@ func steadySystems() []steadySystem {
 	own, river := pgqueueSystem(), riverTunedSystem()
 	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
 	deleting := pgqueueZeroRetentionSystem()
-	deleting.open = own.open // the worker process sets the retention
+	deleting.open = own.open // affects only the producers; the worker process still sets the retention to 0
 	const metrics = "select * from pgqueue.metrics; select * from pgqueue.counters"
 	return []steadySystem{{
 		system: own,
@@ -65,8 +67,10 @@ func steadySystems() []steadySystem {
 }
 
 // preload fills the empty tables with finished tasks, and returns the finish time of the oldest. The finish times are spread evenly over a
-// period of about span, which must end when preload returns. If it ended earlier, no task would have a finish time in the gap, and pruning
-// would later have nothing to do for that long. So preload inserts in ten parts, and before each part estimates again when it will be done.
+// period whose length is about span.
+// That period should end just as preload returns. Otherwise there would be a gap between the preloaded tasks and the run's own, and pruning
+// would be idle when it reached the gap. To predict when it will return, preload inserts the tasks in ten parts and updates its estimate
+// before each.
 func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
 	const parts = 10
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {

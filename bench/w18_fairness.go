@@ -17,9 +17,9 @@ const (
 	behindBacklog = "one task behind another key's backlog"
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
-	// tasksPerKey is the number of tasks per key in the variant with the most keys. All variants run the same total number of tasks as that
-	// one. The value is large enough that archiving runs several times during a measurement. In a shorter one, a fast variant would look
-	// even faster, because more of its archiving would happen after the measurement.
+	// tasksPerKey is the number of tasks per fairness key in the variant with the most keys. Every variant runs the same total number of
+	// tasks. The value is large enough that the worker archives finished tasks (moves them to task_history) several times per measurement.
+	// In a shorter measurement, a fast variant would finish before much of its archiving, and so appear faster than it is.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000
@@ -84,8 +84,8 @@ func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 	}}
 }
 
-// onBacklog returns a variant that loads the backlog h, opens a lease and runs measure, which claims through SQL. measure returns the
-// number of tasks that it started, and a value that is stored in the sample as Extra[figure].
+// onBacklog returns a variant that loads the tasks described by h, opens a lease and calls measure. measure claims tasks through SQL, and
+// returns how many it claimed and a measured value. The variant stores that value in the sample's Extra[figure].
 func (e *env) onBacklog(name, figure string, h history, measure func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error)) variant {
 	return variant{Name: name, run: func(ctx context.Context, _ int) (s sample, err error) {
 		if err := e.fill(ctx, h); err != nil {
@@ -146,9 +146,10 @@ func (e *env) shares(claimSize int) variant {
 	})
 }
 
-// newKeyDelay returns a variant that enqueues tasks, one at a time, behind the backlog of a different fairness key. It measures the largest
-// number of single-task claims needed to start one of the new tasks. The backlog's tasks share a resource key with the given capacity, and
-// 5 of them are claimed beforehand. state is text for the variant's name that says whether those 5 fill the capacity.
+// newKeyDelay returns a variant that measures how long a new task waits behind the backlog of a different fairness key. It enqueues several
+// tasks one at a time, and reports the most single-task claims that any of them needed to start.
+// The backlog's tasks share a resource key with the given capacity, and 5 of them are already running. state appears in the variant's name,
+// and describes whether those 5 exhaust the capacity.
 func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

@@ -28,7 +28,7 @@ type stepRunner func(ctx context.Context, n int) error
 type stepSystem struct {
 	system
 	start func(ctx context.Context, pool *pgxpool.Pool) (run stepRunner, stop func() error, err error)
-	table string // has one row per step
+	table string // the table in which the system stores one row per step
 }
 
 // W19: what steps cost, and how much tasks that wait for a signal slow down other tasks.
@@ -52,8 +52,9 @@ func workload19() workload {
 	}}
 }
 
-// workUnarchived is like work, but archives the finished tasks first and postpones further archiving by an hour. Archiving starts at a
-// random time, so it would otherwise slow some measurements more than others.
+// workUnarchived is like env.work, but keeps archiving (moving finished tasks to task_history) out of the measurement. It archives existing
+// finished tasks first, and postpones further archiving by an hour. Archiving starts at a random time, so it would otherwise slow some
+// measurements more than others.
 func (e *env) workUnarchived(ctx context.Context, c workCell) (sample, error) {
 	i, err := e.instance(ctx, c.system, c.label)
 	if err != nil {

@@ -17,7 +17,7 @@ func workload1() workload {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
-					continue // this system differs little from bare, so skip it to save time
+					continue // save time: this system's results are close to those of bareSystem
 				}
 				g.Variants = append(g.Variants, e.enqueueVariant(newKeysCell(s, p)))
 			}
@@ -73,8 +73,8 @@ func (p producers) String() string {
 	return fmt.Sprintf("%d callers on %d connections", p.callers, p.connections)
 }
 
-// systems returns the systems to compare: first, second, third and rest. It omits rest if there are more callers than connections. In those
-// systems the extra callers would only wait for a connection, so the result would be the same as with one caller per connection.
+// systems returns the systems to compare: first, second and third, followed by rest unless there are more callers than connections. The
+// systems in rest do not batch concurrent calls, so extra callers would only wait for a connection and would not change the result.
 func (p producers) systems(first, second, third system, rest ...system) []system {
 	compared := []system{first, second, third}
 	if p.callers > p.connections {

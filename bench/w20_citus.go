@@ -59,7 +59,7 @@ func citusTargets(g group, t *targetList) {
 	}
 }
 
-// citusStep does one unit of the measured work, such as an enqueue or a batch, and returns how many tasks that covered.
+// citusStep does one unit of the measured work, such as one enqueue or one batch, and returns the number of tasks that it processed.
 type citusStep func() (int, error)
 
 // citusWork sets up the work of one namespace, and returns the step to repeat. It may start goroutines with background.Go, and these must
@@ -157,8 +157,8 @@ func inSQL(step func(context.Context, *citusSession) (int, error)) citusWork {
 	}
 }
 
-// inGo starts a Go worker, and returns a step that enqueues a batch as soon as the worker's backlog is small enough. The measurement thus
-// includes the worker's heartbeats and maintenance.
+// inGo starts a Go worker, and returns a citusStep that waits until the worker's backlog is small enough and then enqueues a batch. Because
+// a real worker runs the tasks, the measurement includes its heartbeats and maintenance.
 func inGo(ctx context.Context, at citusTarget, background *errgroup.Group) (citusStep, error) {
 	client, err := pgqueue.NewClient(ctx, at.pool, pgqueue.Config{Namespace: at.namespace, Router: at.router, Logger: quietLogger()})
 	if err != nil {

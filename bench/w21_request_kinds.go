@@ -1,6 +1,7 @@
 package main
 
-// W21: enqueue throughput with other request options, such as window keys or LATEST, compared with the default request (see headline).
+// W21: enqueue throughput with various options, such as a window key or TaskOptions.Latest, compared with the benchmark's default request
+// (see headline in requests.go).
 func workload21() workload {
 	return workload{"W21", "kinds of request", func(e *env) []group {
 		var groups []group

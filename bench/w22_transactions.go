@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// W22: an enqueue in the transaction of an application's write.
+// W22: the throughput of transactions that each insert an application's row and enqueue a task.
 func workload22() workload {
 	return workload{"W22", "enqueue in a transaction", func(e *env) []group {
 		p := producers{8, 8}

@@ -1,4 +1,4 @@
--- As enqueue_many.sql, with arrays instead of objects.
+-- Enqueues 1,000 new tasks like enqueue_many.sql, but passes one array per field instead of one JSON object per task.
 -- pgbench -n -M prepared -c 1 -T 10 -f enqueue_arrays.sql DATABASE
 \set first random(1, 1000000000000000)
 select count(*) from pgqueue.enqueue_arrays(

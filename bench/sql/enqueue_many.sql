@@ -1,4 +1,5 @@
--- 1,000 unique tasks in one call, all of them new. The rate is of calls; making the JSON is part of it.
+-- Enqueues 1,000 tasks in one call, each with a new active key. pgbench reports calls per second, not tasks per second.
+-- The measured time includes building the JSON.
 -- pgbench -n -M prepared -c 1 -T 10 -f enqueue_many.sql DATABASE
 \set first random(1, 1000000000000000)
 select count(*) from pgqueue.enqueue_many(items => (

@@ -1,4 +1,4 @@
--- A unique task whose key is new.
+-- Enqueues one task with a new active key.
 -- pgbench -n -M prepared -c 8 -j 2 -T 10 -f enqueue_unique_new.sql DATABASE
 \set key random(1, 1000000000000000)
 select task_id from pgqueue.enqueue_unique(task_name => 'bench', active_key => 'bench-' || :key,
