@@ -1,15 +1,16 @@
 package integration_test
 
-// isolationCell is one cell of the isolation matrix (I6). The documentation prints this table.
+// isolationCell is the expected result of an enqueue for one state of its key at one isolation level (I6). The cells of isolationTable make
+// up the matrix in docs/isolation.md.
 type isolationCell struct {
-	state  string // of the key's holder, see isolationStates
+	state  string // the state of the key; isolationStates lists those of an active key
 	level  string
-	answer string // CREATED, REUSED or race
-	cause  string // of a race: error_detail ->> 'cause'
+	answer string // the expected result: CREATED, REUSED, or "race" for the unique_enqueue_race error
+	cause  string // for "race", the expected error_detail ->> 'cause'
 }
 
-// isolationStates explains the states. "After" is after the snapshot of the transaction that enqueues; READ COMMITTED has a new
-// snapshot in each statement. Pending is READY or RUNNING, settled any other status.
+// isolationStates describes each state of an active key in isolationTable. "The snapshot" is that of the enqueuing transaction. At READ
+// COMMITTED, each statement takes a new snapshot, so the enqueue also sees the changes described as "after the snapshot".
 var isolationStates = []struct{ state, meaning string }{
 	{"none", "Never held"},
 	{"uncommitted", "Concurrent enqueue commits"},
@@ -47,7 +48,8 @@ var isolationTable = []isolationCell{
 	{"pending being written", repeatableRead, "REUSED", ""},
 	{"pending being written", serializable, "REUSED", ""},
 
-	// The SQL functions alone, without a connection for the fresh read (I4).
+	// These are the results of calling the SQL functions directly. A client that rechecks the holder on a second connection gets REUSED
+	// instead of the race error (I4).
 	{"pending changed", readCommitted, "REUSED", ""},
 	{"pending changed", repeatableRead, "race", "holder_changed"},
 	{"pending changed", serializable, "race", "holder_changed"},
@@ -81,7 +83,7 @@ var isolationTable = []isolationCell{
 	{"moved on", serializable, "race", "holder_changed"},
 }
 
-// windowIsolationTable is the same for window keys alone (I8).
+// windowIsolationTable is like isolationTable, but for requests that have only a window key (I8).
 var windowIsolationTable = []isolationCell{
 	{"none", readCommitted, "CREATED", ""},
 	{"none", repeatableRead, "CREATED", ""},

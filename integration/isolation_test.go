@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// isolationEnv runs one cell of the matrix, with our session at the cell's level and another at READ COMMITTED.
+// isolationEnv runs one isolationCell. The enqueue under test uses the connection ours, at the cell's isolation level. Concurrent
+// transactions use the connection other, at READ COMMITTED.
 type isolationEnv struct {
 	*env
 	t       *testing.T
@@ -21,14 +22,14 @@ type isolationEnv struct {
 	request request
 	ours    *pgx.Conn
 	other   *pgx.Conn
-	holder  uuid.UUID // the task that REUSED must name
+	holder  uuid.UUID // the task that a REUSED receipt must refer to
 }
 
-// situation sets up a state.
+// situation describes how to put a key into the state that an isolationCell names.
 type situation struct {
-	before func(s *isolationEnv) // committed before our snapshot
-	after  func(s *isolationEnv) // after it
-	ends   string                // the statement that ends the other transaction while our call waits for it; "" if our call must not wait
+	before func(s *isolationEnv) // runs and commits before the enqueuing transaction takes its snapshot
+	after  func(s *isolationEnv) // runs after the snapshot is taken, but before the enqueue
+	ends   string                // "commit" or "rollback", run on s.other once the enqueue blocks; "" if it must not block
 }
 
 func (s *isolationEnv) createHolder() { s.holder = s.create(s.t, s.request) }
@@ -108,7 +109,8 @@ var situations = map[string]situation{
 	"moved on":                             {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).createHolder},
 }
 
-// I1, I2, I3, I5, I6, Case02, Case03: every cell of the matrix, with the function that raises errors and with the one that returns them.
+// I1, I2, I3, I5, I6, Case02, Case03: an enqueue has the expected result in every cell of isolationTable. Each cell is tested with
+// enqueue_unique, which raises errors, and with try_enqueue_unique, which returns them.
 func TestIsolation(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
@@ -150,7 +152,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 	checkInvariants(t, e.pool)
 }
 
-// play runs one cell, and checks its result and the remaining rows.
+// play runs one cell with the enqueue function that form names. It checks the result and the rows that the call leaves in the database.
 func (s *isolationEnv) play(cell isolationCell, situation situation, form string) {
 	t := s.t
 	t.Helper()
@@ -201,7 +203,8 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 	}
 	s.checkNamespace(t)
 
-	// A new transaction finds a task: the earlier one, or its own.
+	// Repeat the request in a new transaction, which must succeed. Unless the first call got the race error, both must return the same
+	// task.
 	if again := s.enqueue(t, s.request); cell.answer != "race" {
 		wantReused(t, again, *got.receipt.TaskID, s.match())
 	}
@@ -215,7 +218,8 @@ func (s *isolationEnv) match() gen.DuplicateMatch {
 	return gen.DuplicateMatchActive
 }
 
-// call enqueues in the given form, and ends the other transaction if the call waits for it.
+// call enqueues s.request with the SQL function that form names: enqueue_unique or try_enqueue_unique. If situation.ends is set, call waits
+// until the enqueue blocks, and then runs that statement on s.other.
 func (s *isolationEnv) call(situation situation, form string) enqueueResult {
 	s.t.Helper()
 	done := make(chan enqueueResult, 1)

@@ -33,7 +33,7 @@ func (s *isolationEnv) forget(db gen.DB) {
 
 func (s *isolationEnv) expire() { s.clock.forward(s.t, time.Hour) }
 
-// windowSituations are the situations of a window key.
+// windowSituations sets up each state of a window key in windowIsolationTable.
 var windowSituations = map[string]situation{
 	"none":                         {},
 	"uncommitted":                  {after: (*isolationEnv).otherEnqueues, ends: "commit"},
@@ -55,8 +55,9 @@ var windowSituations = map[string]situation{
 	"expired, pruned after":     {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).expire), after: (*isolationEnv).pruneAll},
 }
 
-// I8: a window row that is visible in the snapshot and open by the server's clock decides the result. One that another transaction wrote,
-// took over or removed after the snapshot is a race. A window never gets a second task.
+// I8: if the transaction's snapshot contains a window that has not expired by the server's clock, an enqueue returns that window's task.
+// Above READ COMMITTED, the enqueue gets the race error if another transaction created, replaced or removed the window after the snapshot.
+// In no case does one window get a second task.
 func TestI8_Windows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -64,7 +65,8 @@ func TestI8_Windows(t *testing.T) {
 	runIsolation(t, e, clock, windowIsolationTable, windowSituations, func(e *env) request { return e.window("w", time.Hour) })
 }
 
-// I8, W4: a window that another request opened after the snapshot is a conflict where it can be seen, and a race elsewhere.
+// I8, W4: an enqueue is rejected if a different request used its window key after its transaction began. READ COMMITTED sees the new window
+// and reports a conflict (PQ001). The stricter levels cannot see it and report the race error (40001).
 func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -92,7 +94,8 @@ func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 	}
 }
 
-// I2: probing the holder's row at the stricter levels leaves no lock behind; see also A13.
+// I2: above READ COMMITTED, a duplicate enqueue briefly locks the holder's row to check whether it has changed. At every level, no row lock
+// remains when the enqueue returns; see also A13.
 func TestI2_ProbeLeavesNoLock(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -110,7 +113,8 @@ func TestI2_ProbeLeavesNoLock(t *testing.T) {
 	}
 }
 
-// I5: a lost race raises an error that retry loops recognize, with the details needed to understand it.
+// I5: an enqueue that loses a race for its key raises SQLSTATE 40001, which transaction retry loops recognize. The error has a hint, and
+// its detail includes the task name and the key.
 func TestI5_RaceError(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

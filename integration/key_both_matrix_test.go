@@ -13,17 +13,19 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// compositionCell is one cell of C5. The window key points to task A, or pointed to it before it expired; B is another task.
+// compositionCell is one of the combinations that C5 covers. It gives the states of a request's window key and active key, and the expected
+// result. Task A is created by an earlier request with the same active key. The window, if there is one, refers to A. Task B is an
+// unrelated task that holds the active key.
 type compositionCell struct {
-	window string // none, open same, open other, expired
-	active string // free, held by same, held by other, settled
-	answer string // CREATED, ACTIVE, WINDOW, BOTH, PQ001, PQ002
+	window string // "none", "expired", "open same" (opened by an equal request) or "open other" (by a different one)
+	active string // "free", "held by same" (task A), "held by other" (task B) or "settled" (its holder has settled)
+	answer string // CREATED, the DuplicateMatch of a REUSED receipt (ACTIVE, WINDOW, BOTH), or a SQLSTATE
 	task   string // the task in the result: new, A or B; for a rejection, the window's task
 }
 
 var compositionCells = []compositionCell{
 	{"none", "free", "CREATED", "new"},
-	{"none", "held by same", "ACTIVE", "A"}, // A has another request's window key in addition to the active key
+	{"none", "held by same", "ACTIVE", "A"}, // A was enqueued with the same active key but a different window key
 	{"none", "held by other", "ACTIVE", "B"},
 	{"none", "settled", "CREATED", "new"},
 	{"open same", "free", "WINDOW", "A"},
@@ -86,14 +88,15 @@ func (c compositionCell) arrange(t *testing.T, e *env, clock clock) *composition
 	return s
 }
 
-// id resolves the task of the cell.
+// id returns the ID of the task that the cell expects in the result: s.a, s.b, or created if it expects a new task.
 func (s *composition) id(created uuid.UUID) uuid.UUID {
 	return map[string]uuid.UUID{"A": s.a, "B": s.b, "new": created}[s.task]
 }
 
 func (s *composition) writes() bool { return s.answer == "CREATED" || s.answer == "ACTIVE" }
 
-// check compares an answer with the cell's and returns the task's id.
+// check compares the result of an enqueue with the one that the cell expects. It returns the task's ID, or uuid.Nil if the cell expects a
+// rejection.
 func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	t.Helper()
 	switch s.answer {
@@ -124,7 +127,8 @@ func (s *composition) keys(t *testing.T) string {
 		|| ' / ' || coalesce((select string_agg(w::text, '; ' order by key) from pgqueue.unique_window w where namespace = $1::text), '')`, s.e.ns)
 }
 
-// checkAfter checks the rows that the committed call left, and repeats the request.
+// checkAfter checks the database after the enqueue has committed. The arguments tasks and keys are the task count and the result of s.keys
+// from before the enqueue. If the enqueue opened a window, checkAfter also checks that repeating the request returns the task id.
 func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys string) {
 	t.Helper()
 	if s.answer == "CREATED" {
@@ -134,14 +138,14 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 		t.Errorf("%d tasks, want %d", n, tasks)
 	}
 	s.e.checkNamespace(t)
-	if !s.writes() { // C2, C3, C4: nothing is taken or moved
+	if !s.writes() { // C2, C3, C4: the key rows must be unchanged
 		if after := s.keys(t); after != keys {
 			t.Errorf("the keys went\nfrom %s\nto   %s", keys, after)
 		}
 		return
 	}
 	wantReused(t, s.e.enqueue(t, s.request), id, gen.DuplicateMatchBoth)
-	// C1: the window key is linked: a later retry of this request finds the task after it finished too.
+	// C1: the window now refers to the task, so repeating the request returns that task even after it has settled.
 	exec(t, s.e.pool, "update pgqueue.task set status = 'FAILED', claimable = false, finished_at = now() where id = $1::uuid", id.String())
 	wantReused(t, s.e.enqueue(t, s.request), id, gen.DuplicateMatchWindow)
 	other := s.request
@@ -150,7 +154,8 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 	wantError(t, err, "PQ001")
 }
 
-// C1, C2, C3, C4, C5, Case40: every cell alone, in the raising form and as a value.
+// C1, C2, C3, C4, C5, Case40: without concurrent calls, an enqueue has the expected result in every cell of compositionCells. Each cell is
+// tested with enqueue_unique, which raises errors, and with try_enqueue_unique, which returns them.
 func TestC5_Alone(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -178,7 +183,8 @@ func TestC5_Alone(t *testing.T) {
 	}
 }
 
-// C5: every cell with two racing sessions. The first is in a transaction; where it writes, the second waits for its end.
+// C5: two sessions send the same request, for every cell of compositionCells. The first session keeps its transaction open. If its enqueue
+// wrote any rows, the second session must wait until that transaction ends.
 func TestC5_Racing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

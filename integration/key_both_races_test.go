@@ -9,15 +9,15 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// C1, C3, C5: two sessions whose requests share only one of the two keys. The second waits for the first and then acts on what
-// it committed.
+// C1, C3, C5: two sessions concurrently send different requests that share an active key, a window key or both. The second session waits
+// for the first one's transaction, and its result depends on whether that transaction commits.
 func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, test := range map[string]struct {
 		second func(e *env, r request) request
-		commit string // the second's answer when the first commits
+		commit string // the second session's result if the first commits: a DuplicateMatch or a SQLSTATE
 	}{
 		"only the active key": {func(e *env, _ request) request { return e.active("k") }, "ACTIVE"},
 		"only the window key": {func(e *env, _ request) request { return e.window("w", time.Hour) }, "PQ001"},
@@ -54,7 +54,7 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 					t.Fatal(got.err)
 				case end == "commit":
 					wantReused(t, got.receipt, id, gen.DuplicateMatchActive)
-					if second.WindowKey != nil { // C1: linked
+					if second.WindowKey != nil { // C1: the second request's window now refers to the holder too
 						wantReused(t, e.enqueue(t, second), id, gen.DuplicateMatchBoth)
 					}
 				default:
@@ -69,7 +69,8 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 	}
 }
 
-// C1, W2: a linked window counts from the link, not from the holder's own beginning, and ends on its own.
+// C1, W2: a request with a new window key and an already held active key opens a window that refers to the holder. The window starts with
+// that request, not when the holder was created. It lasts its full length even if the holder settles earlier.
 func TestC1_LinkHasItsOwnWindow(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -88,7 +89,8 @@ func TestC1_LinkHasItsOwnWindow(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// C1, W6: the link compares policies with the holder's own.
+// C1, W6: if a request with a new window key returns the holder of its active key, policy_drift reports whether the request's policy
+// differs from the holder's. Repeating the request reports the same value.
 func TestC1_LinkReportsPolicyDrift(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// canonicalString escapes the quote, the backslash and the control characters below U+0020, nothing else.
+// canonicalString returns s as a JSON string in the format that jsonb prints. Only quotes, backslashes and characters below U+0020 are
+// escaped.
 func canonicalString(s string) string {
 	short := map[rune]string{'"': `\"`, '\\': `\\`, '\b': `\b`, '\f': `\f`, '\n': `\n`, '\r': `\r`, '\t': `\t`}
 	var b strings.Builder
@@ -23,7 +24,8 @@ func canonicalString(s string) string {
 	return b.String() + `"`
 }
 
-// canonicalNumber writes a JSON number without exponent, with as many digits after the point as it was given with.
+// canonicalNumber returns a JSON number in the format that jsonb prints: without an exponent, but with trailing zeros preserved. For
+// example, 1.50e1 becomes 15.0.
 func canonicalNumber(number string) string {
 	number, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
 	exponent, _ := strconv.Atoi(exponentText)

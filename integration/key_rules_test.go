@@ -20,7 +20,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// keyRules are keys and the rule that each breaks; "" for those that pass.
+// keyRules lists test keys, each with the name of the validation rule that it violates. The rule is "" for a valid key.
 var keyRules = []struct{ name, key, rule string }{
 	// K1, Case27: 1 to 512 bytes.
 	{"empty", "", "empty"},
@@ -58,7 +58,7 @@ var keyRules = []struct{ name, key, rule string }{
 
 // distinctKeys are different keys that a collation or a reader might confuse: K3, Case28.
 var distinctKeys = []string{
-	"a", "A", "a ", " a", "a  ", "\u00a0a", "á", "a\u0301", "Á", "à", "ａ", "а", // the last two: full width, Cyrillic
+	"a", "A", "a ", " a", "a  ", "\u00a0a", "á", "a\u0301", "Á", "à", "ａ", "а", // the last two are a full-width and a Cyrillic letter
 	"ss", "ß", "ẞ", "fi", "ﬁ", "i", "I", "ı", "İ", "1", "01", "1.0", "²", "2", "a\u200b", "a\u00ad", "aa", "null", `"a"`, `\a`, "%", "_",
 }
 
@@ -121,21 +121,23 @@ func checkKeyRules(t *testing.T, e *env) {
 	}
 }
 
-// K1, K2, K3, K4.
+// K1, K2, K3, K4: keys of invalid length or with control characters are rejected before anything is written, and valid keys are compared
+// byte for byte.
 func TestK_Rules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	checkKeyRules(t, newEnv(t))
 }
 
-// K3: the same in a database of another collation and character classification.
+// K3: keys are validated and compared in the same way in a database with a different collation and character classification.
 func TestK3_OtherCollation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	checkKeyRules(t, newCollatedEnv(t))
 }
 
-// newCollatedEnv makes a database with the first of these locales that the server has.
+// newCollatedEnv returns an env with a new database in a non-default locale. It uses the first locale listed below that the server
+// supports.
 func newCollatedEnv(t *testing.T) *env {
 	t.Helper()
 	e := newEnv(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// keyVector is an entry of testdata/unique_key_vectors.json, which other languages read too. Key is
-// hex(sha256(canonical)), canonical the canonical JSON of [namespace, task, queue, payload].
+// keyVector is an entry of testdata/unique_key_vectors.json, a file of test vectors that is shared with other languages. Canonical is the
+// canonical JSON of [namespace, task, queue, payload], and Key is hex(sha256(Canonical)).
 type keyVector struct {
 	Name      string `json:"name"`
 	Namespace string `json:"namespace"`
@@ -44,7 +44,7 @@ func readVectors(t *testing.T) []keyVector {
 	return file.Vectors
 }
 
-// A8, Case31: the derived key of the published vectors, computed by the database and, independently, here.
+// A8, Case31: the database and an independent Go implementation both derive the expected active key for every test vector.
 func TestA8_Vectors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -70,7 +70,7 @@ func TestA8_Vectors(t *testing.T) {
 	}
 }
 
-// A8: the vectors that must agree do, and no others.
+// A8: two test vectors have the same key only if their same_as fields declare it, and every same_as names a vector with an equal key.
 func TestA8_VectorsAgreeOnlyWhereTheySay(t *testing.T) {
 	t.Parallel()
 	byKey, byName := map[string][]string{}, map[string]keyVector{}
@@ -88,7 +88,8 @@ func TestA8_VectorsAgreeOnlyWhereTheySay(t *testing.T) {
 	}
 }
 
-// A8: the gate takes the derived key: vectors with one key give one task, and the key may be given by hand.
+// A8: enqueue_unique derives the active key of a request that has no key. Test vectors with the same key therefore return the same task, as
+// does a request that passes that key explicitly.
 func TestA8_TheGateDerivesTheKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -102,7 +103,7 @@ func TestA8_TheGateDerivesTheKey(t *testing.T) {
 			wantCreated(t, got)
 			holders[v.Key] = got
 		}
-		// priority and start are no part of the key.
+		// The priority and the start time do not affect the key.
 		r.Priority, r.Delay = ptr(3), ptr(time.Hour)
 		wantReused(t, e.enqueue(t, r), *holders[v.Key].TaskID, gen.DuplicateMatchActive)
 		byHand := request{TaskName: v.Task, ActiveKey: &v.Key, Namespace: &v.Namespace}
@@ -111,7 +112,7 @@ func TestA8_TheGateDerivesTheKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A8: a left out payload is JSON null, a left out queue and namespace are 'default'.
+// A8: when a key is derived, an omitted payload counts as JSON null, and an omitted queue or namespace counts as 'default'.
 func TestA8_Defaults(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -143,8 +144,8 @@ func canonicalRequest(t *testing.T, v keyVector) string {
 	return "[" + strings.Join(append(parts, canonicalJSON(payload)), ", ") + "]"
 }
 
-// canonicalJSON writes JSON as the text of jsonb: object keys by length, then by bytes, the last of equal ones; one space after
-// commas and colons; numbers with their digits.
+// canonicalJSON returns v in the format that jsonb prints. Object keys are sorted by length and then bytewise. One space follows each comma
+// and colon. Numbers keep their trailing zeros.
 func canonicalJSON(v any) string {
 	switch v := v.(type) {
 	case nil:

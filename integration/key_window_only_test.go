@@ -37,7 +37,7 @@ func TestW10_AWindowCanCompareOnlyItsKey(t *testing.T) {
 	other := e.window("other", time.Hour)
 	other.ActiveKey = new("k")
 	e.create(t, other)
-	other.WindowKey = new("w") // differs from the first, and its active key is held by another task
+	other.WindowKey = new("w") // reuse first's window key in a different request, whose active key another task holds
 	wantReused(t, e.enqueue(t, other), first, gen.DuplicateMatchWindow)
 	other.WindowKeyOnly = new(false)
 	wantRejection(t, tryEnqueue(t, e.pool, other), "PQ001")
@@ -56,7 +56,7 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 	one, two := json.RawMessage(`"1"`), json.RawMessage(`{"a": 2}`)
 	for _, c := range []struct {
 		first, second request
-		between       string // SQL, with the namespace as $1
+		between       string // SQL to run between the two requests, with the namespace as $1
 		want          string
 	}{
 		{first: request{Payload: one}, second: request{Payload: two, MaxAttempts: 2}, want: "payload"},
@@ -68,7 +68,7 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 		{first: request{RunAfter: noon}, second: request{Delay: time.Hour}, want: "delay, run_after"},
 		{first: request{Delay: time.Hour, ScheduledAt: noon}, second: request{Delay: time.Hour, Payload: one}, want: "payload"},
 		{first: request{Payload: one}, second: request{Payload: two}, between: "delete from pgqueue.task where namespace = $1::text"},
-		{ // The task now has the second request's payload, which must not shift the blame to the metadata.
+		{ // The LATEST enqueue overwrites the task's payload and metadata, so the first request cannot be rebuilt. The error must name no fields.
 			first: request{Payload: one, ActiveKey: "k"}, second: request{Payload: two, ActiveKey: "k"},
 			between: `select pgqueue.enqueue('t', '{"a": 2}', metadata => '1', active_key => 'k', on_duplicate => 'LATEST', namespace => $1::text)`,
 		},

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// withDeclaredResources declares a type with several resource keys, and returns a request of it with a window key.
+// withDeclaredResources declares a task type with several resource keys. It returns a request of that type that has a window key and two
+// resource keys of its own.
 func (e *env) withDeclaredResources(t *testing.T) request {
 	t.Helper()
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ResourceKeys: []string{"tenant:{$.tenant}", "user:{$.user}", "api"}})
@@ -18,7 +19,8 @@ func (e *env) withDeclaredResources(t *testing.T) request {
 	return r
 }
 
-// W5: if a type declares resource keys, equality depends neither on the session's planner settings nor on the order of the caller's own.
+// W5: if a task type declares resource keys, a repeated request still matches its window. Neither the session's planner settings nor the
+// order of the request's own resource keys affects the comparison.
 func TestW5_DeclaredResourceKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -37,7 +39,8 @@ func TestW5_DeclaredResourceKeys(t *testing.T) {
 	wantRejection(t, tryEnqueue(t, e.pool, r), "PQ001")
 }
 
-// W1: schema 13 hashed declared resource keys in the order of a hash table. Its windows still match.
+// W1: a repeated request matches a window that was stored by schema version 13. That version computed the request's fingerprint (the hash
+// that identifies it) from unsorted resource keys; see _legacy_resource_key_order.
 func TestW1_UnsortedResourceKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -62,7 +65,8 @@ func TestW1_UnsortedResourceKeys(t *testing.T) {
 	}
 }
 
-// A holder can finish and be deleted after an enqueue has found it, and before it reads the policy for the new window.
+// An enqueue with both keys first finds the active key's holder, and then reads the holder's policy to store it in the new window. If the
+// holder completes and is deleted between the two reads, the enqueue must create a new task.
 func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	notOnCitus(t, "it stops the enqueue with a table lock")
 	t.Parallel()
@@ -71,7 +75,7 @@ func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	holder := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")), "default")
 	worker, producer := e.session(t, readCommitted), e.session(t, readCommitted)
 	exec(t, worker, "begin")
-	exec(t, worker, "lock table pgqueue.task_history") // the first read of the holder needs only task_live
+	exec(t, worker, "lock table pgqueue.task_history") // blocks the read of the policy, but not the first read, which uses only task_live
 	var disposition string
 	done := make(chan error, 1)
 	go func() {
@@ -87,7 +91,8 @@ func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A batch finds its duplicates before it waits for its keys, so the holder can be gone by the time the window is linked to it.
+// A batch enqueue finds the holders of its active keys before it waits for keys that other transactions have locked. If a holder is deleted
+// during that wait, the receipt must still be REUSED, with policy_drift computed from that holder's policy.
 func TestBatchReportsDriftFromADeletedHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

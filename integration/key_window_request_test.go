@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// W4, Case33: the same key with another request is a conflict that names the task, also after it settled or was pruned, until
-// the window ends.
+// W4, Case33: until a window ends, a different request with its key is rejected with a conflict error that names the window's task. This
+// holds even after the task has settled or been pruned.
 func TestW4_Conflict(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -56,9 +56,10 @@ func TestW4_Conflict(t *testing.T) {
 
 var at = time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// requestFields are changes to a request. Two of one list are two requests, and every one is another than the plain one.
+// requestFields lists, for each field of a request, functions that set the field to different values. The resulting requests must all count
+// as different from each other and from the unmodified request.
 var requestFields = map[string][]func(*request){
-	"payload": { // Case30: no containment; Case31: 1 and 1.0 differ
+	"payload": { // Case30: {} does not match an object that contains it; Case31: 1 and 1.0 differ
 		func(r *request) { r.Payload = json.RawMessage(`{}`) },
 		func(r *request) { r.Payload = json.RawMessage(`{"f": 1}`) },
 		func(r *request) { r.Payload = json.RawMessage(`{"f": 1.0}`) },
@@ -79,7 +80,7 @@ var requestFields = map[string][]func(*request){
 	"metadata":      {func(r *request) { r.Metadata = json.RawMessage(`{"a": 1}`) }, func(r *request) { r.Metadata = json.RawMessage(`{"a": 2}`) }},
 }
 
-// W5: a request differs by each of these fields, in both orders.
+// W5: two requests with the same window key conflict if they differ in any field of requestFields, regardless of which is enqueued first.
 func TestW5_Fields(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -109,7 +110,8 @@ func TestW5_Fields(t *testing.T) {
 	}
 }
 
-// W5: the task's name and the window key are in the fingerprint too, though the scope of the key keeps them from meeting.
+// W5: a request's fingerprint (the hash that identifies it) covers the task name and the window key. The test calls pgqueue.fingerprint
+// directly, because requests that differ in those fields use different windows, so an enqueue never compares them.
 func TestW5_Fingerprint(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -134,8 +136,8 @@ func TestW5_Fingerprint(t *testing.T) {
 	}
 }
 
-// W5: what is one request: an instant in any time zone, a delay in any unit of its own kind, left out and given defaults, object
-// keys in any order.
+// W5: requests are equal if they only spell the same values differently. The cases are one instant in two time zones, one delay in two
+// units, omitted and explicit defaults, and JSON object keys in a different order.
 func TestW5_Same(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -163,7 +165,8 @@ func TestW5_Same(t *testing.T) {
 	}
 }
 
-// W6, Case34: a difference only in policy is drift: the existing task is returned and keeps its own policy.
+// W6, Case34: a request that differs from the first one only in its policy returns the existing task, with policy_drift set. The task keeps
+// its own policy.
 func TestW6_PolicyDrift(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -204,7 +207,7 @@ func TestW6_PolicyDrift(t *testing.T) {
 	}
 }
 
-// W6: a policy that is spelled out, but is the default, is no other policy.
+// W6: a request that passes the default policy explicitly does not cause policy_drift.
 func TestW6_DefaultIsNoDrift(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -218,7 +221,7 @@ func TestW6_DefaultIsNoDrift(t *testing.T) {
 	}
 }
 
-// W6: what took an expired window over sets the policy to compare with.
+// W6: after a new request has reused the key of an expired window, policy_drift compares later requests with that new request's policy.
 func TestW6_DriftAfterTakeover(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -252,7 +255,7 @@ func TestW7_Scope(t *testing.T) {
 	}
 }
 
-// W8: forget_window frees an open window early, and only that.
+// W8: forget_window ends an open window early, and leaves other windows unchanged.
 func TestW8_ForgetWindow(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

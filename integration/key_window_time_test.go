@@ -11,7 +11,7 @@ import (
 
 var noon = time.Date(2030, 6, 15, 12, 0, 0, 0, time.UTC)
 
-// W1, W8, Case37, Case38: the window returns its task for its whole length, whatever happens to the task.
+// W1, W8, Case37, Case38: until a window ends, repeating its request returns the same task, even if that task has settled or been pruned.
 func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -29,7 +29,7 @@ func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 			if got.Status != status || !got.CreatedAt.Equal(*created.CreatedAt) || got.Queue == nil || *got.PolicyDrift {
 				t.Errorf("the receipt is %s", show(got))
 			}
-			// W7: independent of retention; a pruned task still has its id, and no status.
+			// W7: pruning the task does not remove its window. The receipt then has the task's ID but no status.
 			if pruned := e.prune(t, e.pool); pruned.Tasks != 1 || pruned.Windows != 0 {
 				t.Fatalf("pruned %s", show(pruned))
 			}
@@ -46,14 +46,15 @@ func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 	}
 }
 
-// W2, Case35, Case36: the window is half open, counts from the first acceptance and does not slide.
+// W2, Case35, Case36: a window starts when its first request is accepted, and excludes its end instant. Repeating the request does not
+// extend it.
 func TestW2_HalfOpenAndFixed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	const length = time.Minute
 	r := e.window("w", length)
-	start := noon.Add(59*time.Second + 123456*time.Microsecond) // not aligned to a minute, because windows are not clock buckets
+	start := noon.Add(59*time.Second + 123456*time.Microsecond) // unaligned, to detect any rounding of the window to whole minutes
 	clock.stop(t, start)
 	first := e.create(t, r)
 	for _, later := range []time.Duration{0, 2 * time.Second, 40 * time.Second, length - time.Millisecond, length - time.Microsecond} {
@@ -78,7 +79,7 @@ func TestW2_HalfOpenAndFixed(t *testing.T) {
 	e.create(t, r)
 }
 
-// W2: a new request may take an expired window over, with its own length.
+// W2: once a window has expired, a different request can reuse its key. The new window has the length that this request specifies.
 func TestW2_ExpiredWindowIsFreeForAnotherRequest(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -94,7 +95,7 @@ func TestW2_ExpiredWindowIsFreeForAnotherRequest(t *testing.T) {
 	wantError(t, err, "PQ001")
 }
 
-// W2: a later call cannot make the window longer or shorter, and its length is no part of the request.
+// W2: a repeated request with a different window length is not a conflict, and neither extends nor shortens the window.
 func TestW2_TheFirstLengthCounts(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -150,7 +151,7 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 	}
 }
 
-// W2: the server's clock_timestamp(), which runs on inside a transaction.
+// W2: a window starts at the server's clock_timestamp(), which advances during a transaction, rather than at now().
 func TestW2_ClockTimestamp(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -169,7 +170,7 @@ func TestW3_Lengths(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, test := range []struct {
-		length string // as SQL writes it; NULL for none
+		length string // an interval literal, or "NULL" for no length
 		ok     bool
 	}{
 		{"NULL", false},
@@ -207,7 +208,7 @@ func TestW3_Lengths(t *testing.T) {
 			}
 		})
 	}
-	// A length without a key.
+	// A window length without a window key is rejected too.
 	r := e.active("k")
 	r.WindowLength = ptr(time.Hour)
 	_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
@@ -215,8 +216,8 @@ func TestW3_Lengths(t *testing.T) {
 	wantRejection(t, tryEnqueue(t, e.pool, r), "PQ007")
 }
 
-// W9, Case43: a client that lost the reply to COMMIT repeats the request and gets its task. One that lost its session before COMMIT creates
-// the task.
+// W9, Case43: if a client lost the reply to COMMIT, repeating its request returns the task that it created. If it lost its session before
+// COMMIT, repeating the request creates a new task.
 func TestW9_LostReply(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -38,7 +38,8 @@ func (e *env) wake(t testing.TB) {
 	}
 }
 
-// stops are all ways in which a running task stops. again is the status that it should get if it has attempts left.
+// stops has a function for each way in which a running task can stop running. The parameter again is the status to expect in the cases that
+// normally lead to a retry: READY, or DISCARDED if a newer task with the same key supersedes this one.
 var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
 	"complete": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) { e.complete(t, e.pool, task) },
 	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus) { e.fail(t, e.pool, task, again) },
@@ -59,8 +60,9 @@ var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again ge
 	},
 }
 
-// F1, F2, F3, O30, O32: a waiting task takes the newest payload. While a task runs, one follower is created. The follower starts once the
-// running task has stopped, which is then not retried.
+// F1, F2, F3, O30, O32: an enqueue with on_duplicate LATEST replaces the payload of a READY holder. If the holder is running, the enqueue
+// creates a second task, the follower, whose payload later enqueues replace. The follower starts once the running task has stopped, and the
+// stopped task is not retried.
 func TestF2_OneRunsOneWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -97,7 +99,8 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 	}
 }
 
-// F2: if the follower is discarded, the running task holds the key again.
+// F2: a LATEST enqueue creates a follower, a task that waits for the key's running holder. If the follower is discarded, the running task
+// holds the key again.
 func TestF2_DiscardedFollower(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -117,7 +120,8 @@ func TestF2_DiscardedFollower(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// F4, O33: a replacement keeps the start time. With a delay it postpones the start, up to delay_at_most after the first request.
+// F4, O33: a LATEST enqueue without a delay keeps the start time of the task that it updates. One with a delay postpones the start, but to
+// no later than delay_at_most after the first request.
 func TestF4_Debounce(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -146,7 +150,7 @@ func TestF4_Debounce(t *testing.T) {
 	}
 }
 
-// F5: an open transaction with a LATEST enqueue blocks no outcome, renewal or reap.
+// F5: an uncommitted LATEST enqueue does not block the running holder's outcome, the renewal of its lease, or reap_lost.
 func TestF5_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -176,8 +180,8 @@ func TestF5_OpenTransaction(t *testing.T) {
 	}
 }
 
-// F6: repeating a request within its window replaces nothing. A declared type can set LATEST for all enqueues. A batch behaves like
-// sequential enqueues.
+// F6: repeating a LATEST request within its window does not replace the task's payload. A declared task type can make LATEST the default
+// for its enqueues. A batch behaves like the same enqueues made one after another.
 func TestF6_EveryWay(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -220,8 +224,9 @@ func TestF6_EveryWay(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// F1, F3: callers keep updating the same keys while workers fail, die and stall. No two tasks of a key run concurrently, a caller's older
-// payload never runs after a newer one, and the last payload runs last. Any -long above 1 is the full size, and 16 takes a minute.
+// F1, F3: callers keep sending LATEST enqueues for the same keys while workers fail tasks and close their leases. No two tasks of a key run
+// concurrently, a caller's older payload never runs after a newer one, and the last payload runs last.
+// Any value of the -long flag above 1 selects more keys, callers and workers. With -long 16, the test takes about a minute.
 func TestF1_LastPayloadRunsLast(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -293,7 +298,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 				time.Sleep(busy)
 				end(task)
 				switch chance := rand.IntN(20); {
-				case chance == 0: // the worker dies
+				case chance == 0: // simulate a worker that exits without reporting an outcome
 					_, err = gen.CloseLease(ctx, e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns})
 					if err == nil {
 						lease, err = gen.OpenLease(ctx, e.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &e.ns})

@@ -53,7 +53,8 @@ func (e *env) wantAllLeasesClosed(t testing.TB) {
 	e.checkNamespace(t)
 }
 
-// L26: a claim that commits after the snapshot of close_lease or reap_lost stays reclaimable, also if no call ever uses READ COMMITTED.
+// L26: close_lease and reap_lost cannot see a claim that commits after their snapshot. The claimed task must still be reclaimed by a later
+// call, even if all calls run above READ COMMITTED.
 func TestL26_ClaimAfterSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -99,7 +100,8 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 	}
 }
 
-// L26: reap_lost reclaims running tasks whose lease is closed or gone, as schema 13 could leave them, and no others.
+// L26: reap_lost reclaims running tasks whose lease is closed or deleted, and leaves those of live leases running. A database upgraded from
+// schema version 13 can contain such orphaned tasks.
 func TestL26_OrphanedTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -117,7 +119,8 @@ func TestL26_OrphanedTasks(t *testing.T) {
 	e.checkNamespace(t)
 }
 
-// L27: a locked task delays only its own release.
+// L27: if another transaction has locked one task of a lease, close_lease and reap_lost still release the lease's other tasks. The locked
+// task is released by a reap_lost call after that transaction ends.
 func TestL27_LockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -147,7 +150,8 @@ func TestL27_LockedTask(t *testing.T) {
 	}
 }
 
-// L27: a session that is stalled in a claim or a heartbeat does not protect the other tasks of its lease.
+// L27: a session that stalls in an uncommitted claim or heartbeat holds a lock on its lease. That lock does not prevent close_lease or
+// reap_lost from releasing the lease's other tasks.
 func TestL27_LockedLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -187,7 +191,8 @@ func TestL27_LockedLease(t *testing.T) {
 	}
 }
 
-// A worker that has lost the result of a claim learns from close_lease what it took, however long that claim runs.
+// A worker that lost the response to a claim calls close_lease with the tasks that it wants to keep. If that claim is still uncommitted,
+// close_lease must wait for it, and then release the task that it claimed.
 func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -211,7 +216,8 @@ func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 	e.wantRenewal(t, lease, true)
 }
 
-// A21: SKIP LOCKED queries keep away from the rows of an open claim, which may commit at any moment, but not from rows that are only pinned.
+// A21: _lockable makes SKIP LOCKED queries skip a task that an uncommitted claim has updated, because the claim may commit at any moment.
+// It does not exclude a task that is only locked FOR KEY SHARE, by _pin_tasks.
 func TestA21_RowsOfAnOpenClaim(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test reads system columns")

@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// L15: the name of the worker stays with its tasks when its session has ended, by itself or by the reaper, until they are pruned.
+// L15: a task keeps the name of its worker until the task is pruned, even after close_lease or reap_lost has ended the worker's lease.
 func TestL15_WorkersNameStays(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -53,7 +53,7 @@ func TestL15_WorkersNameStays(t *testing.T) {
 	if n := sessions(); n != 2 {
 		t.Errorf("%d sessions are kept, want the 2 that had tasks", n)
 	}
-	for _, left := range []int{1, 0} { // a lost worker stays listed for a day
+	for _, left := range []int{1, 0} { // the expired lease is kept for a day, so one row remains after 23 hours and none after 46
 		clock.forward(t, 23*time.Hour)
 		e.prune(t, e.pool)
 		if n := sessions(); n != left {
@@ -62,7 +62,7 @@ func TestL15_WorkersNameStays(t *testing.T) {
 	}
 }
 
-// The reaper does not read the sessions that have ended, however many there are.
+// reap_lost does not scan closed leases, so its cost does not grow with their number.
 func TestReaperPassesOverClosedSessions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

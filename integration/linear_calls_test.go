@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// call makes a random call.
+// call performs one randomly chosen queue operation.
 func (s *linearSession) call(ctx context.Context) {
 	switch n := rand.IntN(100); {
 	case n < 11:
@@ -44,7 +44,8 @@ func (s *linearSession) call(ctx context.Context) {
 	}
 }
 
-// request is a request for the queue and for the model.
+// request generates a random enqueue request. It returns the request's key, followed by the request in the model's form and in the
+// database's form.
 func (s *linearSession) request() (*linearKey, modelRequest, batchItem) {
 	k := s.anyKey()
 	r := modelRequest{payload: fmt.Sprint(rand.IntN(2)), max: 1 + rand.IntN(2)}
@@ -55,7 +56,7 @@ func (s *linearSession) request() (*linearKey, modelRequest, batchItem) {
 	}
 	if rand.IntN(3) == 0 {
 		s.mu.Lock()
-		r.window = fmt.Sprint(k.name, " ", len(k.operations)/50) // a new one now and then
+		r.window = fmt.Sprint(k.name, " ", len(k.operations)/50) // a new window key after every 50 operations on k
 		s.mu.Unlock()
 		i.WindowKey, i.WindowLength = &r.window, ptr(linearWindow)
 	}
@@ -75,7 +76,8 @@ func (r modelRequest) String() string {
 	return fmt.Sprint(text, " max ", r.max)
 }
 
-// enqueueNote records an enqueue. Without a reply, it may have created any task that no other call reports as created.
+// enqueueNote returns the history entry for an enqueue whose receipt is got. If the reply was lost, got is empty, and the model assumes
+// that the enqueue may have created any task that no other call reports as created.
 func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
 	ids := k.unclaimed
@@ -112,7 +114,7 @@ func (s *linearSession) enqueue(ctx context.Context) {
 	})
 }
 
-// enqueueTogether goes through the Go client, which sends the requests of many callers as one batch.
+// enqueueTogether enqueues a random request with the Go client, which combines the requests of concurrent callers into one batch.
 func (s *linearSession) enqueueTogether(ctx context.Context) {
 	k, r, i := s.request()
 	together := pgqueue.Request{
@@ -134,8 +136,9 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 	})
 }
 
-// enqueueBatch enqueues several keys in one call. Half of the batches have no windows, which takes another path in the server. No two items
-// share a key: they would count as concurrent calls, and the check's time grows exponentially with those.
+// enqueueBatch enqueues requests for several keys in one call. Half of the batches have no window keys, because the server uses a different
+// code path for such batches. No two items share a key, because the linearizability check would treat them as concurrent calls, and its
+// running time grows exponentially with the number of those.
 func (s *linearSession) enqueueBatch(ctx context.Context) {
 	plain := rand.IntN(2) == 0
 	var keys []*linearKey
@@ -165,7 +168,8 @@ func (s *linearSession) enqueueBatch(ctx context.Context) {
 	})
 }
 
-// claim takes tasks of two keys. A third of the time, the worker then stops sending heartbeats.
+// claim claims tasks from the queues of two keys. One call in three uses a short lease that is never renewed, to simulate a worker that
+// dies.
 func (s *linearSession) claim(ctx context.Context) {
 	mortal := rand.IntN(3) == 0
 	lease, length := linearLease(mortal)
@@ -199,7 +203,7 @@ func (s *linearSession) claim(ctx context.Context) {
 		got, err := gen.Claim(ctx, s.pool, gen.ClaimParams{LeaseID: lease.id, Queues: queues, MaxTasks: ptr(2), Namespace: &s.ns})
 		if err != nil {
 			if code, _ := linearError(err); code == "PQ009" && mortal {
-				return nil, nil // it came too late
+				return nil, nil // the short lease expired before the claim, so nothing was claimed
 			}
 			for _, k := range keys {
 				notes = append(notes, linearNote{key: k, what: what, outcomes: maybeClaimed(lease)})
@@ -319,7 +323,8 @@ func (s *linearSession) cancel(ctx context.Context) {
 	})
 }
 
-// maintain reaps and prunes. That is not recorded as a call in any history; see linearState.
+// maintain runs maintenance, which reclaims tasks from expired leases and prunes settled tasks. The call is not recorded in any key's
+// history; see linearState.
 func (s *linearSession) maintain(ctx context.Context) {
 	s.note(ctx, func() ([]linearNote, error) {
 		none := time.Duration(0)

@@ -90,7 +90,7 @@ type Order struct {
 	After func(t testing.TB, state *State)
 }
 
-// At is a step's position in an order, with its expected result there.
+// At is one entry of an Order. It names the step to run and states the result that the step must have in that order.
 type At struct {
 	Step string
 	// Blocks means that the step must wait for a lock. Its result is checked when a later step names it in Unblocks.
@@ -105,7 +105,7 @@ type At struct {
 	Rows []string
 	// RowsAt overrides Rows at the given isolation levels.
 	RowsAt map[Isolation][]string
-	// Tag is the command tag that SQL must end with, like "UPDATE 0". Empty checks nothing.
+	// Tag is the command tag that the step's SQL must return, such as "UPDATE 0". If it is empty, the tag is not checked.
 	Tag string
 	// Patience is how long a step without Blocks may wait for a lock before the test fails. It is for waits that the server ends, for
 	// example through lock_timeout. Zero means pgtest.WaitTimeout.

@@ -22,7 +22,7 @@ var setup = []string{
 	"insert into public.t values (10, 'ten'), (20, null)",
 }
 
-// race is two sessions that insert the same key.
+// race returns a Spec with the given orders, in which two sessions insert the same key.
 func race(orders ...Order) Spec {
 	return Spec{
 		Setup: setup,
@@ -133,7 +133,7 @@ func TestDeadlock(t *testing.T) {
 			},
 		}
 	}
-	// The session whose deadlock_timeout ends first is the victim.
+	// The session whose deadlock_timeout expires first detects the deadlock and is aborted. Here that is session b.
 	Run(t, Spec{
 		Setup:    setup,
 		Sessions: []Session{session("a", "60s", 10, 20), session("b", "50ms", 20, 10)},
@@ -188,7 +188,7 @@ func TestDifferencesAreReported(t *testing.T) {
 			order := Order{Steps: test.steps}
 			fake := &fakeTB{TB: t}
 			done := make(chan struct{})
-			go func() { // Fatalf ends the goroutine
+			go func() { // use a separate goroutine, because fake.Fatalf calls runtime.Goexit
 				defer close(done)
 				RunOrder(fake, race(order), order, ReadCommitted)
 			}()
