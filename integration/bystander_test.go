@@ -15,8 +15,9 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// bystanderCalls are the arguments with which every public function is called. The namespace is added where none is given. {name} is
-// something of the caller's own, see party; {lock} and {window} are keys.
+// bystanderCalls maps each public SQL function to the argument lists with which the test calls it. The method bystander.calls adds a
+// namespace argument if the function takes one and the list has none. Placeholders in braces stand for the caller's own objects (see
+// newBystander). For example, {lock} is its active key and {window} is its window key.
 var bystanderCalls = map[string][]string{
 	"enqueue": {
 		`'{type}'`, `'{type} active', '{"id": 1}'`, `'{type} window', '{"id": 1}'`, `'{type}', wait => false`,
@@ -105,12 +106,14 @@ var bystanderCalls = map[string][]string{
 	"revoke_grants": {`'{role}'`}, "renew_grants": {``}, "distribute": {``},
 }
 
-// grants tells that a function changes the privileges of the schema, which one transaction does at a time, and no migration meanwhile.
+// grants reports whether a SQL function changes privileges in the schema. Such calls are expected to wait for each other and for
+// migrations.
 func grants(function string) bool {
 	return strings.HasPrefix(function, "grant_") || slices.Contains([]string{"revoke_grants", "renew_grants", "distribute"}, function)
 }
 
-// bystander is one who calls, with a namespace and things of its own: names for what stands between braces.
+// bystander is a caller that uses only its own tasks, keys and leases, in the namespace ns. The map names holds the values of the
+// placeholders in bystanderCalls.
 type bystander struct {
 	ns    string
 	names map[string]string
@@ -128,7 +131,8 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 		`select pgqueue.declare_task('{type} window', queue => '{type}', window_key_selector => '$.id', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.pause_queue('{type} paused', '{ns}')`,
 		`select pgqueue.set_retention('1 day', namespace => '{ns}')`,
-		// The first of these calls in a namespace creates the row of its chore, for which another waits briefly.
+		// The first run of a maintenance job in a namespace inserts the job's row into pgqueue.chore, and a concurrent run waits briefly
+		// for that insert. Create the rows now, so that the test sees no such wait.
 		`select pgqueue.prune_step('{ns}')`,
 		`select pgqueue.wake_step('{ns}')`,
 		`select pgqueue._lock_job('{ns}', 'resource keys', 'epoch')`,
@@ -139,7 +143,7 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 		`select pgqueue.enqueue('{type}', active_key => '{held}', queue => '{type}', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', window_key => '{old window}', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', active_key => '{lock}', namespace => '{type} gone')`,
-		// For maintenance: a settled task, whose key is stale, and one whose worker fell silent.
+		// Give maintenance some work: a discarded task whose active key is stale, and a running task whose lease has expired.
 		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} stale', namespace => '{ns}')).task_id, '{ns}')`,
 		`select pgqueue.enqueue('{type}', queue => '{type} lost', namespace => '{ns}')`,
 		`select pgqueue.claim(pgqueue.open_lease('{type}', namespace => '{ns}'), array['{type} lost'], namespace => '{ns}')`,
@@ -157,7 +161,8 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 	}
 	exec(t, e.pool, p.fill(`select pgqueue.spawn_children('{run 1}', 1, 'children', '[{"task_name": "{type}"}]', namespace => '{ns}')`))
 	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
-	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`)) // a retry waits while its own task is being archived
+	// Archive now, because a retry would wait for a transaction that is archiving its task.
+	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`))
 	return p
 }
 
@@ -169,7 +174,7 @@ func (p *bystander) fill(text string) string {
 	return text
 }
 
-// calls are all calls of a function.
+// calls returns one SQL statement for each of f's argument lists in bystanderCalls, with p's values in place of the placeholders.
 func (p *bystander) calls(f callable) (all []string) {
 	for _, arguments := range bystanderCalls[f.Name] {
 		if f.has("namespace") && !strings.Contains(arguments, "namespace =>") {
@@ -184,8 +189,9 @@ func (p *bystander) calls(f callable) (all []string) {
 	return all
 }
 
-// A21: whatever a transaction has called and not committed, every public function goes on at once in another namespace, and in the same one
-// for other keys, tasks and leases. Nobody waits for a stranger, and nobody is told that a stranger holds his key.
+// A21: an open transaction does not block unrelated calls, whichever public functions it has called. A call is unrelated if it is in
+// another namespace, or uses other keys, tasks and leases in the same namespace. Such a call must neither wait for the transaction's locks
+// nor fail because of them.
 func TestA21_Bystanders(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -204,7 +210,7 @@ func TestA21_Bystanders(t *testing.T) {
 	holder := e.session(t, readCommitted)
 	sessions := []*pgx.Conn{e.session(t, readCommitted), e.session(t, readCommitted)}
 
-	held := map[bool][]string{true: {recreateFunctionsSQL}} // by whether they are about privileges
+	held := map[bool][]string{true: {recreateFunctionsSQL}} // keyed by whether the call changes privileges or simulates a migration
 	for _, f := range functions {
 		if slices.Contains(writers, f.Name) {
 			held[grants(f.Name)] = append(held[grants(f.Name)], first.calls(f)...)
@@ -220,7 +226,7 @@ func TestA21_Bystanders(t *testing.T) {
 				continue
 			}
 			exec(t, holder, "rollback")
-			for _, call := range together { // which one was it?
+			for _, call := range together { // Repeat the calls one at a time to find which caused the failure.
 				exec(t, holder, "begin")
 				exec(t, holder, call)
 				t.Run(call, func(t *testing.T) { e.callDuringTransaction(t, holder, privileges, others, sessions, functions) })
@@ -231,7 +237,8 @@ func TestA21_Bystanders(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// callAndHoldLocks makes calls in one transaction, which keeps the locks of all. Those that are refused after the others are left for another one.
+// callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. It returns the calls that succeeded as held. A call
+// can fail because of an earlier one; it is then rolled back and returned in left, to be run in another transaction.
 func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
 	t.Helper()
 	for _, call := range calls {
@@ -249,7 +256,7 @@ func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, lef
 	return held, left
 }
 
-// recreateFunctionsSQL is what a migration does that brings new functions.
+// recreateFunctionsSQL replaces every function in the schema with its current definition, to simulate a migration that updates functions.
 const recreateFunctionsSQL = `do $do$
 declare
 	v_definition text;
@@ -260,14 +267,17 @@ begin
 end
 $do$`
 
-// callDuringTransaction makes all calls of the others while the holder's transaction is open.
+// callDuringTransaction makes each bystander in others call the functions and run Migrate while holder's transaction is open. It fails the
+// test if a call waits for that transaction. If privileges is true, the transaction changes privileges or simulates a migration, so the
+// functions that change privileges are skipped.
 func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges bool, others []*bystander, sessions []*pgx.Conn, functions []callable) {
 	var all sync.WaitGroup
-	defer all.Wait() // before the rollback
+	defer all.Wait() // The calls must end before the caller rolls back holder's transaction.
 	for i, p := range others {
 		all.Go(func() {
 			for _, f := range functions {
-				// Privileges concern all namespaces alike, so that one of the others is enough.
+				// Calls that change privileges wait for each other, even across namespaces. So only the first bystander makes them, and
+				// only if holder's transaction is not expected to block them.
 				if !grants(f.Name) || !privileges && i == 0 {
 					callAndRollBack(t, sessions[i], f, p.calls(f))
 				}
@@ -282,7 +292,8 @@ func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges b
 	e.freeBystanders(t, holder, done)
 }
 
-// callAndRollBack makes calls and takes them back.
+// callAndRollBack runs each call of f in its own transaction and rolls it back. Procedures are called outside a transaction block and are
+// not rolled back.
 func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 	for _, call := range calls {
 		if !f.Procedure {
@@ -292,7 +303,7 @@ func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 		if err == nil {
 			continue
 		}
-		// One that was cancelled waited, which is reported already.
+		// 57014 (query_canceled) means that freeBystanders cancelled the call for waiting, and reports the failure itself.
 		if codeOf(err) != "57014" {
 			t.Errorf("%s: %v", call, err)
 		}
@@ -303,10 +314,11 @@ func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 	}
 }
 
-// freeBystanders returns when they are done. Meanwhile it reports and ends every call that waits for the holder.
+// freeBystanders polls for calls that are blocked by holder, cancels them, and reports each as a test failure. It returns when done is
+// closed.
 func (e *env) freeBystanders(t *testing.T, holder *pgx.Conn, done <-chan struct{}) {
 	t.Helper()
-	reported := map[string]bool{} // the end of a call takes a moment
+	reported := map[string]bool{} // A cancelled call can still be waiting at the next poll; report it only once.
 	for {
 		select {
 		case <-done:

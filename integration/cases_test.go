@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Case24: the reaper needs no task, key or leader election. If it is interrupted, the next call does all its work.
+// Case24: reclaiming tasks from expired leases is a plain function call, which needs no task, key or leader election of its own. If a call
+// is interrupted, the next call does all its work.
 func TestReaperIsNoTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -81,8 +82,9 @@ func TestLeaseLengths(t *testing.T) {
 	}
 }
 
-// Case29: keys are hashed to 128 bits. Each hash is a prefix of the SHA-256 of a distinct text, so this sample of 10,000, with similar keys
-// of other kinds and types, also stands for larger numbers.
+// Case29: keys are hashed to 128 bits, so collisions are negligible. The test checks that 10,000 similar keys have distinct hashes, and
+// that each hash is the first 128 bits of the SHA-256 of the task name and key. The second check shows that the hash resists collisions
+// among far more keys too.
 func TestKeysDoNotCollide(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -99,7 +101,8 @@ func TestKeysDoNotCollide(t *testing.T) {
 	}
 }
 
-// Case54: duplicates of a hot key leave no dead rows, and the keys of finished tasks are removed from the lock table automatically.
+// Case54: the table unique_lock, which stores active keys, does not grow as tasks and their duplicates are enqueued. Completing a task
+// deletes its key.
 func TestLockTableStaysSmall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -119,7 +122,8 @@ func TestLockTableStaysSmall(t *testing.T) {
 	}
 }
 
-// L7, L10: retrying a task that is pruned concurrently reports an unknown task, not a state that the task is not in.
+// L7, L10: if a task is pruned while a manual retry waits for it, the retry fails with PQ008 (unknown task), not with an error about the
+// task's status.
 func TestL7_RetryOfAPrunedTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

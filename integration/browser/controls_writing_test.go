@@ -6,19 +6,20 @@ import (
 	"strings"
 )
 
-// change is a use of a form that writes. NAME and ID in its texts stand for the task of its fixture.
+// change describes the submission of a form that modifies the database, and the expected result. fixture is a key of fixtures: it names the
+// state in which the test creates the task. fields holds the values to enter in the form.
 type change struct {
 	fixture string
 	fields  map[string]string
 	// function is the action that the audit log must record.
 	function string
-	// effect is a SQL condition, in which t is the task.
+	// effect is a SQL condition that must be false before the submission and true after it. It refers to the task's row as t.
 	effect string
 }
 
 const stepCount = "(select count(*) from pgqueue.list_steps(t.id) s where s.state <> 'WAITING' and s.name = "
 
-// taskChanges are checked for one task, and again for all that match a search.
+// taskChanges lists the actions on tasks. Each is tested twice: on a task selected by ID, and as a bulk action on the results of a search.
 var taskChanges = []struct {
 	action string
 	change
@@ -44,17 +45,20 @@ var taskChanges = []struct {
 		"t.status = 'READY' and " + stepCount + "'paid') = 1 and " + stepCount + "'charge') = 0"}},
 }
 
-// groupChanges need two tasks, because their fields are hidden for one.
+// groupChanges lists, by action, the changes that are tested on two tasks. They use form fields that are hidden if only one task is
+// selected.
 var groupChanges = map[string]change{
 	"run": {"delayed", map[string]string{"spread": "20m"}, "run_now",
-		// Either task can be first, because IDs from one millisecond have no order.
+		// Spreading two tasks over 20 minutes makes one due now and the other in 10 minutes. Either task can be first, because IDs
+		// generated in the same millisecond are not ordered by creation.
 		`(select min(c.run_after) <= now() and max(c.run_after) between now() + interval '9 minutes' and now() + interval '10 minutes'
 			from pgqueue.task c where c.name = t.name)`},
 	"copy": {"retrying", map[string]string{"patch": `{"n": 1}`, "discard_original": "false"}, "copy_task",
 		`t.status = 'READY' and (select count(*) from pgqueue.task c where c.name = t.name and c.payload = '{"order": "7", "n": 1}') = 2`},
 }
 
-// otherChanges run in order, on one task named other.
+// otherChanges lists the changes to queues, task types, fairness keys, schedules and resource keys. All use the name "other". They run in
+// order, because some undo the previous one.
 var otherChanges = []struct {
 	page, kind string
 	change
@@ -132,7 +136,8 @@ func (s *survey) apply(page, kind, id string, c change) {
 	s.recorded(c.function, fields["reason"])
 }
 
-// stopBulkAction stops an action while its first calls wait for a lock.
+// stopBulkAction tests the button that stops a bulk action. It locks the tasks first, so that the action is still running when it is
+// stopped.
 func (s *survey) stopBulkAction() {
 	s.enqueue("stopped", 10)
 	locks, err := s.db.Pool(s.t).Begin(s.t.Context())

@@ -4,7 +4,8 @@ import (
 	"strings"
 )
 
-// fixtures are the statements that bring a new task into a state. NAME is both its type and its queue, and ID its ID.
+// fixtures maps the name of a state to the statements that create a task in that state. In the statements, NAME stands for the task's type
+// and queue, ID for its ID, and LEASE for the ID of a worker's lease (see expand).
 var fixtures = map[string][]string{
 	"ready":   {enqueue + ")"},
 	"delayed": {enqueue + ", delay => '1 hour')"},
@@ -15,12 +16,13 @@ var fixtures = map[string][]string{
 	},
 	"retrying": {enqueue + ")", claim, "select pgqueue.fail(ID, 1, 'cannot decode order', retry_after => '1 hour')"},
 	"waiting":  {enqueue + ")", claim, "select pgqueue.await_signal(ID, 1, 'paid', '1 hour')", "select pgqueue.snooze(ID, 1, '1 hour')"},
-	// It has a saved step, a received signal and an expiry.
+	// The failed task has a saved step, a received signal and an expiry.
 	"failed": {
 		enqueue + ", max_attempts => 1, expires_after => '1 day')", claim, "select pgqueue.save_step(ID, 1, 'charge', '1')",
 		"select pgqueue.send_signal('paid', '0', ID)", "select pgqueue.await_signal(ID, 1, 'paid', '1 hour')", "select pgqueue.fail(ID, 1, 'card declined')",
 	},
-	// It was discarded because its member was, and its failure task has succeeded.
+	// The compensated task was discarded because a task that it depends on was discarded. That triggered its on_failure task, a refund,
+	// which has succeeded.
 	"compensated": {
 		"select pgqueue.declare_task(NAME || ' refund', NAME || ' refund')",
 		"select pgqueue.declare_task(NAME, on_failure => NAME || ' refund', on_failure_discarded => true)",
@@ -34,7 +36,8 @@ var fixtures = map[string][]string{
 const (
 	enqueue = `select task_id::text from pgqueue.enqueue(NAME, '{"order": "7"}', queue => NAME, fairness_key => NAME`
 	claim   = "select pgqueue.claim(LEASE, array[NAME], 1)"
-	// lease belongs to a worker that serves only the queue mail, as far as doctor knows.
+	// lease opens a lease for a worker that declares only the queue "mail". The health checks ("pgqueue doctor") therefore see no worker
+	// for the other queues, although the tests use this lease to claim from them.
 	lease = "pgqueue.open_lease('worker-1', '1 hour', queues => '{mail}')"
 )
 

@@ -10,13 +10,14 @@ import (
 	"sync"
 )
 
-// loaded waits until the page's background work has ended. Until then, pages poll every second.
+// loaded waits until the server has finished its background work for the current page. It detects this by the absence of the element that
+// polls every second while the work is running.
 func (s *site) loaded() {
 	s.t.Helper()
 	s.await("the page has loaded", `!document.querySelector('[hx-trigger="every 1s"]')`)
 }
 
-// expect is await for a page that has loaded: the expression must be true immediately.
+// expect fails the test unless the JavaScript expression is true. Unlike await it does not wait, so the page must already have loaded.
 func (s *site) expect(what, expression string) {
 	s.t.Helper()
 	if !eval[bool](s, "Boolean("+expression+")") {
@@ -32,7 +33,8 @@ func (s *site) clickThrough(selector string) {
 	s.await("a click on "+selector+" leads to another page", "!window.left")
 }
 
-// submit fills fields of a button's form, and clicks it. A checkbox is checked if it has the given value.
+// submit fills in the form that contains button, clicks the button, and waits for the next page to load. fields maps input names to values.
+// A checkbox is checked if its value attribute equals the given value, and unchecked otherwise.
 func (s *site) submit(button string, fields map[string]string) {
 	s.t.Helper()
 	values, err := json.Marshal(fields)

@@ -4,13 +4,14 @@ import (
 	"testing"
 )
 
-// Each incident is resolved within five clicks of the overview, and appears in the audit log. Typing needs a click in the field, so it
-// counts as one.
+// An operator can resolve each incident within five clicks, starting from the overview page, and the action appears in the audit log.
+// Filling in a field counts as one click.
 func TestBrowser_Incidents(t *testing.T) {
 	s := newSite(t, asOperator)
 	incidents := []struct {
 		name, fixture, task string
-		// clicks lead to the form. Its field, if any, gets the value.
+		// clicks holds the selectors to click to get from the overview to the form. If field is not empty, the test enters value in that
+		// form field.
 		clicks               []string
 		field, value         string
 		function, resolution string
@@ -54,7 +55,8 @@ func TestBrowser_Incidents(t *testing.T) {
 		s.await(incident.name+" is the newest entry", "/^"+incident.function+".* by "+operator+"/.test(document.querySelector('.entries li').innerText)")
 	}
 
-	// A stuck task's finding leads to its page, which says so and ends it.
+	// The overview's warning about a stuck task links to the task's page. That page shows that the task is stuck, and has a button to force
+	// its cancellation.
 	s.open("/")
 	s.clickThrough(`.findings a[href="tasks/` + id + `"]`)
 	s.shows("This task is stuck")

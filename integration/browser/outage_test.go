@@ -15,7 +15,8 @@ import (
 
 var screenshots = flag.String("screenshots", "", "save a screenshot of every page in this `directory`")
 
-// outage puts tasks into an hour's backoff: half for HTTP 503, and a quarter each for HTTP 429 and a declined card.
+// outage enqueues the given number of tasks and fails each once, with a retry in an hour. Half fail with HTTP 503, a quarter with HTTP 429,
+// and a quarter with a declined card.
 func (s *site) outage(tasks int) {
 	s.t.Helper()
 	s.enqueue("charge", tasks)
@@ -35,7 +36,8 @@ func (s *site) text(query string, args ...any) (text string) {
 	return text
 }
 
-// Three clicks from the overview run the tasks of one cause, and no others.
+// In three clicks from the overview page, an operator can make all tasks that failed with the same cause run now. Tasks that failed with
+// other causes do not change.
 func TestBrowser_Outage(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{AllowWrite: true})
 	s.outage(4000)
@@ -105,7 +107,8 @@ func TestBrowser_OutagePages(t *testing.T) {
 	s.noComplaints()
 }
 
-// openNarrow loads a page at a phone's width. The window can then be widened without a reload, but charts would shrink only after a delay.
+// openNarrow loads a page at a phone's width. Tests that check several widths start with the narrowest, because charts shrink only after a
+// delay and would briefly overflow a window that was made narrower.
 func (s *site) openNarrow(path string) {
 	s.t.Helper()
 	s.look(390, "light")

@@ -12,7 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "regenerate docs/ui-queues.png")
 
-// The overview shows findings and charts for an hour of synthetic history. With -update, it becomes the screenshot in the docs.
+// Given an hour of synthetic history, the overview page shows charts and the problems that need attention. With -update, the test saves a
+// screenshot of the page as docs/ui-queues.png.
 func TestBrowser_Overview(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	s.exec(`insert into pgqueue.task (namespace, id, name, queue, priority, max_attempts, attempt, status, claimable, payload,

@@ -130,7 +130,7 @@ func TestBrowser_SearchGoesOn(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	rare := s.enqueue("rare", 1)[0]
 	s.enqueue("common", 2000)
-	// Each clock reading advances the time by 15 ms, so one search call ends after 500 tasks.
+	// Make the database clock advance by 15 ms each time it is read. A search call then reaches its time limit after 500 tasks.
 	s.exec("create sequence public.tick")
 	s.exec(`create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select clock_timestamp() + nextval('public.tick') * interval '15 milliseconds' $$`)
@@ -165,7 +165,7 @@ func TestBrowser_SignIn(t *testing.T) {
 	s.noComplaints()
 }
 
-// A signed-in user can also follow a link from another site, until they sign out.
+// A user who follows a link from another site to the UI is still signed in, and can then sign out.
 func TestBrowser_LinkFromElsewhere(t *testing.T) {
 	const token = "0123456789abcdef"
 	s := newSite(t, pgqueueui.Options{}, token)

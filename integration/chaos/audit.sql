@@ -1,5 +1,5 @@
--- What the chaos suite adds to the database: a log of every write that settles a task or touches a settled one, in the writer's own
--- transaction, so that a task that was settled twice cannot hide behind its last row.
+-- The chaos suite adds these objects to the database. A trigger logs every update that settles a task or changes a settled one to
+-- chaos.settled, in the same transaction as the update. The log reveals a task that was settled twice, which its final row would not show.
 create schema chaos;
 
 create table chaos.settled (
@@ -25,12 +25,12 @@ $$;
 
 create trigger note_settled after update on pgqueue.task
 for each row when ((new.status not in ('READY', 'RUNNING') or old.status not in ('READY', 'RUNNING'))
-	-- Marking an outcome as counted does not change it.
+	-- Ignore updates that only set the column "counted", which is bookkeeping for the statistics and not part of the outcome.
 	and (old.counted is not distinct from new.counted
 		or (old.status, old.lease_number, old.finished_at, old.result) is distinct from (new.status, new.lease_number, new.finished_at, new.result)))
 execute function chaos.note_settled();
 
--- Written all the time, to see when the server itself does not answer.
+-- The orchestrator updates this table's only row continuously, to detect when the server stalls.
 create table chaos.heartbeat (
 	one boolean primary key default true check (one),
 	at timestamptz not null

@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// scene is the evidence of a run without faults: one task with window key w, which was created, ran once and finished.
+// scene is test evidence for checkAll. newScene returns a run without faults: one task with the window key "w" was created, ran once and
+// succeeded. Test cases then modify it.
 type scene struct {
 	*evidence
 
@@ -43,7 +44,8 @@ func newScene() *scene {
 	return s
 }
 
-// earlier adds an execution before the one that settled the task, which becomes number 2.
+// earlier adds and returns an execution with lease number 1, and gives the execution that settled the task lease number 2. The parameter
+// how is the way that the new execution ended, or "" if it never ended.
 func (s *scene) earlier(how string) *execution {
 	s.run.lease, s.task.LeaseNumber, s.task.ResultLease, s.settled[s.id][0].LeaseNumber = 2, 2, 2, 2
 	s.run.begin = s.at.Add(800 * time.Millisecond)
@@ -55,13 +57,13 @@ func (s *scene) earlier(how string) *execution {
 	return x
 }
 
-// The checks must report each defect, and nothing else.
+// checkAll reports each defect that a test case adds to the evidence, and nothing else.
 func TestJudge(t *testing.T) {
 	other := uuid.MustParse("00000000-0000-7000-8000-000000000002")
 	for _, c := range []struct {
 		name string
 		do   func(s *scene)
-		want string // part of the only finding, none when empty
+		want string // a substring of the one expected problem, or "" if none is expected
 	}{
 		{"all is well", func(*scene) {}, ""},
 		{"killed", func(s *scene) {

@@ -74,11 +74,13 @@ type verdict struct {
 	tasks                               int
 	successful, failed, lost, discarded int
 	settledOnce, ownOutcomeOnLost       int
-	unseen                              int // tasks whose enqueue got no reply, and had no window key by which a retry could find them
-	executions, doubles, overlapping    int
-	lockWaits                           int
-	explained                           map[string]int // executions that isExpected rejects, by the kind of fault that explains them
-	problems                            []string
+	// tasks that no producer learned of: the reply to the enqueue was lost, and there was no window key by which a retry could find the
+	// task
+	unseen                           int
+	executions, doubles, overlapping int
+	lockWaits                        int
+	explained                        map[string]int // number of wasted executions (see checkExecutions), by the kind of fault that explains them
+	problems                         []string
 }
 
 func (e *evidence) problem(format string, args ...any) {
@@ -275,8 +277,8 @@ func (e *evidence) checkSettled(t *task, v *verdict) {
 	}
 }
 
-// checkOutcome checks that a task's final status agrees with its attempts and, if it is SUCCESSFUL or FAILED, with what the worker's
-// journal says about its last execution. DISCARDED is always a problem, because the suite discards no task.
+// checkOutcome checks that a task's final status agrees with its attempts. For a SUCCESSFUL or FAILED task, the status must also agree with
+// the last execution in the worker's journal. DISCARDED is always a problem, because the suite discards no task.
 func (e *evidence) checkOutcome(t *task, executions []*execution) {
 	i := slices.IndexFunc(executions, func(x *execution) bool { return x.lease == t.LeaseNumber })
 	var x *execution

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// String describes an execution for findings.
+// String describes an execution for use in problem reports.
 func (x *execution) String() string {
 	if x == nil {
 		return "none"
@@ -33,8 +33,8 @@ func (e *evidence) byTask() map[uuid.UUID][]*execution {
 	return all
 }
 
-// checkExecutions checks that no task ran twice under one lease number, and that a fault explains every wasted execution, which is one that
-// isExpected rejects. It counts the executions in v.
+// checkExecutions checks that no task ran twice under one lease number, and that a fault explains every wasted execution. An execution is
+// wasted if its outcome was not stored (see isExpected). The executions are counted in v.
 func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	for id, executions := range all {
 		t := e.tasks[id]
@@ -106,8 +106,8 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 }
 
 // faultPriority lists the kinds of faults that can explain why a task had to run again. If several apply, the earliest in the list is
-// reported, so faults of a single worker come first. Brief stops and CPU overload are not listed: they count only if they cause a stall
-// that is recorded as faultStall.
+// reported. Faults of a single worker are listed first because they are the most specific.
+// faultPause and faultOverload are not listed. They explain a repeated run only if they cause a stall, which is recorded as faultStall.
 var faultPriority = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }

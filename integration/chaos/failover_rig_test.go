@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// relay forwards connections until it is silenced. Then it still accepts them, but passes on nothing, not even a close.
+// relay is a TCP proxy. Once silent is set, it still accepts connections, but forwards no data and does not propagate a close.
 type relay struct {
 	net.Listener
 
@@ -74,7 +74,7 @@ type pair struct {
 
 	t           *testing.T
 	relay       *relay
-	old, future *pgxpool.Pool // superuser connections that bypass the relay
+	old, future *pgxpool.Pool // superuser pools for the primary (old) and the standby (future), which bypass the relay
 }
 
 func startPair(t *testing.T) *pair {
@@ -92,7 +92,8 @@ func startPair(t *testing.T) *pair {
 	return &pair{cluster: c, t: t, relay: startRelay(t, c.address()), old: c.admin(), future: future}
 }
 
-// appPool returns a pool with both hosts and no timeouts.
+// appPool returns a pool for the role "app". Its connection string lists the relay to the primary and then the standby, and sets no
+// timeouts. The functions in changes can modify the pool's configuration.
 func (p *pair) appPool(changes ...func(*pgxpool.Config)) *pgxpool.Pool {
 	p.t.Helper()
 	config, err := pgxpool.ParseConfig(fmt.Sprintf("postgres://app@%s,%s/postgres?target_session_attrs=read-write", p.relay.Addr(), addressOf(p.standby)))
@@ -137,7 +138,8 @@ func (p *pair) until(server *pgxpool.Pool, condition string, args ...any) {
 	})
 }
 
-// awaitListener reads the server log, because pg_stat_activity shows a LISTEN only until the session's next statement.
+// awaitListener waits until a worker has run LISTEN on server. It reads the server log, because pg_stat_activity shows a LISTEN only until
+// the session's next statement.
 func (p *pair) awaitListener(server *devserver.Server) {
 	p.t.Helper()
 	retry(p.t, func(context.Context) error {

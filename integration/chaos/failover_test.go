@@ -20,7 +20,7 @@ var outage = flag.Duration("outage", 0, "time without a primary in TestL21_Failo
 
 var heldTask = pgqueue.Define("held", pgqueue.TaskOptions[string]{})
 
-// heldRun is a handler that returns only when the test closes finish.
+// heldRun is one call of the handler for heldTask. The call blocks until the test closes finish.
 type heldRun struct {
 	*pgqueue.Task[string]
 
@@ -29,7 +29,8 @@ type heldRun struct {
 	finish  chan struct{}
 }
 
-// startHolding runs a worker with default settings, and returns its runs by payload.
+// startHolding starts a worker for heldTask with default settings. It returns a channel for each payload, which receives a heldRun whenever
+// the handler starts a task with that payload.
 func startHolding(t *testing.T, client *pgqueue.Client, payloads ...string) map[string]chan heldRun {
 	t.Helper()
 	runs := map[string]chan heldRun{}
@@ -70,7 +71,9 @@ func (p *pair) silence() { p.relay.silent.Store(true) }
 
 func (p *pair) demote() { p.set(p.old, "default_transaction_read_only", "on") }
 
-// L20, L21: with -v, this also prints how long after the promotion tasks started.
+// L20, L21: a worker and its producers move to the promoted standby, whether the old primary rejects connections, becomes read-only or
+// stops responding. A handler whose claim was lost in the failover cannot record an outcome. With -v, the test prints how long after the
+// promotion the tasks started.
 func TestL21_Failover(t *testing.T) {
 	for name, c := range map[string]failoverCase{
 		"refused":           {fail: (*pair).refuse, poolFollows: true},
@@ -88,7 +91,7 @@ func TestL21_Failover(t *testing.T) {
 type failoverCase struct {
 	fail        func(*pair)
 	pool        []func(*pgxpool.Config)
-	poolFollows bool // the application's own queries reach the new primary too
+	poolFollows bool // whether the application's own queries on its pool are also expected to reach the new primary
 }
 
 func (c failoverCase) run(t *testing.T) {
@@ -106,14 +109,15 @@ func (c failoverCase) run(t *testing.T) {
 	}
 	next := func(payload string) heldRun { return receive(t, runs[payload], payload) }
 
-	// The standby sees two claims, and a task that waits for a resource key of capacity 1.
+	// The standby receives the claims of "survivor" and "lost outcome", and the enqueue of "lost claim". That task cannot start yet,
+	// because "lost outcome" holds the resource key "account", whose capacity is 1.
 	enqueue("survivor")
 	enqueue("lost outcome", pgqueue.WithResourceKeys("account"))
 	survivor, lostOutcome := next("survivor"), next("lost outcome")
 	enqueue("lost claim", pgqueue.WithResourceKeys("account"))
 	p.cutReplication()
 
-	// It misses an outcome, a claim and an enqueue.
+	// The standby misses the completion of "lost outcome", the claim of "lost claim" and the enqueue of "lost task".
 	close(lostOutcome.finish)
 	enqueue("lost task")
 	lostClaim, lostTask := next("lost claim"), next("lost task")
@@ -143,7 +147,7 @@ func (c failoverCase) run(t *testing.T) {
 		t.Errorf("the guarded transaction on the old primary was still open: commit returned %v", err)
 	}
 
-	// Both tasks with the key run again, in either order.
+	// "lost outcome" and "lost claim" both run again, in either order.
 	db := p.future
 	if c.poolFollows {
 		db = handlerPool
@@ -168,7 +172,8 @@ func (c failoverCase) run(t *testing.T) {
 	p.until(p.future, succeeded+" and lease_number = $2", survivor.ID, survivor.LeaseNumber)
 	p.awaitListener(p.standby)
 
-	// Other producers follow too: one with short deadlines, one that only uses its own transactions, and one that starts now.
+	// Three other producers must also reach the new primary: one with short deadlines, one that enqueues only in its own transactions, and
+	// one that is created after the failover.
 	later := pgqueue.Request{TaskName: "unhandled", Queue: "other"}
 	retry(t, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 700*time.Millisecond)
@@ -189,7 +194,7 @@ func (c failoverCase) run(t *testing.T) {
 	p.until(p.future, "select count(*) = 0 from pgqueue.check_invariants()")
 }
 
-// wantFenced checks that a run whose claim was lost cannot act for the task's current run.
+// wantFenced checks that Guard and Complete both report a lost lease for a run whose claim was lost in the failover.
 func wantFenced(t *testing.T, db *pgxpool.Pool, lost heldRun) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), progressTimeout)

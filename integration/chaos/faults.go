@@ -103,7 +103,8 @@ func (c *orchestrator) killWorker(random *rand.Rand) error {
 	return s.start()
 }
 
-// suspend stops a random worker process with SIGSTOP, calls meanwhile with its name, resumes it, and records a fault of the given kind.
+// suspend stops a random worker process with SIGSTOP and passes the process's name to the callback meanwhile. When the callback returns,
+// suspend resumes the process and records a fault of the given kind.
 func (c *orchestrator) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
 	s := c.pick(random)
 	defer s.free()

@@ -10,11 +10,11 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// counts are the results that the producers saw.
+// counts holds the totals of the enqueue requests that the producers sent, and of their results.
 type counts struct {
 	offered, created, reused, refused   int
-	active, window, both                int // reused, by the key that matched
-	conflicts, composition              int // refused with ErrConflict, and with ErrCompositionConflict
+	active, window, both                int // REUSED receipts, split by whether the active key, the window key or both matched
+	conflicts, composition              int // requests rejected with ErrConflict and with ErrCompositionConflict, respectively
 	unanswered, maybe, races, recovered int
 }
 
@@ -36,7 +36,7 @@ type ledger struct {
 	tries    map[tryKey]uuid.UUID // the task that each call created; uuid.Nil if the call got no reply but may have committed
 	created  map[uuid.UUID]int
 	answered map[uuid.UUID]struct{}
-	holders  map[uuid.UUID]string // for each task that a REUSED receipt matched by active key, that key
+	holders  map[uuid.UUID]string // maps the task of a REUSED receipt to the active key that matched it
 	problems []string
 }
 

@@ -66,7 +66,7 @@ func parse(args []string) (options, error) {
 	return o, nil
 }
 
-// errFound is returned if a run has findings.
+// errFound is returned if the suite's checks found any problem.
 var errFound = errors.New("something was found, see above")
 
 func run(ctx context.Context, args []string) error {

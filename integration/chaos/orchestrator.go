@@ -35,7 +35,8 @@ type round struct {
 	plans []plan
 	keep  bool
 
-	// Server settings, and SQL to run after migrating. Tests use them to break the queue and verify that the suite notices.
+	// settings overrides server settings, and sabotage is SQL to run after migrating. Tests use them to break the queue and verify that the
+	// suite detects it.
 	settings map[string]string
 	sabotage string
 }
@@ -66,7 +67,8 @@ type orchestrator struct {
 	findings []string
 }
 
-// run runs a whole round. An error means that it ended early. The summary has the findings either way.
+// run runs all phases of a round and a final check. It returns an error if it could not complete them or if a check found problems. Even
+// then, the summary lists the problems found so far.
 func (r round) run(ctx context.Context) (s summary, err error) {
 	c := &orchestrator{
 		round: r, began: time.Now(), proxies: newProxies(), ledger: newLedger(), restarts: make(map[devserver.StopMode]int),
