@@ -22,36 +22,36 @@ import (
 // linearHistory records the concurrent calls of many sessions in one namespace, and their results.
 type linearHistory struct {
 	ns     string
-	pool   *pgxpool.Pool // of the sessions
-	admin  *pgxpool.Pool // its backends are spared
+	pool   *pgxpool.Pool // used by the sessions
+	admin  *pgxpool.Pool // its backends are never terminated
 	client *pgqueue.Client
 	begin  time.Time
 
 	mu    sync.Mutex
 	keys  []*linearKey
 	calls int
-	open  int // calls without an answer
+	open  int // number of calls that got no reply
 	wrong []error
 }
 
-// linearKey is all that concerns one key: a queue, one active key, the keys that are derived from payloads in this queue, and a few
-// window keys.
+// linearKey is one partition of the history, which is checked independently of the others. It covers one queue, one explicit active key,
+// the active keys derived from payloads in that queue, and a few window keys.
 type linearKey struct {
 	name       string
 	operations []porcupine.Operation
-	tasks      []uuid.UUID // every task that an answer has named
+	tasks      []uuid.UUID // every task ID that has appeared in a reply
 	created    map[uuid.UUID]bool
 	running    []linearRun
 }
 
-// linearRun is an execution, whose worker may still write an outcome.
+// linearRun is a claimed attempt for which a session may still report an outcome. number is its lease number.
 type linearRun struct {
 	key    *linearKey
 	task   uuid.UUID
 	number int
 }
 
-// linearSession makes one call after the other.
+// linearSession is one of the concurrent callers. It makes its own calls sequentially.
 type linearSession struct {
 	*linearHistory
 
@@ -62,7 +62,7 @@ type linearSession struct {
 const (
 	linearSessions = 8
 	linearKeys     = 6
-	linearCalls    = 150 // of each session
+	linearCalls    = 150 // calls per session
 )
 
 func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linearHistory {
@@ -78,7 +78,8 @@ func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linea
 	return h
 }
 
-// run starts all sessions, and reads every key once more when they are done. One of them periodically calls disturb.
+// run runs all sessions concurrently, and reads the tasks of every key once more when they are done. Session 0 calls disturb before each of
+// its calls, passing the call's index.
 func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, int) error) {
 	runCallers(linearSessions, func(number int) {
 		s := &linearSession{linearHistory: h, number: number}
@@ -103,7 +104,7 @@ func (h *linearHistory) fault(err error) {
 	}
 }
 
-// linearNote records a call's effect on one key. answer names tasks, or is the error code if the server rejected the call.
+// linearNote records a call's effect on one key. answer is the call's result as text, or the error code if the server rejected the call.
 type linearNote struct {
 	key      *linearKey
 	what     string
@@ -113,8 +114,9 @@ type linearNote struct {
 	outcomes func(*linearState) []linearOutcome
 }
 
-// note makes a call and records its effect, derived from its result. A rejection is a result too. Without a reply, only the request is
-// known.
+// note calls make, adds the notes that it returns to the history, and reports whether the call succeeded. If the server rejects the call
+// with an expected error code, that code is recorded as the result. If no reply arrives, the call is recorded without a result or an end
+// time.
 func (s *linearSession) note(ctx context.Context, make func() ([]linearNote, error)) bool {
 	begin := time.Since(s.begin)
 	notes, err := make()
@@ -172,7 +174,7 @@ func linearError(err error) (code string, sent bool) {
 	return "", true
 }
 
-// wait returns when the server answers again.
+// wait blocks until the server responds to a ping. It records a failure if that takes longer than waitTimeout.
 func (s *linearSession) wait(ctx context.Context) {
 	for begin := time.Now(); ; time.Sleep(5 * time.Millisecond) {
 		err := s.pool.Ping(ctx)
@@ -183,7 +185,7 @@ func (s *linearSession) wait(ctx context.Context) {
 	}
 }
 
-// unclaimed returns the key's tasks that no reply reports as created, which a call without a reply may have created.
+// unclaimed returns the key's known tasks that no reply has reported as created. A call whose reply was lost may have created them.
 func (k *linearKey) unclaimed() (all []uuid.UUID) {
 	for _, id := range k.tasks {
 		if !k.created[id] {
@@ -193,7 +195,7 @@ func (k *linearKey) unclaimed() (all []uuid.UUID) {
 	return all
 }
 
-// anyKey returns a random key, often the one that the other sessions are using too.
+// anyKey returns a random key. To cause contention, half of the time it returns a key that all sessions share, which changes every 50 ms.
 func (s *linearSession) anyKey() *linearKey {
 	if rand.IntN(2) == 0 {
 		return s.keys[int(time.Since(s.begin)/(50*time.Millisecond))%len(s.keys)]
@@ -201,7 +203,7 @@ func (s *linearSession) anyKey() *linearKey {
 	return s.keys[rand.IntN(len(s.keys))]
 }
 
-// anyTask returns a task that a reply has named, usually a recent one.
+// anyTask returns a random key and one of its three newest known tasks. If the key has none, the ID is that of a nonexistent task.
 func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	k = s.anyKey()
 	s.mu.Lock()
@@ -212,7 +214,8 @@ func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	return k, uuid.New()
 }
 
-// anyRuns picks executions of different keys. Many stay in the list, so that they get another outcome concurrently or later.
+// anyRuns picks up to most claimed attempts, each from a different key. Half of the picks stay in linearKey.running, so that a second
+// outcome can be reported for them, concurrently or later.
 func (s *linearSession) anyRuns(most int) (all []linearRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -262,7 +265,7 @@ func (h *linearHistory) terminateOne(ctx context.Context) error {
 
 func linearLease(mortal bool) (*modelLease, time.Duration) {
 	if mortal {
-		return &modelLease{}, 100 * time.Millisecond // may have expired at any time
+		return &modelLease{}, 100 * time.Millisecond // the model treats a zero expiry as "may expire at any time"
 	}
 	return &modelLease{expires: time.Time{}.Add(linearWindow)}, 24 * time.Hour
 }

@@ -18,7 +18,8 @@ import (
 // linearCall is what one call did to one key, as its caller saw it.
 type linearCall struct {
 	what string
-	// answer is empty if no reply came. The call then took effect at any time after it was made, or never.
+	// answer is the call's result, or empty if no reply arrived. A call without a reply may take effect at any time after it was made, or
+	// never.
 	answer string
 	// outcomes returns the states that the call may lead to, each with its result. It does not modify the given state.
 	outcomes func(*linearState) []linearOutcome
@@ -34,7 +35,7 @@ type linearOutcome struct {
 type linearState struct {
 	model
 
-	key string // the same for equal states
+	key string // encoding of the state, used to compare states; set by sealed
 }
 
 // linearizable is the model that porcupine checks one key's history against. There must be an order of the calls, each taking effect
@@ -163,7 +164,7 @@ func (t *modelTask) leaseMayBeExpired() bool {
 	return t.status == gen.TaskStatusRunning && t.lease.expires.IsZero()
 }
 
-// sharing returns a key's pending tasks: its holder, and those that run alongside it.
+// sharing returns the pending tasks with the given active key: the holder, and any others that share its key.
 func (s *linearState) sharing(key string) (ids []uuid.UUID) {
 	for _, t := range s.tasks {
 		if key != "" && t.key == key && t.pending() {
@@ -173,7 +174,8 @@ func (s *linearState) sharing(key string) (ids []uuid.UUID) {
 	return ids
 }
 
-// onTask is a call about one task, which has one outcome.
+// onTask models a deterministic call on one task. It applies do to each state that maintenance may have produced; do returns the call's
+// result.
 func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		var key string
@@ -187,8 +189,8 @@ func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linear
 	}
 }
 
-// retried models a retry. It reads the key's holder before it writes the task, and does not stop that holder from finishing in between. So
-// any finished task of the key may still count as the holder.
+// retried models a manual retry. The retry reads the key's holder before it updates the task, and the holder can finish between these two
+// steps. The model therefore also allows outcomes in which a finished task with the same key still counts as the holder.
 func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		retry := func(c *linearState, t *modelTask) string {
@@ -245,9 +247,9 @@ func maybeClaimed(lease *modelLease) func(*linearState) []linearOutcome {
 	}
 }
 
-const linearWindow = time.Hour // longer than any history
+const linearWindow = time.Hour // longer than any test run, so no window key expires
 
-// enqueued is an enqueue. A task that it creates has one of the ids.
+// enqueued models an enqueue. If the enqueue creates a task, the task may have any of the IDs that ids returns.
 func enqueued(r modelRequest, ids func() []uuid.UUID) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		var first uuid.UUID
@@ -284,7 +286,8 @@ func reusedAnswer(a modelReceipt, t *modelTask) string {
 	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.match, a.task, t.status, t.attempt, a.drift)
 }
 
-// modelRead models a read of all the key's tasks, which must match the state.
+// modelRead models a read of all the key's tasks. found maps each task that was read to its description. The model first applies any
+// reclaiming and pruning that could explain found.
 func modelRead(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		c := s.clone()

@@ -46,8 +46,8 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
-// The same check while the server crashes and restarts. Every call that got a reply must survive, and every other call must be applied
-// completely or not at all.
+// Calls stay linearizable, as in TestLinearizable, while the server crashes and restarts. The effect of every call that got a reply must
+// survive, and every other call must be applied completely or not at all.
 func TestLinearizable_Restarts(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -122,7 +122,7 @@ func longest(all [][]porcupine.Operation) []porcupine.Operation {
 	return slices.MaxFunc(all, func(a, b []porcupine.Operation) int { return cmp.Compare(len(a), len(b)) })
 }
 
-// historyUntil returns a history as of some time. Calls that had not finished by then have no reply.
+// historyUntil returns the history as it was at time end. Calls that were still in progress then are marked as having no reply.
 func historyUntil(history []porcupine.Operation, end int64) (cut []porcupine.Operation) {
 	for _, o := range history {
 		if o.Call > end {
@@ -138,7 +138,8 @@ func historyUntil(history []porcupine.Operation, end int64) (cut []porcupine.Ope
 	return cut
 }
 
-// The check detects two tasks with one key, and reports that concisely.
+// The linearizability check rejects a history that creates two pending tasks with the same active key, and explainHistory names the call at
+// fault.
 func TestLinearizableFindsFaults(t *testing.T) {
 	t.Parallel()
 	k := &linearKey{created: map[uuid.UUID]bool{}}

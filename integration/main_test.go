@@ -1,5 +1,5 @@
-// Package integration_test tests the queue's guarantees against a real PostgreSQL server. A guarantee's number appears in the name of its
-// test or in the comment above it.
+// Package integration_test tests the guarantees in docs/guarantees.md against a real PostgreSQL server. A guarantee's label appears in the
+// name of its test or in the comment above the test.
 package integration_test
 
 import (
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	for name, value := range map[string]string{
 		"rapid.seed":   "1", // 0 picks a random one
 		"rapid.checks": slow.Size("20", "100"),
-		// Many tests wait for leases and timeouts, which would leave a small machine idle.
+		// Run at least 4 tests in parallel even with fewer CPUs, because many tests mostly wait for leases and timeouts.
 		"test.parallel": strconv.Itoa(max(4, runtime.GOMAXPROCS(0))),
 	} {
 		if err := flag.Set(name, value); err != nil {
@@ -45,8 +45,8 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 	return mutation.FromEnv(ctx, conn)
 }
 
-// checkGoroutineLeaks checks, after all tests, that no goroutine has outlived Worker.Run or a client whose pool is closed. The exceptions exit
-// by themselves within seconds, so it waits for them.
+// checkGoroutineLeaks checks, after all tests, that no goroutine has outlived Worker.Run or a client whose pool is closed. Goroutines that
+// match exitingGoroutine exit by themselves within seconds, so it waits for them.
 func checkGoroutineLeaks() error {
 	for deadline := time.Now().Add(pgtest.WaitTimeout); ; {
 		err := goleak.Find() // retries for about half a second

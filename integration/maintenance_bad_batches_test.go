@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// M6: rows that fail stop no cleanup of the rows behind them, even if they fill several batches, and are handled once they can be.
+// M6: rows that maintenance fails to write do not block the cleanup of later rows, even if the failing rows fill several batches. Once they
+// can be written again, maintenance processes them too.
 func TestM6_BadBatches(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
@@ -22,10 +23,11 @@ func TestM6_BadBatches(t *testing.T) {
 		archive = finish + "perform pgqueue._archive_step(ns, 'infinity', 10);"
 		keep    = "perform pgqueue.set_retention('100 years', '100 years', namespace => ns);"
 	)
-	// Each setup runs with the names bad1, bad2 and so on, and then good1 to good3. label is a row's name. pending selects unhandled rows.
+	// Each setup runs once per value of the variable name: bad1, bad2 and so on, and then good1 to good3. label is a SQL expression that
+	// yields that name for a row of table. pending is a SQL condition for the rows that maintenance has not processed yet.
 	for job, c := range map[string]struct {
 		setup, table, label, pending string
-		bad, maxTasks                int // by default 5 and 2
+		bad, maxTasks                int // number of bad rows (default 5) and maintain's max_tasks (default 2)
 	}{
 		"archiving": {setup: keep + finish, table: "task_live", label: "old.name"},
 		"tasks without a lease": {
@@ -37,7 +39,8 @@ func TestM6_BadBatches(t *testing.T) {
 			table: "task_history", label: "old.payload #>> '{}'",
 		},
 		"tasks kept for a group": {
-			// The groups sort like their tasks. A task's own ID would mean that it halts a sequence.
+			// Make up a group ID by changing the version digit of the task's ID, so that the groups sort in the same order as their tasks.
+			// The unchanged ID would not work: kept_for = id means that the task halts a sequence.
 			setup: keep + archive + `update pgqueue.task_history t set kept_for = overlay(t.id::text placing '0' from 15)::uuid
 				where t.namespace = ns;`,
 			table: "task_history", label: "old.name", pending: "kept_for is not null",
@@ -125,7 +128,8 @@ func TestM6_BadBatches(t *testing.T) {
 	}
 }
 
-// diagnose does not say that maintenance is not running while a substitute does the work of a stalled session.
+// diagnose does not report that maintenance is not running while another session, a substitute, does the work of a stalled one (see
+// _lock_job).
 func TestDiagnoseKnowsSubstitutes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -141,7 +145,7 @@ func TestDiagnoseKnowsSubstitutes(t *testing.T) {
 	e.blockOnResourceKey(t, 1, "k")
 	clock.forward(t, 6*time.Minute)
 	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
-	exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the key after the substitute's step
+	exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the resource key, too late for the wake_step above
 	if said := e.stuckFindings(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
 		t.Errorf("diagnose says %q", said)
 	}

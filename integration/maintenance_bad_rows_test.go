@@ -13,14 +13,16 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// M6: a task that cannot be written stops no kind of maintenance for the others, is reported, and is handled once it can be.
+// M6: a task whose row cannot be written does not block any kind of maintenance for other tasks. The failure is reported, and maintenance
+// processes the task once its row can be written again.
 func TestM6_BadRow(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	exec(t, e.pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
-	// Each setup runs for the payloads 1 to 5 as n. pending selects the tasks that maintenance has not handled.
+	// Each setup runs five times, with n from 1 to 5 as the payload. pending is a SQL condition for the tasks that maintenance has not
+	// processed yet.
 	for name, c := range map[string]struct{ setup, table, pending string }{
 		"archiving": {`perform pgqueue.discard((pgqueue.enqueue('t', to_jsonb(n), namespace => ns)).task_id, ns)`, "task_live", "true"},
 		"pruning": {`perform pgqueue.discard((pgqueue.enqueue('t', to_jsonb(n), namespace => ns)).task_id, ns);
@@ -83,7 +85,7 @@ func TestM6_Extremes(t *testing.T) {
 				"{lease}", "pgqueue.open_lease('w', '30 days', namespace => '"+e.ns+"')").Replace(statement))
 		}
 	}
-	const ancient = 4000 // the days that they have waited add up to more than 2^31
+	const ancient = 4000 // tasks due in the year 1; their total wait exceeds 2^31 days
 	run(`select pgqueue.enqueue_many((select jsonb_agg('{"task_name": "ancient", "run_after": "0001-01-01T00:00:00Z"}'::jsonb)
 			from generate_series(1, 4000)), {ns})`,
 		`select pgqueue.complete_many(array_agg(id), array_agg(lease_number), {ns}) from pgqueue.claim({lease}, max_tasks => 10000, {ns})`,

@@ -77,7 +77,7 @@ func TestPruneRetention(t *testing.T) {
 	prune(gen.PruneParams{}, 0, others...)
 	prune(gen.PruneParams{FailedRetention: ptr(31 * 24 * time.Hour)}, 0, others...)
 	clock.forward(t, time.Second)
-	prune(gen.PruneParams{}, 4) // and the one with the window
+	prune(gen.PruneParams{}, 4) // the three in others, plus the discarded task with the window key
 	for _, table := range []string{"unique_window", "attempt"} {
 		if n := value[int](t, e.pool, "select count(*) from pgqueue."+table+" where namespace = $1::text", e.ns); n != 0 {
 			t.Errorf("%d rows are left in %s", n, table)
@@ -88,8 +88,8 @@ func TestPruneRetention(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L10: batches are bounded, last_id continues the scan, and rows that another session has locked are skipped, so a second pruner never
-// waits. Case57.
+// L10: prune works in bounded batches, and its last_id result lets the next call continue the scan. It skips rows that another session has
+// locked, so a concurrent prune never waits. Case57.
 func TestPruneInBatches(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -117,7 +117,7 @@ func TestPruneInBatches(t *testing.T) {
 	}
 }
 
-// L10: the procedure commits after each batch, so cancelling it keeps the finished batches.
+// L10: maintain_all commits after each batch, so the finished batches stay committed if it is cancelled.
 func TestMaintainAll(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -169,7 +169,8 @@ func TestServerTime(t *testing.T) {
 	e.wantFenced(t, e.pool, task)
 }
 
-// I4 in SQL: with the foreign server pgqueue_loopback, a holder that changed after the snapshot and is pending still is REUSED.
+// I4 in SQL: an enqueue returns REUSED if the key's holder changed after the transaction's snapshot but is still pending. It learns this by
+// rereading the holder through dblink and the foreign server pgqueue_loopback.
 func TestFreshReadOverDblink(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -203,8 +204,8 @@ func TestFreshReadOverDblink(t *testing.T) {
 	}
 }
 
-// loopback sets the foreign server up, as docs/isolation.md says. The server connects to itself, so the address is the server's own
-// view of this connection.
+// loopback creates the foreign server pgqueue_loopback, as described in docs/isolation.md. PostgreSQL connects to itself, so the socket
+// directory and port come from its own settings rather than from the test's URL.
 func (e *env) loopback(t testing.TB) {
 	t.Helper()
 	exec(t, e.pool, "create extension dblink schema public")

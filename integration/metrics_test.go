@@ -18,7 +18,7 @@ type metrics struct {
 	Workers, ExpiredLeases                                                   int64
 }
 
-// Exporters read numbers and labels, and no null among them.
+// The metrics view contains only numbers and labels, and no nulls, so that metrics exporters can read it.
 func TestInspect_Metrics(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -37,7 +37,7 @@ func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 	return conn
 }
 
-// Case59. Each migrator returns only once the schema is installed.
+// Case59. Concurrent calls of Migrate all succeed, and each returns only once the schema is installed.
 func TestCase59_ManyMigrators(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -184,7 +184,7 @@ func otherDatabase(t testing.TB, text, name string) string {
 	return u.String()
 }
 
-// runScript does what psql -1 does.
+// runScript runs the installation script in a single transaction, as psql -1 would.
 func runScript(t testing.TB, conn *pgx.Conn) error {
 	t.Helper()
 	script, err := sql.Script()
@@ -270,7 +270,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	}
 }
 
-// Objects in the migrating session's search path do not end up in the schema.
+// The installed schema does not refer to types or functions that shadow built-in ones in the migrating session's search path.
 func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

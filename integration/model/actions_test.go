@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// action is one kind of step. generate returns nil if there is nothing to call.
+// action is one kind of step in a generated history. If its feature is enabled, it is picked with a probability proportional to weight.
+// generate returns nil if the step makes no call.
 type action struct {
 	feature  string
 	weight   int
@@ -96,7 +97,7 @@ var actions = []action{
 	}},
 }
 
-// next returns the call of one step, or nil.
+// next picks a random enabled action and returns its call, or nil if the action makes no call.
 func (g *generator) next() *call {
 	total := 0
 	for _, a := range actions {
@@ -135,7 +136,8 @@ func (g *generator) onTask(function, parameter string, matches func(*row) bool, 
 	return newCall(function, a)
 }
 
-// onLease calls a function with a lease that is usually live, and opens one if there is none.
+// onLease returns a call of function with an existing lease, usually an unexpired one. It returns a call of open_lease instead if there is
+// no such lease, and occasionally at random.
 func (g *generator) onLease(function string) *call {
 	anyLease := g.chance(3)
 	id, ok := choose(g, g.leases, func(id string) bool { return anyLease || g.leaseEnds[id].After(g.now) })
@@ -161,7 +163,8 @@ func (g *generator) claim() *call {
 	return c
 }
 
-// outcome reports on executions that are running or LOST, and sometimes on stale ones.
+// outcome returns a call of function (complete, fail or snooze) or of its batch form. The call usually targets the latest attempts of
+// RUNNING or LOST tasks, and sometimes outdated attempts.
 func (g *generator) outcome(function string, details func() args) *call {
 	c, count := newCall(function, nil), 1
 	if g.chance(35) {

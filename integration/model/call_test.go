@@ -18,7 +18,7 @@ const (
 	namespace = "default"
 	day       = 24 * time.Hour
 
-	// deleteByHand is the only operation that is not a public function.
+	// deleteByHand stands for a plain DELETE of a task. All other operations are calls of public SQL functions.
 	deleteByHand = "delete"
 )
 
@@ -40,13 +40,15 @@ func argOr[T any](a args, name string, fallback T) T {
 
 func (a args) has(name string) bool { return a[name] != nil }
 
-// payload identifies a request by V. Declared types select their active key from K.
+// payload is the payload of a generated task. V identifies the enqueue request. K is the active key of task types that declare an
+// active_key_selector.
 type payload struct {
 	K string `json:"k"`
 	V int    `json:"v"`
 }
 
-// call is one operation. Enqueues and outcomes keep their per-task arguments in items, whichever function carries them.
+// call is one database operation. For calls that enqueue tasks or report outcomes, items holds the arguments of each task, even if the
+// function takes only one task.
 type call struct {
 	function string
 	args     args
@@ -64,7 +66,7 @@ func (c *call) prunes() bool {
 	return strings.HasPrefix(c.function, "prune") || c.function == "maintain"
 }
 
-// outcome returns complete, fail or snooze for these functions and their batch forms, and otherwise "".
+// outcome returns "complete", "fail" or "snooze" if c calls that function or its _many form. Otherwise it returns "".
 func (c *call) outcome() string {
 	if len(c.items) == 0 || c.enqueues() {
 		return ""

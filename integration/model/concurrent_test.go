@@ -11,12 +11,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// TestConcurrent interleaves autocommit calls with three sessions that keep transactions open at any isolation level.
-// The seed decides the interleaving: one call runs at a time, and when it waits for a lock its blockers end.
+// TestConcurrent interleaves autocommit calls with three sessions that keep transactions open at random isolation levels.
+// Only one call runs at a time, so the seed determines the interleaving. If a call waits for a lock, the test commits or rolls back the
+// transactions that block it.
 func TestConcurrent(t *testing.T) {
 	slow.Test(t)
 	explore(t, newDatabase(t, 4), func(h *history) variant {
-		h.uses["expiry"] = false // the ledger has no clock for it; see integration/expiry_races_test.go
+		h.uses["expiry"] = false // the ledger does not model expiry; see integration/expiry_races_test.go
 		c := &concurrent{history: h, ledger: newLedger(h)}
 		for i, s := range h.db.others {
 			c.clients = append(c.clients, &client{session: s, name: fmt.Sprintf("[%d] ", i)})
@@ -94,15 +95,16 @@ func (c *concurrent) act(who *client) {
 	case next.function == "open_lease":
 		c.do(next)
 	case slices.Contains([]string{"declare_scope", "close_scope", "declare_task"}, next.function):
-		c.commitAll() // the ledger needs to know which declaration a call has seen
+		c.commitAll() // otherwise the ledger could not tell whether an open transaction sees the change
 		c.do(next)
 	default:
 		c.run(who, next)
 	}
 }
 
-// mayMissClaim excludes a known gap. Above READ COMMITTED, a call that closes a lease does not see a claim that committed
-// after its snapshot, and leaves that task RUNNING. Go workers close and reap leases at READ COMMITTED (I7).
+// mayMissClaim reports whether next could hit a known limitation, in which case the test skips the call. Above READ COMMITTED, a call that
+// closes a lease does not see a claim that committed after its snapshot, and leaves that task RUNNING. Go workers avoid this by closing
+// leases and reclaiming tasks at READ COMMITTED (I7).
 func (c *concurrent) mayMissClaim(who *client, next *call) bool {
 	return who.strict() && slices.Contains([]string{"close_lease", "reap_lost", "maintain"}, next.function) &&
 		(!c.lastClaim.Before(who.began) || slices.ContainsFunc(c.clients, (*client).hasClaimed))
@@ -135,8 +137,8 @@ func (c *concurrent) run(who *client, next *call) answer {
 	return a
 }
 
-// await sends a call, and ends the transactions that block it. An autocommit call gets a transaction too, so that it stays
-// invisible until its blockers have been checked.
+// await sends a call, commits or rolls back any transactions that block it, and returns its result. An autocommit call is wrapped in a
+// transaction too. That keeps its effects invisible while end checks the state that each blocking transaction leaves behind.
 func (c *concurrent) await(who *client, statements string) answer {
 	if who.level == "" {
 		statements = "begin; " + statements
@@ -151,7 +153,7 @@ func (c *concurrent) await(who *client, statements string) answer {
 	defer func() {
 		select {
 		case <-done:
-		default: // a difference ends the history while the call is in flight
+		default: // a failed check panicked during the call, so unblock the call and wait for it
 			for _, other := range c.clients {
 				if other != who {
 					other.query("rollback")

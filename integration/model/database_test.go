@@ -17,15 +17,15 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// The clock is a session setting that is sent with every call. Ids keep their time prefix but take the rest from
-// random(), so that setseed makes ties in the claim order repeatable.
+// seams replaces the clock and the ID generator with deterministic versions. _now reads the session setting model.now, which is sent with
+// every call. IDs keep their time prefix but take the rest from random(), so that setseed makes ties in the claim order repeatable.
 const seams = `
 	create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select current_setting('model.now')::timestamptz $$;
 	create or replace function pgqueue._new_id(p_time timestamptz) returns uuid language sql volatile as $$
 		select (lpad(to_hex((extract(epoch from p_time) * 1000)::bigint), 12, '0') || '7' || left(md5(random()::text), 19))::uuid $$`
 
-// Citus rejects explain_task in a query over the view itself.
+// tasksFunction wraps task_view in a function, because Citus rejects a query that reads the view directly and also calls explain_task.
 const tasksFunction = `create function public.tasks() returns setof pgqueue.task_view language plpgsql stable as $$
 	begin return query select * from pgqueue.task_view where namespace = '` + namespace + `'; end $$`
 
@@ -34,7 +34,7 @@ const prepareView = `prepare tasks as select to_json(r) from (
 		metadata, resource_keys, result, policy -> 'timeout' as timeoutms, waits_for, %s
 	from public.tasks() v) r`
 
-// explain_task is called only where it can add something that the model tracks.
+// explainColumns calls explain_task only for the tasks where it can report a wait reason or a superseding task that the model checks.
 const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for ~ '^(member|group) '
 	then (select e.waits_for from pgqueue.explain_task(v.id) e) end as explained,
 	case when status = 'DISCARDED' and active_key is not null
@@ -70,7 +70,8 @@ type row struct {
 	SupersededBy string    `json:"superseded_by"`
 }
 
-// reason returns the rest of the task's wait reason of one kind (task, member, group, sequence or key), or "".
+// reason finds the task's first wait reason of the given kind (task, member, group, sequence or key) and returns the text after the kind.
+// For example, reason("key") returns "r:1" for "key r:1". It returns "" if there is no such reason.
 func (r *row) reason(kind string) string {
 	if r == nil {
 		return ""
@@ -83,10 +84,10 @@ func (r *row) reason(kind string) string {
 	return ""
 }
 
-// view is task_view by id.
+// view holds the rows of task_view, keyed by task ID.
 type view map[string]*row
 
-// status returns "" for a deleted task.
+// status returns the status of a task, or "" if the task has been deleted.
 func (v view) status(id string) string {
 	if r := v[id]; r != nil {
 		return r.Status
@@ -145,7 +146,7 @@ func (s session) send(statements string) ([]answer, error) {
 	return answers, err
 }
 
-// query returns the last result of statements that must succeed.
+// query runs the statements and returns the last result. It panics on an error.
 func (s session) query(statements string) answer {
 	answers, err := s.send(statements)
 	must(err)
@@ -164,15 +165,16 @@ func rejection(err error) answer {
 	return answer{code: server.Code, message: server.Message}
 }
 
-// setClock also resets the session's claim position, with which a claim may find a task up to a second late.
+// setClock returns SQL that resets the session's settings and then sets the clock that pgqueue._now reads.
 func setClock(now time.Time) string { return "reset all; set model.now = " + literal(now) + "; " }
 
-// database is reused by all histories of a test.
+// database holds the connections to a test's database, which is reused for all histories of that test.
 type database struct {
 	session
 	others []session
 	owner  session // for DDL
-	// current is false for a schema without explain_task and the arguments that were added with it.
+	// current is false if the -model.schema flag installed an older schema, which lacks explain_task and the function arguments added in
+	// the same version.
 	current   bool
 	histories int
 	decoded   map[string]*row
@@ -192,7 +194,7 @@ func newDatabase(t *testing.T, otherSessions int) *database {
 	owner.query(seams)
 	owner.query(tasksFunction)
 	option := pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan") // planning would dominate on tables this small
-	if os.Getenv(pgtest.CitusURLEnv) != "" {                               // the integration tests cover the coordinator
+	if os.Getenv(pgtest.CitusURLEnv) != "" {                               // bypass the Citus coordinator, which the integration tests cover
 		option = pgtest.OnNode(decode[gen.NodeAddress](owner.query("select to_json(n) from pgqueue.namespace_node() n"))[0])
 	}
 	connect := func() session {
@@ -227,8 +229,8 @@ func (d *database) reset(now time.Time) {
 		s.query(fmt.Sprintf("%sselect setseed(0.%d)", setClock(now), i))
 	}
 	d.query(newCall("delete_namespace", args{"force": true, "namespace": namespace}).sql())
-	d.query("delete from pgqueue.lease") // open ones survive, and their ids would repeat
-	if *schemaFile == "" {               // so does the audit log
+	d.query("delete from pgqueue.lease") // open leases survive delete_namespace, and the next history would reuse their IDs
+	if *schemaFile == "" {               // the audit log survives delete_namespace too
 		d.query("delete from pgqueue.audit_task; delete from pgqueue.audit_part")
 	}
 	if d.histories++; d.histories%50 == 0 {
@@ -238,7 +240,7 @@ func (d *database) reset(now time.Time) {
 	d.decoded = map[string]*row{}
 }
 
-// view decodes the result of the prepared statement, skipping rows that it has decoded before.
+// view decodes the result of the prepared statement "tasks". Decoded rows are cached, so an unchanged row yields the same pointer.
 func (d *database) view(a answer) view {
 	v := make(view, len(a.rows))
 	for _, encoded := range a.rows {
@@ -256,8 +258,9 @@ func (d *database) groupResults(id string) []memberResult {
 	return decode[memberResult](d.query(newCall("group_results", args{"group_id": id}).sql()))
 }
 
-// checkInvariants fails on any violation but a cycle, and returns whether one was reported. A resource key that a clock
-// jump has freed is a violation only after maintenance.
+// checkInvariants runs check_invariants and returns whether it reported a dependency cycle. Any other violation fails the history, with one
+// exception. Advancing the clock can free a resource key before maintenance has woken the tasks that wait for it, so that violation counts
+// only if maintained is true.
 func (d *database) checkInvariants(maintained bool) (cycle bool) {
 	for _, violation := range d.query(newCall("check_invariants", args{"namespace": namespace}).sql()).rows {
 		switch {

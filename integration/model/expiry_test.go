@@ -14,7 +14,8 @@ type expiry struct {
 const expiryColumn = `, case when policy ?| '{expires_at,expires_after}'
 	then (select to_json(e) from pgqueue.get_expiry(v.id) e) end as expiry`
 
-// addExpiry also adds window_key_only, which is policy in the same way. The concurrent variant knows neither.
+// addExpiry randomly adds an expiry and window_key_only to an enqueue request. Both belong to the "expiry" feature, which TestConcurrent
+// disables.
 func (g *generator) addExpiry(r args) {
 	switch {
 	case g.with("expiry", 35):
@@ -36,22 +37,23 @@ func (g *generator) changeExpiry() *call {
 
 func (t *task) expiredBy(at time.Time) bool { return !t.expiry.At.IsZero() && !t.expiry.At.After(at) }
 
-// mayHoldKey implements X3.
+// mayHoldKey reports whether t can hold an active key: it must be pending and not past its expiry (X3).
 func (m *model) mayHoldKey(t *task) bool { return t.pending() && !t.expiredBy(m.now) }
 
-// setExpiry follows the creation or replacement of a task, once it has its due time (X4).
+// setExpiry sets the expiry of a task that request r has created or replaced. t.due must be set first, because expires_after counts from
+// the due time (X4).
 func (m *model) setExpiry(t *task, r args) {
 	t.expiry.At = arg[time.Time](r, "expires_at")
 	if r.has("expires_after") {
 		t.expiry.At = slices.MaxFunc([]time.Time{m.now, t.due}, time.Time.Compare).Add(arg[time.Duration](r, "expires_after"))
 		if shown := m.seen[t.id]; shown != nil && shown.Expiry.At.After(t.expiry.At) && shown.Expiry.At.Sub(t.expiry.At) <= t.slack {
-			t.expiry.At = shown.Expiry.At // the jitter of a backoff
+			t.expiry.At = shown.Expiry.At // the model knows the due time only to within t.slack, so use the database's value
 		}
 	}
 	m.passKeys()
 }
 
-// followExpired makes a new task wait for a running attempt that has outlived its hold on the key (X3).
+// followExpired makes the new task t wait for a task with the same active key that is past its expiry but still running (X3).
 func (m *model) followExpired(t *task) {
 	for _, old := range m.where(func(u *task) bool { return t.key != "" && u != t && u.pending() && u.activeKey() == t.activeKey() }) {
 		m.reached.add("key taken from an expired task: " + old.status)
@@ -68,13 +70,16 @@ func (m *model) expire(t *task, cause string) {
 	m.reached.when(t.joined, "member expired")
 }
 
-// dueTooLate implements X2 for a task that is about to become READY. After a wait that its attempt has decided, either result is valid.
+// dueTooLate reports whether a task that is about to become READY is discarded instead, because it would not be due before its expiry (X2).
+// A suspended task is exempt. If the task has used steps, or its expiry falls within t.slack after t.due, both results are valid and the
+// model follows the database.
 func (m *model) dueTooLate(t *task) bool {
 	shown := m.seen.status(t.id) != ready
 	return !t.suspended && (t.expiredBy(t.due) && !t.usedSteps || t.expiredBy(t.due.Add(t.slack)) && shown)
 }
 
-// discardExpired applies what a step of maintenance has discarded. compareExpiry checks that it has missed nothing.
+// discardExpired discards in the model the expired tasks that a maintenance call has discarded in the database. compareExpiry checks that
+// maintenance has not missed any.
 func (m *model) discardExpired() {
 	for _, t := range m.where(func(t *task) bool { return t.is(ready) && t.expiredBy(m.now) }) {
 		if r := m.seen[t.id]; r != nil && r.Expiry.Expired {
@@ -92,7 +97,7 @@ func (m *model) compareExpiry(t *task, r *row) {
 	same("X2 maintenance leaves an expired task", t.id, m.maintained && t.status == ready && t.expiredBy(m.now), false)
 }
 
-// expiryAllows implements X6 for an operator's call.
+// expiryAllows reports whether t's expiry permits the operator's call c, such as retry or reschedule (X6).
 func (m *model) expiryAllows(c *call, t *task) bool {
 	switch {
 	case c.function == "retry":
@@ -105,7 +110,8 @@ func (m *model) expiryAllows(c *call, t *task) bool {
 	return true
 }
 
-// leavesExpiryOpen reports whether the result of a call depends on when maintenance runs: adopt_pending does not take over keys.
+// leavesExpiryOpen reports whether the result of c depends on whether maintenance has already discarded an expired task. That is the case
+// for adopt_pending, which, unlike an enqueue, does not take an active key from an expired holder.
 func (s *sequential) leavesExpiryOpen(c *call) bool {
 	return c.function == "adopt_pending" && slices.ContainsFunc(s.model.tasks, func(t *task) bool {
 		return t.pending() && t.name == adoptedType && t.expiredBy(s.now.Add(time.Millisecond))

@@ -16,7 +16,7 @@ func (g *generator) addFairnessKey(r args) {
 	}
 }
 
-// backlog enqueues enough tasks for keys to compete over several claims.
+// backlog returns a call that enqueues enough tasks for fairness keys to compete over several claims.
 func (g *generator) backlog() *call {
 	c := newCall("enqueue_many", args{})
 	for i := range 6 {
@@ -38,7 +38,7 @@ func (g *generator) setWeight() *call {
 	return newCall("set_fairness_weight", a)
 }
 
-// lane identifies the tasks that share a turn.
+// lane identifies the tasks with the same queue, priority and fairness key. Lanes of the same queue and priority take turns.
 type lane struct {
 	queue    string
 	priority int
@@ -52,10 +52,11 @@ func precedes(t, u *task) bool {
 	return t.priority > u.priority || t.lane() == u.lane() && claimOrder(t, u) < 0
 }
 
-// turns checks that no key gets a second turn while another waits for its first. The order of the keys is left open.
+// turns holds the state for checking that no fairness key gets a second turn while another waits for its first. The keys may take their
+// turns in any order.
 type turns struct {
 	weights map[string]int
-	passed  map[lane]map[string]int // for each waiting lane, the starts of other keys since its last one
+	passed  map[lane]map[string]int // per waiting lane, how many tasks each other key has started during the wait
 	since   time.Time
 }
 
@@ -73,9 +74,10 @@ func (s *turns) weight(key string) int {
 	return cmp.Or(s.weights[key], s.weights[fairnessClass], 1)
 }
 
-// noteWaitingLanes tracks the lanes that are sure to use their turn. A limit or crash isolation may cost the others theirs (J4).
+// noteWaitingLanes updates turns.passed to track only the lanes that are certain to start a task in their turn. A lane may lose its turn if
+// one of its due tasks has a resource key (J4), is paused, or is restricted after a worker crash (task.suspect).
 func (m *model) noteWaitingLanes() {
-	if m.now.Sub(m.turns.since) > 29*day { // maintenance may have deleted the cursor
+	if m.now.Sub(m.turns.since) > 29*day { // after 30 idle days, _prune_rotations deletes the record of whose turn it is
 		clear(m.turns.passed)
 		m.turns.since = m.now
 	}
@@ -95,7 +97,7 @@ func (m *model) noteWaitingLanes() {
 	maps.DeleteFunc(m.turns.passed, func(l lane, _ map[string]int) bool { return !sure[l] })
 }
 
-// takeTurn checks the start of a task that is now RUNNING.
+// takeTurn records that t has started, and checks that its fairness key has not started more tasks than its weight while another key waits.
 func (m *model) takeTurn(t *task) {
 	delete(m.turns.passed, t.lane())
 	for l, starts := range m.turns.passed {

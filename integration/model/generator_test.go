@@ -17,7 +17,8 @@ var features = []string{
 	"repairs",
 }
 
-// The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.
+// The task types are plainType, which is not declared; declaredType, which is declared with on_duplicate LATEST and the resource key
+// declaredKey; and adoptedType, whose active key is declared partway through a history.
 const (
 	plainType    = "plain"
 	declaredType = "declared"
@@ -30,14 +31,14 @@ var (
 	resourceKeys = []string{"r:1", "r:2"}
 )
 
-// labelled is something that a step created. The label derives from the step's seed, so later steps still choose the
-// same thing when shrinking removes the steps around it.
+// labelled is a value that a step created, such as a task ID, with a label derived from that step's seed. Later steps choose values by
+// label rather than by index. They therefore still choose the same value after rapid shrinks a failing history by removing other steps.
 type labelled[T any] struct {
 	label uint64
 	value T
 }
 
-// generator turns a seed into calls. It knows what a client knows: earlier answers and task_view.
+// generator turns a seed into calls. It uses only what a client could see: the results of earlier calls and task_view.
 type generator struct {
 	random  *rand.Rand
 	uses    map[string]bool
@@ -62,7 +63,7 @@ func newGenerator(seed uint64, current bool) *generator {
 	for _, feature := range features {
 		g.uses[feature] = g.chance(share)
 	}
-	for _, feature := range []string{"failures", "retry", "latest"} { // needed by most of the rare combinations
+	for _, feature := range []string{"failures", "retry", "latest"} { // enable these more often, because most rare scenarios need them
 		g.uses[feature] = g.chance(50) || g.uses[feature]
 	}
 	g.uses["expiry"] = g.uses["expiry"] && *schemaFile == ""
@@ -84,7 +85,8 @@ func remember[T any](g *generator, list *[]labelled[T], value T) {
 	*list = append(*list, labelled[T]{g.random.Uint64(), value})
 }
 
-// choose picks a matching element by rendezvous hashing.
+// choose picks a random element that matches. It takes the one whose label has the highest salted hash (rendezvous hashing), so removing
+// other elements from list does not change the choice.
 func choose[T any](g *generator, list []labelled[T], matches func(T) bool) (chosen T, found bool) {
 	salt, best := g.random.Uint64(), uint64(0)
 	for _, element := range list {
@@ -107,7 +109,7 @@ func inStatus(statuses ...string) func(*row) bool {
 
 func isOpen(r *row) bool { return r.reason("group") == r.ID+" open" }
 
-// learn records what later calls can refer to.
+// learn records the tasks, attempts and leases in a call's result, so that later calls can refer to them.
 func (g *generator) learn(c *call, a answer) {
 	switch {
 	case a.code != "":

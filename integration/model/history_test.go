@@ -24,7 +24,7 @@ func same[T comparable](rule, subject string, got, want T) {
 	}
 }
 
-// counts says how often each combination was reached.
+// counts records how often the histories reached each named scenario.
 type counts map[string]int
 
 func (c counts) add(name string) { c[name]++ }
@@ -58,11 +58,11 @@ type variant interface {
 	step()
 	// do runs a call in its own transaction at READ COMMITTED.
 	do(*call) answer
-	// finish runs everything that may still run, and checks what is left.
+	// finish runs all tasks that can still run, and checks the final state.
 	finish()
 }
 
-// history is one run from an empty database.
+// history is one run of a generated sequence of calls, starting from an empty database.
 type history struct {
 	*generator
 	db      *database
@@ -139,8 +139,9 @@ func (h *history) describe(message string) string {
 	return strings.NewReplacer(names...).Replace(message + "\n" + strings.Join(h.log, "\n"))
 }
 
-// claimAll alternates maintenance and claims until nothing more starts. It calls between after each claim.
-// Tasks that yield to another one (S9) may be woken and sent back in every round, so a few rounds without a start end it too.
+// claimAll alternates maintenance and claims until no more tasks start. It calls the function between after each claim.
+// A task that must let another task acquire a resource key first (S9) can be woken and blocked again in every round, so the state may never
+// stop changing. claimAll therefore also stops after three rounds in which no task starts.
 func (h *history) claimAll(v variant, between func()) {
 	lease := decode[string](v.do(newCall("open_lease", args{"worker": "w", "length": 30 * time.Second})))[0]
 	for idleRounds := 0; idleRounds < 3; idleRounds++ {

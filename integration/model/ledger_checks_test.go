@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// started checks a claimed task. It returns the checks that need the state after the claim's transaction.
+// started checks that the claimed task r was allowed to start. It returns a function with further checks, which the caller must run once
+// the ledger has recorded the claim's whole transaction.
 func (l *ledger) started(r row, at time.Time) func() {
 	e := l.entries[r.ID]
 	l.reached.add("start")
@@ -47,7 +48,7 @@ func (l *ledger) checkRows(events []event, before view) {
 		if r == nil {
 			same("L10 pending task deleted", e.id, isPending(was) && e.result == 0 && prune < 0, false)
 			e.erased = e.erased || was != "" && prune >= 0 && (events[prune].strict || isPending(was) && e.result == 0)
-			if isPending(was) && e.next != nil { // maintain can supersede and delete it in one call
+			if isPending(was) && e.next != nil { // one maintain call can discard e in favor of e.next and then delete e
 				e.followers = append(e.followers, e.next)
 			}
 			e.ended = l.now
@@ -74,7 +75,8 @@ func (l *ledger) checkRows(events []event, before view) {
 	}
 }
 
-// checkExclusion checks active keys (A1, F3) and capacities (S1).
+// checkExclusion checks that tasks with the same active key exclude each other (A1, F3), and that no resource key is used beyond its
+// capacity (S1).
 func (l *ledger) checkExclusion(before view) {
 	holders, inUse, started := map[*keyRecord]int{}, map[string]int{}, map[string]bool{}
 	for id, r := range l.view {
@@ -96,7 +98,8 @@ func (l *ledger) checkExclusion(before view) {
 	}
 }
 
-// checkSettled runs after maintenance, with no transaction open. Every remaining wait and discard must have a cause.
+// checkSettled checks that every task that still waits, or was discarded because of a group member, has a valid reason. It must be called
+// after maintenance, with no transaction open.
 func (l *ledger) checkSettled() {
 	edges := map[string][]string{}
 	for _, t := range l.tasks {
@@ -130,13 +133,15 @@ func (l *ledger) checkSettled() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayBeForgotten covers the documented limit: a concurrent join can miss the outcome of a task that is pruned above
-// READ COMMITTED, or of a deleted follower.
+// mayBeForgotten reports whether a group may have missed the outcome of its member e. This known limitation affects a task that is deleted
+// while it concurrently joins the group, in two cases: the task is pruned above READ COMMITTED (see docs/groups.md), or its active key is
+// used with on_duplicate LATEST.
 func (l *ledger) mayBeForgotten(e *entry) bool {
 	return e.erased || l.view[e.id] == nil && e.key.latest
 }
 
-// checkMembers compares group_results with the committed joins and outcomes (G5, G9), and returns the pending members.
+// checkMembers checks group_results for e against the members and outcomes that committed transactions have recorded (G5, G9). It returns
+// the IDs of the pending members.
 func (l *ledger) checkMembers(e *entry) (pending []string) {
 	if len(e.members) == 0 {
 		return nil
