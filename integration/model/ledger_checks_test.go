@@ -133,9 +133,9 @@ func (l *ledger) checkSettled() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayBeForgotten reports whether a group may have missed the outcome of its member e. This known limitation affects a task that is deleted
-// while it concurrently joins the group, in two cases: the task is pruned above READ COMMITTED (see docs/groups.md), or its active key is
-// used with on_duplicate LATEST.
+// mayBeForgotten reports whether a group may have missed the outcome of its member e, a limitation described in docs/groups.md. That can
+// happen if e is pruned above READ COMMITTED while it joins the group. It can also happen if on_duplicate LATEST replaces a member with a
+// task that is deleted before the join commits.
 func (l *ledger) mayBeForgotten(e *entry) bool {
 	return e.erased || l.view[e.id] == nil && e.key.latest
 }
