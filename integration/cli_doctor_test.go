@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// cliDoctor checks a healthy database and an unhealthy one. A remedy names the CLI command if one matches its SQL.
+// cliDoctor tests pgqueue doctor on a healthy database and on an unhealthy one. Where a CLI command is equivalent to a suggested SQL fix,
+// doctor must print the command instead.
 func cliDoctor(t *testing.T, bin string) {
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		s.created(t, "t", "--delay", "1h")

@@ -61,7 +61,7 @@ func cliEnqueue(t *testing.T, bin string) {
 	}
 }
 
-// cliBatch prints one line per input line, in order, even if some are invalid.
+// cliBatch checks that enqueue --ndjson prints one result per input line, in input order, even if some lines are invalid.
 func cliBatch(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	cases := []struct{ line, want string }{
@@ -129,7 +129,8 @@ func cliBatch(t *testing.T, bin string) {
 		t.Errorf("the refusal is %+v", refused)
 	}
 
-	// A line replaces defaults by name. null leaves them as they are, except where it is a value.
+	// The flags provide defaults, and each field of an input line overrides the corresponding flag. A null field keeps the default, except
+	// in a field such as payload, where JSON null is a valid value.
 	defaults := []string{"enqueue", "d", "--ndjson", "-", "--queue", "other", "--payload", "1", "--delay", "1h"}
 	out = lines(s.run(t, `{"queue":null,"delay":null}`+"\n"+`{"task":"e","payload":null,"run_after":"2030-01-01T00:00:00Z"}`, defaults...))
 	kept, replaced := s.task(t, out[0][1]), s.task(t, out[1][1])

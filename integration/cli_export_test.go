@@ -45,7 +45,8 @@ func cliExport(t *testing.T, bin string) {
 		t.Errorf("the export of one sequence is %q", keyed)
 	}
 
-	// The copy has the newest ID, but the first place in its sequence.
+	// Replace the first task of a sequence with a copy whose payload is 0. The copy has the newest ID but keeps the original's position in
+	// the sequence, so export must print it first.
 	exec(t, e.pool, `select pgqueue.enqueue('event', to_jsonb(n), sequence_key => 'k', namespace => 'ordered') from generate_series(1, 9) n`)
 	first := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = 'ordered' and payload = '1'")
 	exec(t, e.pool, "select pgqueue.copy_task($1::text::uuid, '0', discard_original => true, namespace => 'ordered')", first)

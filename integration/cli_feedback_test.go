@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The commands say what they are about to do, and what they did not do.
+// TestCLI_Feedback checks that commands preview the changes that they will make, and report the changes that they did not make.
 func TestCLI_Feedback(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -27,7 +27,7 @@ func TestCLI_Feedback(t *testing.T) {
 	}
 }
 
-// omits runs a command that must succeed without this text on stderr.
+// omits runs a command and checks that it succeeds and that its stderr does not contain note.
 func (s cliEnv) omits(t *testing.T, command, note string) {
 	t.Helper()
 	p := s.start(t, "", strings.Fields(command)...)

@@ -17,7 +17,8 @@ func windowsText(text string) string {
 	return string(encoded)
 }
 
-// cliFileForms checks that each form of a file gives the same tasks as its clean form.
+// cliFileForms checks that enqueue --ndjson accepts variants of its input, such as a JSON array, UTF-16 or SQL parameter names. Each
+// variant must create the same tasks as the canonical input, the constant clean.
 func cliFileForms(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	const (
@@ -44,7 +45,7 @@ func cliFileForms(t *testing.T, bin string) {
 		if got := stored(name); got != want {
 			t.Errorf("%s gives\n%s, want\n%s", name, got, want)
 		}
-		// An active key and an idempotency key both see the clean form as the same request.
+		// The canonical input must match the tasks that the variant created: the first by its active key, and the second by its window key.
 		if got := lines(s.run(t, clean, "enqueue", "--ndjson", "-", "--namespace", name)); got[0][0] != "REPLACED" || got[1][0] != "REUSED" || len(got[1]) != 4 {
 			t.Errorf("the clean form after %s prints %q", name, got)
 		}
@@ -69,7 +70,8 @@ func cliFileForms(t *testing.T, bin string) {
 	}
 }
 
-// cliPasteValues gives the times, durations and IDs that commands print back to other commands, which run in UTC.
+// cliPasteValues checks that the times, durations and IDs that one command prints are accepted as arguments by another. The receiving
+// command runs in UTC, even if the value was printed in another time zone.
 func cliPasteValues(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	in := func(zone string) cliEnv {
@@ -105,7 +107,8 @@ func cliPasteValues(t *testing.T, bin string) {
 	}
 }
 
-// cliPasteRemedies runs doctor's remedies for awkward names in a shell or in SQL, and checks that they act on those names.
+// cliPasteRemedies checks that the fixes that doctor suggests are quoted correctly. It uses names with special characters, runs each
+// suggested command in a shell or as SQL, and checks that the command affects the intended queue or schedule.
 func cliPasteRemedies(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	shell := cliEnv{bin: "sh", env: s.env}

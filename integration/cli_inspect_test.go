@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cliTasks lists the tasks that match a filter. An age counts from the server's clock (L11).
+// cliTasks tests the filters and output of pgqueue tasks. Ages such as --since 2h are relative to the server's clock (L11).
 func cliTasks(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	failed := e.create(t, request{TaskName: "mail", ActiveKey: ptr("k"), Namespace: &e.ns})
@@ -36,7 +36,7 @@ func cliTasks(t *testing.T, bin string) {
 		"--before 2h":                   {old},
 		"--since 4h --before 2h":        {old},
 		"--since 20000d":                {ready, old},
-		"--before 25000d":               nil, // before 1970, where the time in an id begins
+		"--before 25000d":               nil, // before 1970, the earliest time that a task ID can encode
 		"--before 1969-12-31T00:00:00Z": nil,
 		"--since 2000-01-01T00:00:00+02:00 --limit 0": {ready, old},
 	} {
@@ -61,7 +61,7 @@ func cliTasks(t *testing.T, bin string) {
 	}
 }
 
-// cliKeys shows a key's holder, in the key and task commands, and lets an operator expire a window early (W8).
+// cliKeys checks that the key and task commands show which task holds a key, and that key --forget expires a window key early (W8).
 func cliKeys(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	r := e.active("order:42")
@@ -93,7 +93,7 @@ func cliKeys(t *testing.T, bin string) {
 	shows("task "+second.String(), "active key    order:42, free now")
 }
 
-// cliScopes shows the limits that block tasks, and changes them (S11, S15, S16).
+// cliScopes checks that pgqueue scopes shows and changes the resource key limits that block tasks (S11, S15, S16).
 func cliScopes(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	shows := func(command string, words ...string) {
@@ -125,7 +125,8 @@ func cliScopes(t *testing.T, bin string) {
 	shows("scopes tenant:42 --capacity 0", "the capacity is 0")
 }
 
-// cliGroups shows the progress of a group's members (G1), and makes a discarded task wait again (G8).
+// cliGroups checks that pgqueue group shows the progress of a group's members (G1). It also checks that retrying a failed member makes the
+// group's discarded task wait for that member again (G8).
 func cliGroups(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
@@ -151,7 +152,8 @@ func cliGroups(t *testing.T, bin string) {
 	shows("RETRIED "+ids[1].String()+": awaited by 1 task\n", "retry", ids[1].String())
 }
 
-// cliCauses shows a line for each cause of failures, and retries the tasks of one.
+// cliCauses checks that pgqueue errors groups similar error messages into one line, and that retry --error retries the tasks of one such
+// line.
 func cliCauses(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	if out := s.run(t, "", "errors"); out != "" {
@@ -239,7 +241,8 @@ func cliQueues(t *testing.T, bin string) {
 	}
 }
 
-// cliAdopt is D6: every key with more than one pending task is reported.
+// cliAdopt tests D6: pgqueue adopt assigns a newly declared active key to existing tasks, and reports every key that several pending tasks
+// share.
 func cliAdopt(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	var ids []string
@@ -283,7 +286,7 @@ func cliCompletion(t *testing.T, bin string) {
 	}
 }
 
-// cliWatch keeps running when its connections break.
+// cliWatch checks that stats --watch keeps running after its database connections are terminated.
 func cliWatch(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	s.created(t, "t")

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// maintenance is a running pgqueue maintain.
+// maintenance is a running "pgqueue maintain" process.
 type maintenance struct {
 	*process
 
@@ -48,7 +48,7 @@ func (m maintenance) awaitHealth(t *testing.T, status int, text string) {
 	}, func() string { return fmt.Sprintf("health is %d %s, want %d with %q", code, body, status, text) })
 }
 
-// scrape returns the samples by name and labels.
+// scrape fetches /metrics and returns the value of each sample, keyed by its metric name and labels.
 func (m maintenance) scrape(t *testing.T) map[string]float64 {
 	t.Helper()
 	code, body := fetch(t, m.url+"/metrics", "")
@@ -65,7 +65,8 @@ func (m maintenance) scrape(t *testing.T) map[string]float64 {
 	return samples
 }
 
-// cliAsRole runs commands as a new role with these grants for all namespaces.
+// cliAsRole creates a database role and grants it the given kinds of access to all namespaces. It returns a cliEnv that connects as the
+// role, and the role's name.
 func (e *env) cliAsRole(t *testing.T, kinds ...gen.RoleKind) (cliEnv, string) {
 	t.Helper()
 	role := e.role(t, "maintain")
@@ -86,7 +87,7 @@ func TestMaintain_Jobs(t *testing.T) {
 	m := s.maintain(t)
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
 
-	// This namespace appears after the start.
+	// The running process must also maintain the namespace "later", which did not exist when it started.
 	exec(t, e.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "tick", "active_key": "k"}', every => '1 second', namespace => 'later')`)
 	exec(t, e.pool, "select pgqueue.set_retention(failed_retention => '0')")
 	exec(t, e.pool, "select pgqueue.enqueue('expired and pruned', expires_at => '2000-01-01Z')")
@@ -129,10 +130,10 @@ func TestQ5_Metrics(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
-	if os.Getenv(pgtest.CitusURLEnv) != "" { // views need it there
+	if os.Getenv(pgtest.CitusURLEnv) != "" { // on Citus, reading a view also requires SELECT on its tables
 		exec(t, e.pool, "grant pg_read_all_data to "+quoted(role))
 	}
-	// Each state has a different number of tasks, so that a metric cannot read the wrong column.
+	// Give each status a different number of tasks, so that the test fails if a metric reads the wrong column.
 	exec(t, e.pool, `do $$
 		declare
 			lease uuid := pgqueue.open_lease('w', '1 hour');

@@ -44,14 +44,16 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 		}
 	}
 
-	// The trigger holds the command in the middle, which is neither in its first batch nor in its last.
+	// The trigger blocks updates of the tasks halfway through the queue while the transaction gate holds an advisory lock. This pauses the
+	// command in a batch that is neither its first nor its last.
 	exec(t, e.pool, `create function public.gate() returns trigger language plpgsql as $$ begin perform pg_advisory_xact_lock_shared(1); return new; end $$`)
 	exec(t, e.pool, fmt.Sprintf(`create trigger gate before update of queue on pgqueue.task_live for each row
 		when (new.payload::integer between %d and %d) execute function public.gate()`, n/2, n/2+n/100))
 	gate := e.openTransaction(t, readCommitted)
 	exec(t, gate, "select pg_advisory_xact_lock(1)")
 
-	// The wrong queue's worker races with the command for a tenth of the tasks, and then stalls.
+	// The worker of the queue "wrong" competes with the command for tasks. After it has run a tenth of them, its handlers block until the
+	// channel moved is closed.
 	runs := make([]atomic.Int32, n)
 	var total, inWrongQueue atomic.Int64
 	moved := make(chan struct{})
@@ -88,7 +90,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 		defer terminal.Close()
 		var output syncBuffer
 		var reading sync.WaitGroup
-		reading.Go(func() { _, _ = io.Copy(&output, terminal) }) // Linux reports the end of the command as an error
+		reading.Go(func() { _, _ = io.Copy(&output, terminal) }) // on Linux, reading the pty fails when the command exits
 		during(cmd.Process, &output)
 		reading.Wait()
 		if err := cmd.Wait(); cmd.ProcessState == nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cliSweep: retry, discard and cancel (L7, L8) with a filter show a preview, and change exactly those tasks once confirmed.
+// cliSweep tests retry, discard and cancel (L7, L8) with a filter. Each command previews the matching tasks and, once confirmed, changes
+// exactly those.
 func cliSweep(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	const each = 3
@@ -73,11 +74,12 @@ func cliSweep(t *testing.T, bin string) {
 	}
 }
 
-// cliSweepRejections is Case19: a task that changed meanwhile is skipped, and a task whose key has a newer holder runs alongside it (L7). An error
-// that would affect every task stops the command, and the summary says how many are left.
+// cliSweepRejections tests Case19: a conflict on one task does not abort a bulk retry. A task whose status changes during the command is
+// skipped. A task whose active key now belongs to a newer task is retried anyway (L7).
+// In contrast, an error such as a lost connection stops a bulk command, which then reports how many tasks it did not try.
 func cliSweepRejections(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
-	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // one task after the other, the newest first
+	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // with one connection, the command processes tasks serially, newest first
 	for _, key := range []string{"moved", "free", "settled meanwhile"} {
 		e.settle(t, e.create(t, e.active(key)), pgqueue.Failed)
 	}
@@ -114,7 +116,8 @@ func cliSweepRejections(t *testing.T, bin string) {
 	}
 }
 
-// startBlocked starts a command that blocks on a task's row, which the returned transaction has locked.
+// startBlocked locks the task row that matches the SQL condition task, starts a command, and waits until the command blocks on that lock.
+// It returns the process and the transaction that holds the lock.
 func (s cliEnv) startBlocked(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())

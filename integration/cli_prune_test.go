@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// cliPrune: prune (L10) counts what it would delete, and deletes that after confirmation. stats shows how long tasks are kept (M2).
+// cliPrune checks that prune (L10) previews how many tasks it would delete, and deletes them only after confirmation. It also checks that
+// stats shows the retention periods (M2).
 func cliPrune(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	e.addFinishedTasks(t, 4, gen.TaskStatusSuccessful, time.Hour)

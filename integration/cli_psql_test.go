@@ -42,7 +42,7 @@ func psql(t *testing.T, url, stdin string, args ...string) string {
 	return string(out)
 }
 
-// cliSQL: what the command prints for psql installs the same as migrate.
+// cliSQL checks that running the output of pgqueue sql in psql installs the same schema as pgqueue migrate.
 func cliSQL(t *testing.T, bin string) {
 	script := cliWithURL(bin, "").run(t, "", "sql")
 	migrated, installed := pgtest.Empty(t), pgtest.Empty(t)
@@ -70,7 +70,8 @@ func cliSQL(t *testing.T, bin string) {
 	psql(t, installed.URL(), "", "-f", filepath.Join(folder, "pgqueue-uninstall.sql"), "-f", filepath.Join(folder, "pgqueue-install.sql"))
 }
 
-// TestExamplesInPSQL runs the scripts, twice on one database as they promise.
+// TestExamplesInPSQL runs the scripts in examples/psql. Each runs twice on the same database, because the scripts are documented as
+// repeatable.
 func TestExamplesInPSQL(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

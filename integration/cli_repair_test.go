@@ -24,7 +24,8 @@ func (s cliEnv) prints(t *testing.T, code int, command, stdout string, notes ...
 	wantInOutput(t, p.stderr.String(), notes...)
 }
 
-// onNarrowTerminal runs a command on a terminal, and expects output that fits 80 columns and cannot control the terminal.
+// onNarrowTerminal runs a command on a pseudo-terminal and returns its output. It checks that the output fits in 80 columns and contains no
+// unescaped control characters.
 func (s cliEnv) onNarrowTerminal(t *testing.T, args ...string) string {
 	t.Helper()
 	screen := s.onTerminal(t, "", args...)
@@ -37,7 +38,7 @@ func (s cliEnv) onNarrowTerminal(t *testing.T, args ...string) string {
 	return screen
 }
 
-// remedy returns the arguments of the command that doctor offers, which must start with prefix.
+// remedy runs doctor, finds the first suggested command that starts with "pgqueue " + prefix, and returns its arguments.
 func (s cliEnv) remedy(t *testing.T, prefix string) string {
 	t.Helper()
 	out := s.fails(t, 1, "", "", "doctor")
@@ -191,7 +192,7 @@ func cliSignalRepairs(t *testing.T, bin string) {
 	e.fail(t, e.pool, wrong.claimed, gen.TaskStatusReady)
 	s.prints(t, 0, `signal paid "SENT" --id `+id, "DUPLICATE "+id+"\n", "with another value; add --replace")
 
-	// A failing task without the signal must not get one from --replace.
+	// --replace only changes existing signals. It must neither signal nor retry a FAILED task that never received the signal.
 	unpaid := e.failWith(t, 1, "declined")[0]
 	s.prints(t, 0, `signal paid "SENT" --all --replace --retry --yes`, "1 REPLACED: retried\n1 UNCHANGED: it has no such signal with another value\n")
 	e.wantStatus(t, unpaid, gen.TaskStatusFailed)
@@ -218,7 +219,7 @@ func cliSignalRepairs(t *testing.T, bin string) {
 	missing.awaitPaid(e.pool, gen.StepStateDone)
 }
 
-// cliRetryPreview: the preview does not count the tasks that the retry will refuse.
+// cliRetryPreview checks that retry --dry-run counts the tasks that it can retry separately from those that it would reject.
 func cliRetryPreview(t *testing.T, bin string) {
 	e, clock := newClockEnv(t)
 	e.ns = "default"

@@ -16,7 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// onTerminal runs a command on a terminal of 80 columns, answers its question, and returns what the terminal got.
+// onTerminal runs a command on an 80-column pseudo-terminal and returns the output. If answer is not empty, onTerminal types it at the
+// confirmation prompt.
 func (s cliEnv) onTerminal(t *testing.T, answer string, args ...string) string {
 	t.Helper()
 	cmd := osexec.CommandContext(t.Context(), s.bin, args...)
@@ -30,7 +31,7 @@ func (s cliEnv) onTerminal(t *testing.T, answer string, args ...string) string {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_, _ = io.Copy(&screen, terminal) // until the command has closed its side, which Linux reports as an error
+		_, _ = io.Copy(&screen, terminal) // on Linux, reading the pty fails when the command exits
 	}()
 	if answer != "" {
 		screen.await(t, "[y/N] ", 1)

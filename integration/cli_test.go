@@ -6,7 +6,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// TestCommandLine runs the command as its users do: as processes.
+// TestCommandLine tests the CLI by running the pgqueue binary as a subprocess.
 func TestCommandLine(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

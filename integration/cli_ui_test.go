@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// cliUI requests a page from a running pgqueue ui. On addresses other than loopback, it requires a token.
+// cliUI starts pgqueue ui and requests a page. The server must require a token unless it listens on a loopback address.
 func cliUI(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	id := s.created(t, "hello")

@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// cliKilledWorker kills a worker with SIGKILL. All its tasks return to the queue once its lease has expired and been reaped.
+// cliKilledWorker kills a worker with SIGKILL, and checks that all its tasks are reclaimed after its lease expires.
 func cliKilledWorker(t *testing.T, bin string) {
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		const tasks, running = 12, 3
@@ -28,7 +28,8 @@ func cliKilledWorker(t *testing.T, bin string) {
 		}
 		ids := lines(s.run(t, input, "enqueue", "--unique", "--ndjson", "-"))
 
-		// The shell waits for a child process, so killing only the shell is not enough.
+		// Each handler's shell starts a child process and prints both PIDs, so that the test can check that both exit when the worker is
+		// killed.
 		doomed := s.start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait",
 			"--concurrency", strconv.Itoa(running), "--lease", "3h", "--reap", "1h")
 		doomed.stdout.await(t, "started", running)
@@ -76,7 +77,7 @@ func cliKilledWorker(t *testing.T, bin string) {
 	})
 }
 
-// connect opens a connection to the site's database.
+// connect opens a connection to the database that the commands of s use: either DATABASE_URL or the development server.
 func (s cliEnv) connect(t *testing.T) *pgx.Conn {
 	t.Helper()
 	for _, entry := range s.env {
@@ -103,8 +104,8 @@ func (s cliEnv) connect(t *testing.T) *pgx.Conn {
 // endLeases expires all leases, as if their workers had missed their heartbeats.
 const endLeases = "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'"
 
-// reapsOften checks that the worker reaps more often than the default of 5 s ± 10% allows, by observing two reclaims in quick succession.
-// On a busy machine that takes several tries.
+// reapsOften checks that the running worker reclaims tasks from expired leases more often than the default of every 5 s ± 10%. It expires
+// leases repeatedly until two reclaims are less than 4 s apart, which may take several tries on a busy machine.
 func reapsOften(t *testing.T, db *pgx.Conn) {
 	t.Helper()
 	exec(t, db, "select pgqueue.enqueue('lost', queue => 'probe', max_attempts => 1000)")
@@ -122,7 +123,7 @@ func reapsOften(t *testing.T, db *pgx.Conn) {
 	exec(t, db, "select pgqueue.discard(id) from unnest($1::text::uuid[]) id", value[string](t, db, "select array_agg(id)::text from pgqueue.task where queue = 'probe'"))
 }
 
-// awaitEnd waits until a process has exited. A zombie counts.
+// awaitEnd waits until a process has exited. A zombie process counts as exited.
 func awaitEnd(t *testing.T, pid string) {
 	t.Helper()
 	n, err := strconv.Atoi(pid)
@@ -138,7 +139,8 @@ func awaitEnd(t *testing.T, pid string) {
 	}, func() string { return "process " + pid + " outlives its worker" })
 }
 
-// cliInterrupts: the first signal lets running tasks finish, and the second returns them to the queue.
+// cliInterrupts checks how pgqueue work shuts down. After one termination signal it lets running tasks finish, and after a second it
+// returns them to the queue.
 func cliInterrupts(t *testing.T, bin string) {
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		gate := filepath.Join(t.TempDir(), "gate")
@@ -178,7 +180,7 @@ func cliInterrupts(t *testing.T, bin string) {
 	})
 }
 
-// cliExitCodes: what a command's exit code does to its task.
+// cliExitCodes checks how the exit code of a work --exec command determines the task's status and recorded error.
 func cliExitCodes(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	for i, c := range []struct {
@@ -207,12 +209,12 @@ func cliExitCodes(t *testing.T, bin string) {
 	}
 }
 
-// cliTimeout: a command that ignores SIGTERM is killed, together with its children.
+// cliTimeout checks that a work --exec command that times out and ignores SIGTERM is killed, together with its children.
 func cliTimeout(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	var id string
 	var w *process
-	// On a busy machine the time may be up before the shell has begun.
+	// On a busy machine the task may time out before the shell prints anything. In that case, try again with a longer timeout.
 	for timeout := 200 * time.Millisecond; w == nil || w.stdout.String() == "" && timeout < waitTimeout; timeout *= 4 {
 		id = s.created(t, "t", "--timeout", timeout.String(), "--max-attempts", "1")
 		w = s.start(t, "", "work", "--drain", "--exec", "trap '' TERM; sleep 300 & echo started $! $$; while :; do wait; done")
@@ -229,7 +231,8 @@ func cliTimeout(t *testing.T, bin string) {
 	}
 }
 
-// cliResult: what a command gets, and what is kept of its output.
+// cliResult checks the stdin and environment variables that a work --exec command receives, and how its output is stored as the task's
+// result.
 func cliResult(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	id := s.created(t, "t", "--payload", `{"n":1.50}`, "--metadata", `{"m":"é"}`, "--queue", "q", "--max-attempts", "4")
@@ -262,7 +265,8 @@ func cliResult(t *testing.T, bin string) {
 	}
 }
 
-// cliEnvironment: a command inherits the worker's environment, but the database settings and the web UI's token only on request.
+// cliEnvironment checks that a work --exec command inherits the worker's environment, except for the database settings and the web UI's
+// token. The command receives those only if --env names them.
 func cliEnvironment(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	s.env = append(s.env, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")
@@ -280,7 +284,8 @@ func cliEnvironment(t *testing.T, bin string) {
 		t.Errorf("a command that asks gets %s, want %s", got, want)
 	}
 
-	// A follow-up task must not end up in the development server.
+	// If the handler runs pgqueue enqueue without inheriting DATABASE_URL, the enqueue must fail. It must not fall back to the development
+	// server, where the new task would go unnoticed.
 	followUp := "'" + bin + "' enqueue next --queue later"
 	id := s.created(t, "t", "--max-attempts", "1")
 	s.run(t, "", "work", "--drain", "--exec", followUp)
@@ -294,7 +299,8 @@ func cliEnvironment(t *testing.T, bin string) {
 	}
 }
 
-// L31: work listens where --listen-url says, and with --no-listen it does not announce that it waits for notifications.
+// L31: pgqueue work listens for notifications on the database given by --listen-url, and warns if none arrive. With --no-listen, it does
+// not request notifications.
 func cliListenFlags(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	if code := s.start(t, "", "work", "--exec", "true", "--no-listen", "--listen-url", "postgres://").wait(t); code != 2 {

@@ -19,8 +19,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// newDirectClient returns a client for tests whose calls block on the server. It bypasses the pooler, whose few connections they would
-// exhaust.
+// newDirectClient returns a client and a separate pool that both bypass any connection pooler. It is for tests whose calls block on the
+// server, which would otherwise exhaust the pooler's few connections.
 func newDirectClient(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	t.Helper()
 	db := pgtest.New(t)
@@ -79,7 +79,7 @@ func TestA1_Coalesced(t *testing.T) {
 		t.Errorf("%d tasks for %d keys, %d receipts say CREATED", n, keys, created)
 	}
 
-	// The scheduler decides how many calls overlap, so repeat until enough of them have.
+	// Batching depends on how goroutines are scheduled, so repeat until the transactions average at least two tasks each.
 	var tasks, transactions, try int
 	eventually(t, func() bool {
 		try++
@@ -102,8 +102,8 @@ func TestA1_Coalesced(t *testing.T) {
 	checkInvariants(t, pool)
 }
 
-// A16: an enqueue whose key an uncommitted transaction holds waits for it, but the others in its batch do not, because that transaction may
-// be waiting for one of them.
+// A16: if an uncommitted transaction holds an enqueue's active key, only that enqueue waits. The other enqueues in the same batch must
+// proceed, because the transaction's owner may be waiting for one of them before it commits.
 func TestA16_CoalescedWaitAlone(t *testing.T) {
 	t.Parallel()
 	client, pool := newDirectClient(t)
@@ -210,7 +210,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 	}
 }
 
-// A caller whose context ends gets its error immediately, and a batch is cancelled once all its callers have left.
+// Enqueue returns immediately when its context is cancelled. The batch's query is cancelled once the contexts of all its callers are.
 func TestCoalescedContext(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -278,8 +278,8 @@ func (b *batchCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query p
 
 func (*batchCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// Requests with window keys share transactions too. A window that a batch opened identifies the same request sent by itself, and a
-// conflict has the same error in both cases.
+// Concurrent requests with window keys are batched too. If a request that was batched is later repeated on its own, it matches the same
+// task. Reusing a key with a different payload returns the same error with and without batching.
 func TestCoalescedWindowKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

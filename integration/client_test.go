@@ -34,7 +34,7 @@ func jsonOf(v any) string {
 	return string(text)
 }
 
-// A1, A5 through the typed client: the receipt of a duplicate is the stored row.
+// A1, A5: when the typed client enqueues a duplicate, the receipt describes the existing task rather than the new request.
 func TestClientEnqueue(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -91,7 +91,7 @@ func TestClientEnqueueTx(t *testing.T) {
 	h.awaitStatus(t, first.TaskID, pgqueue.Ready)
 }
 
-// Every SQLSTATE of the queue has its error in Go, in both forms: raised by a function, or a value in a receipt.
+// Each of pgqueue's SQLSTATEs maps to a Go error, whether the SQL function raises it or returns it in a receipt.
 func TestClientErrors(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -144,7 +144,8 @@ func TestClientErrors(t *testing.T) {
 	}
 }
 
-// D4: a registered Go type rejects a SQL enqueue without the key, and accepts the client's.
+// D4: after a Go task type with a key is registered, a SQL enqueue without that key is rejected. An enqueue through the Go client still
+// succeeds.
 func TestClientRegister(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -225,7 +226,7 @@ func TestClientNeedsSchema(t *testing.T) {
 	}
 }
 
-// B1 through the typed client: outcomes in input order, later items find what earlier ones created.
+// B1: the client's EnqueueMany returns results in input order, and deduplicates later items against earlier ones in the same call.
 func TestClientEnqueueMany(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

@@ -15,7 +15,7 @@ const (
 	reusingFlow  = `[{"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [1]}]`
 )
 
-// G8, G12: a revived task keeps its place in the graph and its start time.
+// G8, G12: a discarded task that becomes READY again keeps its dependencies and its scheduled start time.
 func TestG12_RetryKeepsDependencies(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -76,7 +76,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 	})
 }
 
-// G5, G9, M3: a group remembers members that retention has deleted.
+// G5, G9, M3: a group still reports the outcomes of its members after their retention period has ended.
 func TestG9_OutcomesOutliveMembers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -181,7 +181,7 @@ func TestG2_EveryJoinCounts(t *testing.T) {
 	})
 }
 
-// G14: a cycle is reported with exactly its tasks, and discarding one of them resolves it.
+// G14: the report of a dependency cycle lists exactly the tasks in the cycle, and discarding one of them breaks the cycle.
 func TestG14_Cycles(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

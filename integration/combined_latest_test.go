@@ -12,7 +12,7 @@ import (
 
 const latestItem = `"task_name": "send", "active_key": "k", "on_duplicate": "LATEST"`
 
-// F7: LATEST keeps the dependencies of the request and of the holder.
+// F7: an enqueue with on_duplicate LATEST drops neither its own dependencies nor those of the task that holds the active key.
 func TestF7_LatestWithDependencies(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -72,7 +72,8 @@ func TestF7_LatestWithDependencies(t *testing.T) {
 	})
 }
 
-// F2, F3, G5: a superseded task blocks nothing and passes its memberships on.
+// F2, F3, G5: a LATEST enqueue creates a follower task if the key's holder is running. If the holder would then become READY again, it is
+// discarded as superseded. It must not block other tasks, and the follower replaces it in its groups.
 func TestF2_Superseded(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

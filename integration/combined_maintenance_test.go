@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G13: an outcome discards only the start of a long chain or a wide fan-out. maintain_all finishes it, and a retry revives all of it.
+// G13: when a task with many direct or indirect dependents fails, the failing call discards only some of them. maintain_all discards the
+// rest, and retrying the failed task makes all of them READY again.
 func TestG13_BoundedCascade(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -30,7 +31,7 @@ func TestG13_BoundedCascade(t *testing.T) {
 				t.Errorf("the outcome discarded %d tasks", n)
 			}
 			checkInvariants(t, e.pool)
-			exec(t, e.pool, "call pgqueue.maintain_all(batch => 200, namespace => '"+e.ns+"')") // one step of the cascade per round
+			exec(t, e.pool, "call pgqueue.maintain_all(batch => 200, namespace => '"+e.ns+"')") // a small batch, so that the discards take several rounds
 			if n := e.countStatus(t, gen.TaskStatusDiscarded); n != dependents {
 				t.Errorf("%d tasks are discarded after maintenance", n)
 			}
@@ -61,7 +62,8 @@ func TestG14_NoMaintenance(t *testing.T) {
 	e.wantDue(t, ids[1])
 }
 
-// G2, G13: the pages that calls on groups read do not grow with the tables, even with plans that were made for nearly empty ones.
+// G2, G13: the number of pages that complete, fail and retry read for groups does not grow with the tables. This holds even if the cached
+// plans were made while the tables were nearly empty.
 func TestG13_PagesDoNotGrow(t *testing.T) {
 	slow.Long(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
@@ -108,7 +110,7 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 	group("medium", 2000)
 	for _, queue := range []string{"medium", "large"} {
 		got := measure(queue)
-		for call, again := range measure(queue) { // autovacuum may have invalidated the plans once
+		for call, again := range measure(queue) { // use the lower of two measurements, because autovacuum can force replanning, which reads extra pages
 			if n := min(got[call], again); n > 3*small[call] {
 				t.Errorf("%s, %s: %d pages, and %d with small tables", queue, call, n, small[call])
 			}
@@ -140,7 +142,7 @@ func TestB5_Limits(t *testing.T) {
 	}
 }
 
-// S11, S14: a shorter period applies to the starts that were counted under a longer one.
+// S11, S14: when a rate limit's period is shortened, the new period also applies to tasks that started before the change.
 func TestS14_ShortenedPeriod(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -9,11 +9,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G9: members join in the order of their items, whatever their ids and their order in "after".
+// G9: a group lists its members in the order of the enqueued items, regardless of their IDs and their order in "after".
 func TestG9_AfterKeepsOrder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	e.create(t, e.active("k")) // the reused member has the lowest id
+	e.create(t, e.active("k")) // the third item reuses this task, so it has the lowest ID
 	ids := e.enqueueItems(t, `[{"task_name": "a"}, {"task_name": "b"}, {"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [3, 2, 1]}]`)
 	var got []uuid.UUID
 	want := ids[:3]
@@ -25,7 +25,8 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 	}
 }
 
-// F7, G12: a retried task whose group is opened again reports the missing seal, not a member that has succeeded since.
+// F7, G12: a task is discarded because its group member was, and is then retried and has its group reopened. Once the member is retried and
+// succeeds, the task's waits_for must name the open group rather than the member.
 func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -42,7 +43,8 @@ func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 	}
 }
 
-// G5: a follower replaces a superseded member even if it finishes and is deleted before maintenance runs.
+// G5: when a LATEST enqueue supersedes a group member, the new task (the follower) replaces it in the group. This holds even if the
+// follower finishes and is deleted before maintenance runs.
 func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -73,7 +75,7 @@ func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 	})
 }
 
-// S3: a task no longer uses a resource key that LATEST has replaced.
+// S3: when a LATEST enqueue replaces a task's resource keys, the task does not occupy a slot of its old key.
 func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -84,7 +86,8 @@ func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
 	e.wantDue(t, e.enqueueItems(t, `[{"task_name": "other", "resource_keys": ["old"]}]`)...)
 }
 
-// S8, S9: a task with several keys loses its precedence when it no longer competes for them.
+// S8, S9: a task that has waited a minute for several resource keys takes precedence over other tasks that need one of them. That
+// precedence ends when the task stops waiting for the keys, for example because it is delayed.
 func TestS9_PrecedenceEndsWithTheWait(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The repairs of migration 006 fix rows as schema 4 left them. Each case writes such rows by hand.
+// The repair scripts of migration 006 fix inconsistent rows that schema version 4 could leave behind. Each case writes such rows directly
+// and then runs the scripts.
 func TestRepairOfSchema4Rows(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it updates all namespaces in one statement")
@@ -65,7 +66,7 @@ func TestRepairOfSchema4Rows(t *testing.T) {
 			set(t, e, ids[3], "status = 'DISCARDED', finished_at = now(), waits_for = 'member "+ids[0].String()+"'")
 			repair(t, e)
 			e.wake(t)
-			e.wantDue(t, ids[1]) // an upgrade revives nothing
+			e.wantDue(t, ids[1]) // ids[3] must stay DISCARDED, although its member has succeeded
 		},
 		"a start dated in the future": func(t *testing.T, e *env) {
 			e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(time.Minute)})

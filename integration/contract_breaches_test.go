@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Each contract rule detects a deliberate breach.
+// TestContractsFindBreaches deliberately violates each schema rule of the contract tests, and checks that the rule's query reports the
+// violation.
 func TestContractsFindBreaches(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// breaches runs a query that names what breaks a rule: no row is what is wanted.
+// breaches runs query, which returns the names of the objects that violate rule, and fails the test if there are any.
 func breaches(t *testing.T, db gen.DB, rule, query string) {
 	t.Helper()
 	rows, err := db.Query(t.Context(), query)
@@ -26,8 +26,8 @@ func breaches(t *testing.T, db gen.DB, rule, query string) {
 	}
 }
 
-// Every function of the schema. public: without a leading underscore, for everybody whom a role lets in. Parameters are what a
-// caller passes.
+// functionsSQL defines the CTE "function", with a row for each function in the schema pgqueue. The column public is true if the name has no
+// leading underscore, which marks the function as part of the API. The column parameters lists the names of the input parameters.
 const functionsSQL = `
 with function as (
 	select p.oid, p.proname::text as name, p.oid::regprocedure::text as signature, p.proname !~ '^_' as public, p.prokind, l.lanname as language,
@@ -39,7 +39,8 @@ with function as (
 )
 `
 
-// The planner profiles of functions/README.md.
+// profilesSQL defines the CTE "profile", which lists the combinations of planner settings that a function may have. See
+// functions/README.md.
 const profilesSQL = `, profile (name, settings) as (values
 	('lookup', '{enable_seqscan=off}'::text[]),
 	('hot', '{enable_seqscan=off,cpu_index_tuple_cost=100,plan_cache_mode=force_generic_plan,jit=off}'),
@@ -49,7 +50,7 @@ const profilesSQL = `, profile (name, settings) as (values
 )
 `
 
-// R1 and the house's rules for functions, read from the catalog.
+// R1 and the project's other rules for function definitions (functionRules) are checked against the system catalogs.
 func TestR1_FunctionContract(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "functions and tables are fitted to the cluster there")
@@ -63,7 +64,8 @@ func TestR1_FunctionContract(t *testing.T) {
 	}
 }
 
-// The rules for bodies, as far as their text shows them. The pinned path shows the rest at run time: what is not qualified is not found.
+// TestR2_BodyContract checks the source text of each function against bodyRules. If these patterns miss a reference to a pgqueue object
+// without its schema, the reference fails at run time, because the functions' search_path does not include pgqueue.
 func TestR2_BodyContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -137,7 +139,8 @@ var functionRules = map[string]string{
 		select signature from function where proleakproof`,
 }
 
-// PostgreSQL caches only 32 compiled patterns, so a rule must not build a different pattern for each pair of rows.
+// bodyRules maps each rule for function bodies to a query that lists its violations. PostgreSQL caches only 32 compiled regular
+// expressions, so a query that builds a different one for each pair of joined rows would be very slow.
 var bodyRules = map[string]string{
 	"tables are named with their schema": functionsSQL + `
 		select format('%s: %s', f.signature, c.relname) from pg_class c,

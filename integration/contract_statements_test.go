@@ -19,7 +19,8 @@ var (
 	functionCalled = regexp.MustCompile(`\bpgqueue\.(\w+)\(`)
 )
 
-// mixedStatements finds statements that read or write a table and also call a function that does, or one that reads the clock.
+// mixedStatements returns the statements in pgqueue's functions that access a table and also call _now, _notify or another function that
+// accesses a table. See TestN2_StatementContract for why that is forbidden.
 func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	t.Helper()
 	rows, err := db.Query(t.Context(), "select p.proname::text as name, p.prosrc as source from pg_proc p where p.pronamespace = 'pgqueue'::regnamespace")
@@ -35,7 +36,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 		select string_agg(c.relname, '|') from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`)
 	table := regexp.MustCompile(`\b(?:from|join|into|update|using)\s+pgqueue\.(?:` + tables + `)\b`)
-	apart := map[string]bool{"_now": true, "_notify": true} // functions that need a statement of their own
+	apart := map[string]bool{"_now": true, "_notify": true} // functions that a statement must not call if it accesses a table
 	for i, f := range functions {
 		functions[i].Source = sqlLiteral.ReplaceAllString(sqlComment.ReplaceAllString(f.Source, ""), "''")
 		apart[f.Name] = apart[f.Name] || table.MatchString(functions[i].Source)
@@ -66,9 +67,9 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	return found
 }
 
-// N2: Citus sends a statement that names a table to the node that has the rows. A function that also names a table cannot run there, and
-// the node has a different clock. So a statement either names tables or calls functions that do. SQL functions cost nothing extra, because
-// the server inlines them.
+// N2: a statement that accesses a table must not also call a function that accesses a table or reads the clock. Citus runs such a statement
+// on the node that stores the rows. On that node, the called function's own table access does not work, and the clock differs from the
+// coordinator's.
 func TestN2_StatementContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

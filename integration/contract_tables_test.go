@@ -2,7 +2,8 @@ package integration_test
 
 import "testing"
 
-// The relations that belong to the whole database and not to a namespace.
+// relationsSQL defines the CTEs "relation" and "index", which list the tables, views and indexes in the schema pgqueue. The column
+// administrative is true for the schema_* relations, whose rows belong to the whole database rather than to a namespace.
 const relationsSQL = `
 with relation as (
 	select c.oid, c.relname::text as name, c.relkind, c.relacl, c.relowner, c.relname ~ '^schema_' as administrative

@@ -21,7 +21,8 @@ func (e *env) crash(t testing.TB) gen.Reaped {
 	return e.reap(t, e.pool)
 }
 
-// L17: a claim prefetches no last attempt, no task with a resource key, and no suspect.
+// L17: prefetching claims tasks before the worker has a free slot for them. It skips a task that is on its last attempt, has a resource
+// key, or was running when a worker crashed (a suspect).
 func TestL17_Prefetch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -48,13 +49,14 @@ func TestL17_Prefetch(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L17: the Go worker declares what it prefetches, and NoPrefetch turns prefetching off.
+// L17: the Go worker sets the prefetch argument of pgqueue.claim, so that tasks on their last attempt are not prefetched. NoPrefetch
+// disables prefetching.
 func TestL17_WorkerPrefetch(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for off, attempts := range map[bool]int{false: 1, true: 10} {
 		h := newClientEnv(t)
-		// A few ordinary tasks make the worker start prefetching.
+		// The first three tasks always have attempts to spare. They make the worker start prefetching.
 		h.exec(t, "select count(pgqueue.enqueue('job', '{}', max_attempts => case when i <= 3 then 10 else $1::integer end)) from generate_series(1, 40) i", attempts)
 		largest := 0
 		client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{
@@ -75,7 +77,7 @@ func TestL17_WorkerPrefetch(t *testing.T) {
 	}
 }
 
-// L18: only the task that kills its worker is lost, wherever it is in the queue, and diagnose names it.
+// L18: if one task crashes every worker that runs it, only that task becomes LOST, wherever it is in the queue. diagnose reports the task.
 func TestL18_PoisonTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -110,7 +112,8 @@ func TestL18_PoisonTask(t *testing.T) {
 	scenarios(t, cases)
 }
 
-// L18: one crash restricts nothing. After a second the limit holds across claims, and delays neither other tasks nor other workers.
+// L18: tasks that were running in one worker crash may run together again. After a second crash, each lease may run only a limited number
+// of them (here one) at a time, even over several claims. The limit delays neither other tasks nor other workers.
 func TestL18_Suspects(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -123,7 +126,7 @@ func TestL18_Suspects(t *testing.T) {
 	first := e.wantStarts(t, e.pool, lease, ids[0], e.add(t, gen.EnqueueParams{}))[0]
 	e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
 	e.wantDue(t, ids[1])
-	// A reported outcome clears the suspicion.
+	// Once the task reports an outcome, here a snooze, the limit stops applying to it.
 	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", first.ID, first.LeaseNumber, e.ns)
 	e.wantStarts(t, e.pool, lease, ids[2], ids[0])
 	checkInvariants(t, e.pool)
@@ -169,7 +172,8 @@ func TestL19_WorkerWakesWhenDue(t *testing.T) {
 	h.awaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
 }
 
-// L20: a claim that was lost, here by a rollback, never shares its number with one on a later timeline.
+// L20: if a failover loses a claim, the new primary, which is on a later WAL timeline, does not issue the same lease number again. The test
+// simulates each failover by rolling back the claims and redefining _timeline.
 func TestL20_LeaseNumbersAcrossTimelines(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -190,7 +194,8 @@ func TestL20_LeaseNumbersAcrossTimelines(t *testing.T) {
 	}
 }
 
-// L18: a task that has reported an outcome no longer counts as a suspect when it runs again under the same lease.
+// L18: a task that was running when its worker crashed is a suspect, and a lease runs only a limited number of suspects concurrently. Once
+// the task reports an outcome, it stops counting toward that limit, even if the same lease claims it again.
 func TestL18_FormerSuspect(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

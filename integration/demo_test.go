@@ -41,7 +41,7 @@ func TestDemoCommand(t *testing.T) {
 		}
 	})
 	t.Run("given database", func(t *testing.T) {
-		slow.Long(t) // the whole file of deliveries
+		slow.Long(t) // this subtest replays all of webhooks.ndjson, without --limit
 		t.Parallel()
 		db := pgtest.New(t)
 		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", "../cmd/pgqueue/demo/webhooks.ndjson")
@@ -58,7 +58,7 @@ func TestDemoCommand(t *testing.T) {
 		if !s.OK || s.Offered != s.Created+s.Reused+s.Conflicts+s.Errors || s.Settled != s.Created || s.Conflicts == 0 || s.Retried == 0 || s.Reaped == 0 {
 			t.Errorf("the summary does not add up: %+v", s)
 		}
-		// Check the demo's rows independently.
+		// Verify the demo's summary against the database.
 		conn := db.Conn(t)
 		if got := value[int](t, conn, "select count(*) from pgqueue.task where namespace like 'demo-%' and status = 'SUCCESSFUL'"); got != s.Created {
 			t.Errorf("the database has %d successful tasks, the demo created %d", got, s.Created)

@@ -197,7 +197,8 @@ func cliDoctorRetention(t *testing.T, bin string) {
 	s.fails(t, 2, "", "must not be negative", "doctor", "--retention", "-1s")
 }
 
-// cliSQLExtension: sql --extension, and with it sql.Extension, writes exactly the extension's files of sql --files.
+// cliSQLExtension checks that pgqueue sql --extension, which calls sql.Extension, writes the same control file and extension scripts as
+// pgqueue sql --files, and nothing else.
 func cliSQLExtension(t *testing.T, bin string) {
 	s, all, extension := cliWithURL(bin, ""), t.TempDir(), t.TempDir()
 	s.run(t, "", "sql", "--files", all)

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The failure rate includes successes that were deleted, and those of the past do not hide an outage.
+// When diagnose computes the failure rate, it counts successful tasks that have already been deleted. It limits how many older successes it
+// counts, so that thousands of them cannot hide a recent outage.
 func TestDiagnose_FailuresBesideDeletedSuccesses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -23,7 +24,7 @@ func TestDiagnose_FailuresBesideDeletedSuccesses(t *testing.T) {
 	const succeed, fail = "complete_many(array_agg(id), array_agg(lease_number)", "fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text)"
 	want := func(words string) {
 		t.Helper()
-		for range 2 { // from count_log, then from the statistics
+		for range 2 { // the deleted tasks are counted in count_log first, and in the table statistic after maintain
 			var got string
 			for _, f := range problems(t, q.pool, gen.DiagnoseParams{Namespace: &q.ns}) {
 				if f.CheckName == "failures" {

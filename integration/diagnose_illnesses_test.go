@@ -17,7 +17,7 @@ type diagnosisCase struct {
 	cause    func(t *testing.T, e *env, clock clock)
 	// also lists other checks that unavoidably report a finding too.
 	also []string
-	// byHand means that no command in the remedy fixes the problem.
+	// byHand means that the remedy suggested by diagnose has no command that fixes the problem, so the test does not run it.
 	byHand bool
 }
 
@@ -71,7 +71,7 @@ var diagnosisCases = map[string]diagnosisCase{
 			lease := e.lease(t, time.Hour)
 			for i := range 50 {
 				r := e.active(fmt.Sprint(i))
-				r.Backoff = ptr(time.Hour) // a failed one counts until it is tried again
+				r.Backoff = ptr(time.Hour) // diagnose counts a READY task as failed only while it waits for its retry
 				if i < 5 {
 					r.MaxAttempts = ptr(1)
 				}
@@ -85,7 +85,7 @@ var diagnosisCases = map[string]diagnosisCase{
 					e.complete(t, e.pool, task)
 				}
 			}
-			// Newer tasks that wait do not hide it.
+			// diagnose samples the 2000 newest tasks. It must find the failures even if none of those has run yet.
 			exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 				select $1::text, pgqueue._new_id(pgqueue._now()), 'send', 'default', 'READY', true, 0, 1, pgqueue._now(), pgqueue._now(), '1'
 				from generate_series(1, 2000)`, e.ns)
@@ -111,7 +111,7 @@ var diagnosisCases = map[string]diagnosisCase{
 			}
 			clock.forward(t, 3*time.Hour)
 		},
-		also: []string{"waiting_tasks"}, // when it goes on
+		also: []string{"waiting_tasks"}, // once resumed, the queue has a due task but no worker
 	},
 	"busy resource key": {
 		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key it's:1 blocks 2 tasks, due for 6 minutes: its capacity is 1, and task ",

@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Server-wide checks run sequentially on a dedicated server.
+// TestDiagnose_Server tests the checks of server-wide state. The cases would affect other tests and each other, so they run sequentially on
+// a dedicated server.
 func TestDiagnose_Server(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -71,7 +72,8 @@ func closeConn(t *testing.T, conn *pgconn.PgConn) {
 	}
 }
 
-// awaitOneFinding waits for a finding, which must be the only one.
+// awaitOneFinding waits until diagnose reports a problem for check, and returns it. It must be the only problem reported, have a remedy,
+// and contain words in its description.
 func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Finding {
 	t.Helper()
 	found := awaitFindings(t, conn, check)
@@ -81,7 +83,8 @@ func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Find
 	return found[0]
 }
 
-// wantRemedyWorks waits for a finding, and then for its remedy to work. It uses new sessions, which see the current settings.
+// wantRemedyWorks waits until diagnose reports a problem for check, runs the suggested remedy, and waits until the problem disappears. Each
+// call uses a new session, so that it sees any changed server settings.
 func wantRemedyWorks(t *testing.T, url, check, words string) {
 	t.Helper()
 	found := awaitOneFinding(t, connectPlain(t, url), check, words)
@@ -91,8 +94,8 @@ func wantRemedyWorks(t *testing.T, url, check, words string) {
 	})
 }
 
-// standbyFeedback imitates a standby with hot_standby_feedback whose query holds a snapshot that is 1.5 million transactions old. The
-// server has not run that many, so it reads the ID as one from before the last wraparound.
+// standbyFeedback imitates a standby that uses hot_standby_feedback and holds a snapshot that is 1.5 million transactions old. The test
+// server has run fewer transactions than that, so the snapshot's xmin wraps around, and is sent with the preceding epoch.
 func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	t.Helper()
 	config, err := pgconn.ParseConfig(url)
@@ -125,7 +128,7 @@ func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	feedback := []byte{'h'}
 	feedback = binary.BigEndian.AppendUint64(feedback, 0)                      // time
 	feedback = binary.BigEndian.AppendUint32(feedback, uint32(next-1_500_000)) // xmin
-	feedback = binary.BigEndian.AppendUint32(feedback, ^uint32(0))             // its epoch: the one before the first
+	feedback = binary.BigEndian.AppendUint32(feedback, ^uint32(0))             // xmin's epoch: -1, because xmin wrapped around
 	feedback = binary.BigEndian.AppendUint64(feedback, 0)                      // no catalog xmin
 	standby.Frontend().Send(&pgproto3.CopyData{Data: feedback})
 	if err := standby.Frontend().Flush(); err != nil {

@@ -42,8 +42,8 @@ func failingStep(ctx context.Context, t *task, step, message string) error {
 	return err
 }
 
-// order uses Step, StepTx, Sleep and both waits for signals. Sleep suspends the task by returning an error. order deliberately treats that
-// error as a failure, as a buggy handler might, and attempts a refund step. The test checks that this step does not run.
+// order exercises Step, StepTx, Sleep and waiting for signals. Sleep suspends the task by returning an error. order deliberately treats
+// that error as a failure, as a buggy handler might, and attempts a refund step. The test checks that this step does not run.
 func order(ctx context.Context, t *task) error {
 	if err := reserve(ctx, t, nil); err != nil {
 		return err
