@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// diagnose finds each problem and no other, and the command in its remedy fixes it.
+// Each case causes one problem. diagnose must report it, and nothing else except the checks listed in also. Unless the case is marked
+// byHand, running the SQL in the finding's remedy must fix the problem.
 func TestDiagnose_Illnesses(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
@@ -55,7 +56,8 @@ func TestDiagnose_Illnesses(t *testing.T) {
 	}
 }
 
-// A worker that declares no queues may or may not serve one. That is no problem, but no all-clear either.
+// If a worker declares no queues, diagnose cannot determine whether it serves a given queue. The finding has severity OK, but its
+// description mentions the uncertainty.
 func TestDiagnose_UndeclaredQueues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -78,7 +80,8 @@ func TestDiagnose_UndeclaredQueues(t *testing.T) {
 	want("OK Every due task")
 }
 
-// problems returns the findings of diagnose that are not OK. Each check that finds nothing must report that exactly once.
+// problems returns the findings of diagnose that are not OK. It also asserts that every check is reported, and that no check is reported
+// both as OK and as a problem.
 func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	t.Helper()
 	findings, err := gen.Diagnose(t.Context(), db, p)
@@ -113,7 +116,8 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	return bad
 }
 
-// awaitFindings polls for a finding, because the server's statistics lag slightly.
+// awaitFindings polls diagnose until the named check reports a problem, and returns all problems found. Polling is needed because the
+// server's statistics lag slightly.
 func awaitFindings(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -130,7 +134,7 @@ func awaitFindings(t *testing.T, db gen.DB, check string) (found []gen.Finding) 
 
 var command = regexp.MustCompile("`((?:select|call|alter|grant|revoke|vacuum|rollback|reindex) [^`]*)`")
 
-// applyRemedy runs the commands of a remedy, except the alternatives for other cases.
+// applyRemedy runs the SQL commands that a finding's remedy quotes in backticks. If the remedy offers alternatives, only the first is run.
 func applyRemedy(t *testing.T, conn *pgx.Conn, remedy string) {
 	t.Helper()
 	remedy, _, _ = strings.Cut(remedy, "`, or ")
@@ -153,7 +157,8 @@ func (e *env) openWorkerLease(t *testing.T, queues, taskNames []string) {
 	}
 }
 
-// blockOnResourceKey blocks n tasks on a resource key by claiming them. One more task starts if the key allows it.
+// blockOnResourceKey enqueues tasks with the resource key, and tries to claim each, until n of them are blocked on the key. If the key has
+// free capacity, the first tasks are claimed and do not count toward n.
 func (e *env) blockOnResourceKey(t *testing.T, n int, key string) {
 	t.Helper()
 	lease := e.lease(t, time.Hour)
@@ -172,7 +177,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	e, clock := newClockEnv(t)
 	for _, k := range roleKinds {
 		name := e.role(t, "granted")
-		if k.kind == "" { // as docs/isolation.md says
+		if k.kind == "" { // This role has no pgqueue grant. It may only call pending_holder, and diagnose must accept that.
 			exec(t, e.pool, "grant usage on schema pgqueue to "+quoted(name))
 			exec(t, e.pool, "grant execute on function pgqueue.pending_holder(text, text, text) to "+quoted(name))
 			continue
@@ -216,7 +221,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	}
 }
 
-// If the owner may not inspect other sessions, diagnose reports that and how to grant it.
+// If the schema's owner lacks the privilege to inspect other sessions, diagnose reports that, with a remedy that grants the privilege.
 func TestDiagnose_OrdinaryOwner(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

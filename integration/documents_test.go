@@ -15,8 +15,10 @@ import (
 
 var updateDocuments = flag.Bool("update", false, "regenerate the tables of docs/isolation.md and docs/roles.md, and the links of docs/guarantees.md and docs/cases.md")
 
-// Every line of docs/guarantees.md and docs/cases.md ends with the test files that name its number, and every number that a test
-// names has a line there. go test ./integration -run Documents -update writes the links.
+// docs/guarantees.md and docs/cases.md list numbered items, and tests cite those numbers. Each item must end with links to the test files
+// that cite it (at most four), and each cited number must have an item. To regenerate the links, run
+//
+//	go test ./integration -run Documents -update
 func TestDocumentsNumbers(t *testing.T) {
 	t.Parallel()
 	named := testsByNumber(t)
@@ -47,7 +49,7 @@ func TestDocumentsNumbers(t *testing.T) {
 	}
 }
 
-// testsByNumber are the test files that name a number, in a test's name or in a comment.
+// testsByNumber maps each guarantee or case number to the test files that cite it, in a test's name or in a comment.
 func testsByNumber(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
@@ -71,7 +73,7 @@ func testsByNumber(t *testing.T) map[string][]string {
 	return files
 }
 
-// docs/isolation.md prints the table that TestIsolation runs.
+// The table in docs/isolation.md must match isolationTable, which TestIsolation verifies.
 func TestDocumentsIsolation(t *testing.T) {
 	t.Parallel()
 	answers := map[[2]string]string{}
@@ -98,7 +100,7 @@ func TestDocumentsIsolation(t *testing.T) {
 	compareOrUpdateTable(t, "../docs/isolation.md", b.String())
 }
 
-// docs/roles.md prints the matrix that TestR1_FunctionsByRole runs.
+// The table in docs/roles.md must match rolesMatrix, which TestR1_FunctionsByRole verifies.
 func TestDocumentsRoles(t *testing.T) {
 	t.Parallel()
 	functions := map[string][]string{}

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// A1: while the holder is pending, an enqueue of its key inserts nothing and returns it.
+// A1: while the holder is pending, an enqueue with the same key inserts nothing and returns the holder.
 func TestA1_PendingHolderAnswers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -27,7 +27,7 @@ func TestA1_PendingHolderAnswers(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A1, Case64: the receipt's ID finds the task immediately, in the same session and after the holder's commit.
+// A1, Case64: a duplicate's receipt has the holder's ID, which get_task can look up immediately. pending_holder returns the same task.
 func TestA1_ReceiptLeadsToTheTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -90,7 +90,7 @@ func TestA9_Scope(t *testing.T) {
 	if len(seen) != 3 {
 		t.Errorf("%d tasks, want 3", len(seen))
 	}
-	// The parts are not simply concatenated: a different split of the same text is a different key.
+	// The task name and key are not simply concatenated: name "ab" with key "c" differs from name "a" with key "bc".
 	left, right := e.active("c"), e.active("bc")
 	left.TaskName, right.TaskName = "ab", "a"
 	e.create(t, left)
@@ -98,7 +98,7 @@ func TestA9_Scope(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A17, Case08: the same key twice in one transaction.
+// A17, Case08: if a transaction enqueues the same key twice, the second call returns the first task as REUSED.
 func TestA17_TwiceInOneTransaction(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -118,7 +118,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 	}
 }
 
-// A20: a plain enqueue takes no key. It coexists with a holder of the same payload, and is neither deduplicated nor removed.
+// A20: a plain enqueue without a key is never deduplicated. Its task coexists with a unique task that has the same payload.
 func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -150,7 +150,7 @@ func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A1 for plain enqueue with a key given: it passes the same gate. B3 for the four functions.
+// A1, B3: given an active key, enqueue and try_enqueue deduplicate just as enqueue_unique and try_enqueue_unique do.
 func TestA1_EveryFunctionPassesTheGate(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -168,7 +168,7 @@ func TestA1_EveryFunctionPassesTheGate(t *testing.T) {
 	wantReused(t, tried, holder, gen.DuplicateMatchActive)
 }
 
-// Case09: a duplicate is a value and leaves the caller's transaction whole.
+// Case09: a duplicate is reported in the receipt and not as an error, so it does not abort the caller's transaction.
 func TestCase09_DuplicateInsideABusinessTransaction(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

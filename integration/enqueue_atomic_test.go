@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// A10: uniqueness is the lock table's primary key.
+// A10: the primary keys of unique_lock and unique_window enforce uniqueness.
 func TestA10_PrimaryKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -26,7 +26,8 @@ func TestA10_PrimaryKey(t *testing.T) {
 	}
 }
 
-// A10: lock row, window row and task row are written in one transaction: both commit or neither, whatever ends it.
+// A10: an enqueue writes its rows in unique_lock, unique_window and task atomically. None of them remains after an error, a rollback or a
+// disconnect.
 func TestA10_BothCommitOrNeither(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -40,10 +41,10 @@ func TestA10_BothCommitOrNeither(t *testing.T) {
 	refused.TaskName = "refused"
 	for _, level := range levels {
 		conn := e.session(t, level)
-		// The task's row cannot be written.
+		// The trigger makes the insert into pgqueue.task fail.
 		_, err := gen.EnqueueUnique(t.Context(), conn, refused)
 		wantError(t, err, "PT001")
-		// The transaction ends, or its session does.
+		// One enqueue is rolled back, and another's session disconnects before it commits.
 		exec(t, conn, "begin")
 		wantCreated(t, enqueue(t, conn, both))
 		exec(t, conn, "rollback")
@@ -78,8 +79,8 @@ func waitGone(t *testing.T, e *env, pid uint32) {
 	}
 }
 
-// Case05, A1, A10: many sessions enqueue one key concurrently. One gets CREATED, and all others REUSED with its ID. At the stricter levels
-// they may lose a race instead, and a retry then finds the task.
+// Case05, A1, A10: many sessions enqueue one key concurrently. One gets CREATED, and all others get REUSED with the same task ID. Above
+// READ COMMITTED, a session may get a serialization failure instead, and its retry then returns REUSED.
 func TestCase05_ManyRacersOneKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// A13, Case10: a duplicate enqueue in a long transaction blocks no operation on the holder, at any level. The other sessions fail if they
-// cannot lock immediately.
+// A13, Case10: a duplicate enqueue in an open transaction blocks no operation on the holder, at any isolation level. The worker's session
+// has a lock_timeout of 1 ms, so any blocking fails the test.
 func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -69,7 +69,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 	}
 }
 
-// A13 in reverse: a transaction that writes the holder without finishing it does not block a duplicate.
+// A13: a duplicate enqueue does not wait for an uncommitted transaction that has updated the holder.
 func TestA13_WriterOfTheHolderDoesNotHoldOffDuplicates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -107,11 +107,12 @@ var settledHolder = []string{
 
 const askK = "select (r).disposition, (r).task_id = '" + oldHolder + "' from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
 
-// race40001 is the error at the stricter levels where READ COMMITTED would read again.
+// race40001 is the expected SQLSTATE, by isolation level, of an enqueue that waits for a transaction that then commits a change to the
+// key's holder. Above READ COMMITTED, the enqueue's snapshot cannot see the change, so the enqueue fails.
 var race40001 = map[interleave.Isolation]string{interleave.RepeatableRead: "40001", interleave.Serializable: "40001"}
 
-// A14, A18: an operator returns a finished holder to READY, by pgqueue.retry or a direct update, while an enqueue takes over the key. In
-// both commit orders, the second transaction acts on what the first committed.
+// A14, A18: an operator returns a settled holder to READY, with pgqueue.retry or a direct UPDATE, while an enqueue tries to acquire its key
+// for a new task. Whichever starts second waits for the other. The key goes to the first one if it commits, and otherwise to the second.
 func TestA14_RetryRacesTakeover(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -128,7 +129,7 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 					if kept != want {
 						t.Errorf("the old holder has the key: %v, want %v", kept, want)
 					}
-					if name == "retry" { // a direct update leaves the key on the old row
+					if name == "retry" { // A direct UPDATE skips the key bookkeeping of pgqueue.retry, so it can violate the invariants.
 						checkInvariants(t, s.Conn)
 					}
 				}
@@ -176,7 +177,8 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 	}
 }
 
-// A13, A14: an enqueue that finds that a retry was faster gets a duplicate like any other: it leaves no lock on the holder's row.
+// A13, A14: an enqueue waits for a concurrent retry of the settled holder, and then returns REUSED. Like any other duplicate, it must keep
+// no lock on the holder's row.
 func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -199,7 +201,8 @@ func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 	e.create(t, e.active("k"))
 }
 
-// A14: a LOST holder's late outcome also races with the takeover. It waits for it, and then changes only its own row.
+// A14: a worker completes a LOST task while an uncommitted enqueue is transferring that task's key to a new task. The completion waits for
+// the enqueue, and then updates the old task. The new task keeps the key.
 func TestA14_LateOutcomeRacesTakeover(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -54,7 +54,8 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 	}
 }
 
-// P1: a payload over the configured size is rejected, with both sizes in the message. The size is that of the canonical text.
+// P1: a payload over the size limit is rejected, and the message gives both its size and the limit. The size is the length in bytes of the
+// jsonb value converted to text.
 func TestP1_Size(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -65,13 +66,13 @@ func TestP1_Size(t *testing.T) {
 	text := func(bytes int) string { return `"` + strings.Repeat("a", bytes-2) + `"` }
 	for name, test := range map[string]struct {
 		task, payload string
-		size, limit   int // 0: fits
+		size, limit   int // the sizes in the error message; a limit of 0 means that the payload is accepted
 	}{
 		"1 MiB":                     {"send", text(1 << 20), 0, 0},
 		"1 MiB and a byte":          {"send", text(1<<20 + 1), 1<<20 + 1, 1 << 20},
 		"3 MiB":                     {"send", text(3 << 20), 3 << 20, 1 << 20},
 		"1 MiB of two byte letters": {"send", `"` + strings.Repeat("é", 1<<19) + `"`, 1<<20 + 2, 1 << 20},
-		// Few bytes on the wire and in storage, but 131,073 digits each once they are written out.
+		// 1e131071 is small in the request and in storage, but has 131,072 digits when jsonb is converted to text.
 		"numbers that grow": {"send", "[" + strings.Repeat("1e131071,", 8) + "1]", 8*131072 + 8*2 + 3, 1 << 20},
 		"numbers that fit":  {"send", "[" + strings.Repeat("1e131071,", 7) + "1]", 0, 0},
 		"small":             {"small", text(100), 0, 0},
@@ -104,8 +105,8 @@ func TestP1_Size(t *testing.T) {
 	}
 }
 
-// P1: 71 kB of numbers that expand to more than a gigabyte are rejected before they are expanded. PostgreSQL would otherwise fail with a
-// different error.
+// P1: a 71 kB payload of numbers such as 1e131000 would take about a gigabyte as text. It must be rejected before it is converted to text,
+// because the conversion would fail with a different error.
 func TestP1_NumbersWrittenOut(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -143,7 +144,8 @@ func TestP1_NumbersWrittenOut(t *testing.T) {
 	}
 }
 
-// P1: a zero can have 16,383 decimals. Only the message shows that the value was rejected before the server wrote it out.
+// P1: a zero can be large as text too: 0e-16383 has 16,383 decimal places. The test checks the error message, because only the message
+// shows that the value was rejected before it was converted to text.
 func TestP1_ZerosWrittenOut(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

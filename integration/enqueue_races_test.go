@@ -21,19 +21,19 @@ import (
 type traffic struct {
 	e       *env
 	keys    int
-	calls   int // minimum per producer; all continue until some keys have been freed and taken again
+	calls   int // the minimum number of enqueues per producer; producers then continue until raced returns true
 	request func(key int) request
 
 	mu      sync.Mutex
-	created map[uuid.UUID]int // task to key
+	created map[uuid.UUID]int // maps the ID of each created task to the number of its key
 	reused  map[uuid.UUID]int
 	races   int
 	asked   int
 	over    atomic.Bool // the producers are done
 }
 
-// A1, A10, A11, A18, Case04: 16 producers use 10 keys while workers claim, complete and fail. Every call returns exactly one row with an
-// ID, no two pending tasks share a key, and the counts match.
+// A1, A10, A11, A18, Case04: 16 producers enqueue 10 keys while workers claim, complete and fail the tasks. Every successful call returns a
+// task ID, and no two pending tasks share a key. The number of stored tasks equals the number of CREATED receipts.
 func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -48,7 +48,7 @@ func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 				tr := &traffic{e: e, keys: 10, calls: 40, created: map[uuid.UUID]int{}, reused: map[uuid.UUID]int{}}
 				tr.request = func(key int) request { return e.active(fmt.Sprint(key)) }
 				if kind != "active" {
-					// Windows that end while the race runs.
+					// The windows are short, so that they expire during the test.
 					tr.request = func(key int) request {
 						r := e.window(fmt.Sprint(key), orOnCitus(3*time.Millisecond, time.Second))
 						r.ActiveKey = ptr(fmt.Sprint(key))
@@ -101,7 +101,7 @@ func (tr *traffic) run(t *testing.T, level string) {
 	}
 }
 
-// raced reports whether the run had both takeovers and duplicates.
+// raced reports whether the run has created more than one task for some key, and has also returned at least one REUSED receipt.
 func (tr *traffic) raced() bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -129,10 +129,10 @@ func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
 	}
 }
 
-// isRace matches the race error, and the plain serialization failure that SERIALIZABLE raises at commit.
+// isRace reports whether err is a serialization failure, raised either by the enqueue or, at SERIALIZABLE, by the commit.
 func isRace(err error) bool {
 	state, ok := err.(interface{ SQLState() string })
-	// Citus may notice it only at the commit.
+	// Citus may detect the conflict only at commit, and then reports it with its own message.
 	return ok && (state.SQLState() == "40001" || strings.Contains(err.Error(), "could not commit transaction for shard"))
 }
 
@@ -169,13 +169,13 @@ func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 	}
 }
 
-// A14, A18, L7: operators retry settled tasks while producers take their keys over and workers finish them.
+// A14, A18, L7: operators retry and discard random tasks while producers enqueue the same keys. The invariants must still hold afterwards.
 func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const keys = 4
-	for i := range keys { // something to retry, even if the operators finish before the first producer starts
+	for i := range keys { // Create settled tasks first, so that the operators have tasks to retry even if they run before the producers.
 		id := e.create(t, e.active(fmt.Sprint(i)))
 		e.leaveStale(t, func() { e.discard(t, e.pool, id) })
 	}
@@ -195,7 +195,8 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 		conn := e.session(t, readCommitted)
 		all.Go(func() {
 			for range 60 {
-				// Pick any task. One in the wrong state raises PQ009, and a pending one is ended.
+				// Pick a random task. Discard it if it is READY, and retry it otherwise. Ignore PQ009 (invalid state), which is raised if
+				// another session has changed the task in the meantime.
 				if _, err := conn.Exec(t.Context(), `do $$
 					declare v_id uuid; v_status pgqueue.task_status;
 					begin

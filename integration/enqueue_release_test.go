@@ -12,8 +12,8 @@ import (
 
 var settled = []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded}
 
-// A2, Case18, Case11: a task holds its key continuously while it is waiting, scheduled, running, snoozed, in backoff, handed back or
-// retried. A duplicate does not change the holder.
+// A2, Case18, Case11: a task holds its key for as long as it is pending: due, delayed, running, snoozed, in backoff, released by its worker
+// or manually retried. A duplicate enqueue does not modify the task.
 func TestA2_HeldWhilePending(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -75,8 +75,8 @@ func TestA2_HeldForYears(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
 }
 
-// A3, A11: the key is free as soon as the holder's row is finished or deleted. The test updates the status directly, so only the next
-// enqueue can notice it.
+// A3, A11: the key is free as soon as its holder is settled or deleted. The "by hand" case updates the status directly, which leaves the
+// key's row in unique_lock. The next enqueue must then detect that the holder is settled.
 func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -108,8 +108,8 @@ func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 	}
 }
 
-// A3, A15, Case20: a LOST row frees the key although its execution may still run. Two executions of one key then overlap, and
-// the old one's late outcome goes onto its own row only.
+// A3, A15, Case20: a LOST task frees its key although its handler may still be running, so handlers for two tasks with the same key can
+// overlap. A late outcome of the old task changes only that task, and the new task keeps the key.
 func TestA3_A15_LostExecutionStillRuns(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -130,7 +130,8 @@ func TestA3_A15_LostExecutionStillRuns(t *testing.T) {
 	e.create(t, e.active("k"))
 }
 
-// A4, Case21: a dead worker's task holds its key until the lease expires and the reaper takes it.
+// A4, Case21: a dead worker's task holds its key until the lease expires and the task is reclaimed. If the task then becomes READY, it
+// keeps the key. If it becomes LOST, the key is free.
 func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -154,7 +155,7 @@ func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 		}
 		held(gen.TaskStatusRunning)
 		clock.forward(t, 2*time.Second)
-		held(gen.TaskStatusRunning) // expired, not yet reaped
+		held(gen.TaskStatusRunning) // the lease has expired, but the task has not been reclaimed yet
 		reaped := e.reap(t, e.pool)
 		if want := (gen.Reaped{Requeued: int64(2 - attempt), Lost: int64(attempt - 1)}); reaped != want {
 			t.Fatalf("attempt %d: reaped %s, want %s", attempt, show(reaped), show(want))
@@ -167,7 +168,7 @@ func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// Case21, Case22: maintenance in a loop never frees the key of a task whose worker renews, however long it runs.
+// Case21, Case22: as long as a worker renews its lease, maintenance never frees the key of its running task.
 func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -193,7 +194,8 @@ func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
 }
 
-// A11: release_stale is only cleanup. It removes exactly the keys that no pending task holds, and no result depends on it.
+// A11: release_stale deletes exactly those unique_lock rows whose task is settled or deleted. It only saves space: enqueues return the same
+// results without it.
 func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -211,7 +213,8 @@ func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A11, L7: at the stricter levels release_stale has an old snapshot, and must not free the key of a task that has been retried since.
+// A11, L7: above READ COMMITTED, the snapshot of release_stale can show a task as settled although it has since been retried. The call must
+// fail with 40001 rather than free that task's key.
 func TestA11_ReleaseStaleWithAnOldSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -230,8 +233,8 @@ func TestA11_ReleaseStaleWithAnOldSnapshot(t *testing.T) {
 	}
 }
 
-// A12: the lock row's task id is bare: no foreign key anywhere in the schema, pruning does not touch a key's row, and a dangling
-// id reads as settled.
+// A12: the schema has no foreign keys, so deleting a task leaves its row in unique_lock. An enqueue treats the missing task as settled and
+// acquires the key.
 func TestA12_NoForeignKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -251,7 +254,8 @@ func TestA12_NoForeignKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A19, Case13: release is by (key, task id): nothing that happens to an old holder frees a key that moved on.
+// A19, Case13: a key is released only if its row still has the releasing task's ID. So once a newer task holds the key, no operation on the
+// former holder frees it.
 func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -267,7 +271,8 @@ func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 		},
 		"discarded":      func(t *testing.T, e *env, old uuid.UUID, _ gen.ClaimedTask) { e.discard(t, e.pool, old) },
 		"late successes": lateBatch,
-		// Case19: an operator's retry runs beside the newer holder, names it, and ends without freeing its key.
+		// Case19: a manual retry of the former holder succeeds, and its result identifies the newer holder. When the retried task finishes,
+		// the newer holder keeps the key.
 		"retried and done": func(t *testing.T, e *env, old uuid.UUID, _ gen.ClaimedTask) {
 			newer := e.keyHolder(t)
 			retried := e.retry(t, e.pool, old)

@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// A6, Case50, Case55: a suppressed duplicate sends no notification, takes no id from a sequence, burns no transaction id,
-// writes no row version (not even one that is rolled back), and leaves no line in the server's log.
+// A6, Case50, Case55: a duplicate enqueue sends no notification, consumes no sequence value or transaction ID, writes no row version (not
+// even one that is rolled back), and adds no line to the server's log.
 func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -32,7 +32,7 @@ func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 	for _, r := range requests {
 		e.create(t, r)
 	}
-	// Register a waiting worker, so that a created task does notify.
+	// Mark the queue as having a waiting worker. Otherwise no enqueue would send a notification, not even one that creates a task.
 	exec(t, e.pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, 'default', now() + interval '1 hour')`, e.ns)
 	listener := e.session(t, readCommitted)
 	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
@@ -67,7 +67,8 @@ func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 		t.Errorf("the schema has %d sequences", n)
 	}
 
-	// Notifications come in the order of commits: had a duplicate sent one, it would come before this task's.
+	// Notifications arrive in commit order, so one sent by a duplicate would arrive before the sentinel. The new task then shows that an
+	// enqueue that creates a task does notify.
 	fresh := e.active("fresh")
 	fresh.Queue = ptr("default")
 	exec(t, producer, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.ns)
@@ -81,8 +82,8 @@ func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 	checkLogIsSilent(t, producer)
 }
 
-// checkLogIsSilent checks that the server log has no line from this session except one deliberate error, which proves that logging works. A
-// server given by URL may have no log that SQL can read.
+// checkLogIsSilent checks that the server log has no line from this session except one deliberate error, which proves that logging works.
+// The check is skipped if the tests use an external server (pgqueuetest.ServerEnv) that has no log file readable from SQL.
 func checkLogIsSilent(t *testing.T, session *pgx.Conn) {
 	t.Helper()
 	if value[string](t, session, "select coalesce(pg_current_logfile(), '')") == "" {

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// twoProducers is the same enqueue in two sessions; a's is in a transaction with a savepoint before it.
+// twoProducers returns a spec in which sessions a and b enqueue the same key. Session a does so in a transaction, after setting a
+// savepoint.
 func twoProducers(setup ...string) interleave.Spec {
 	ask := "select (r).disposition, (r).duplicate_match, (r).task_id is not null from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
 	return interleave.Spec{
@@ -67,9 +68,9 @@ var (
 		{Step: "a rolls back to savepoint", Unblocks: []string{"b enqueues"}},
 		{Step: "a goes on"},
 	}}
-	// At the stricter levels, a writes in a subtransaction that the enqueue opens. In PostgreSQL, waiting for a row of a finished
-	// subtransaction means waiting for the whole transaction. SERIALIZABLE also remembers what a has read, and lets only one of the two
-	// continue.
+	// Above READ COMMITTED, session a's enqueue writes its rows in a subtransaction. That subtransaction has ended when session b starts to
+	// wait, so PostgreSQL makes b wait for a's top-level transaction. Rolling back to the savepoint therefore does not unblock b.
+	// At SERIALIZABLE, a's reads still count as conflicts after that rollback, so b fails with 40001 once a commits.
 	lateRollbackToSavepoint = interleave.Order{Name: "rollback to savepoint, freed at the end", Steps: []interleave.At{
 		{Step: "a enqueues", Rows: created},
 		{Step: "b enqueues", Blocks: true, Rows: created, ErrorAt: map[interleave.Isolation]string{interleave.Serializable: "40001"}},
@@ -78,14 +79,16 @@ var (
 	}}
 )
 
-// A16, Case01, Case08, Case44: a duplicate of an uncommitted enqueue waits for that transaction. Commit: REUSED (the race
-// at the stricter levels, Case02); rollback, also to a savepoint: CREATED.
+// A16, Case01, Case08, Case44: a duplicate of an uncommitted enqueue waits for that transaction. If the transaction commits, the duplicate
+// returns REUSED, or fails with 40001 above READ COMMITTED (Case02). If it rolls back, entirely or to a savepoint, the duplicate returns
+// CREATED.
 func TestA16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	t.Parallel()
 	runWaits(t)
 }
 
-// runWaits runs the orders with a at READ COMMITTED and b at every level, then with both at the stricter levels.
+// runWaits runs the interleavings of twoProducers twice. First, session a uses READ COMMITTED and session b uses each isolation level. Then
+// both use REPEATABLE READ, and both use SERIALIZABLE.
 func runWaits(t *testing.T, setup ...string) {
 	t.Run("a at read committed", func(t *testing.T) {
 		t.Parallel()
@@ -103,7 +106,8 @@ func runWaits(t *testing.T, setup ...string) {
 	})
 }
 
-// A18, Case12: the same orders over a settled holder and over one that is gone: two enqueuers that take over one key.
+// A18, Case12: two enqueues compete for a key whose previous holder is settled or deleted. The results are the same as for a key that was
+// never used.
 func TestA18_TwoTakeovers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -118,8 +122,8 @@ func TestA18_TwoTakeovers(t *testing.T) {
 	}
 }
 
-// A16, Case07: lock_timeout limits the wait. The result is the race error, which includes the database's own, and nothing is written. With
-// wait => false the error is immediate.
+// A16, Case07: lock_timeout limits how long an enqueue waits for a key. On timeout, the enqueue writes nothing and fails with 40001, and
+// the message includes PostgreSQL's lock timeout message. With wait => false, it fails with 40001 immediately.
 func TestA16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
@@ -156,7 +160,8 @@ func TestA16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, limited, "commit")
 
-				// Only wait => false limits this wait, and the caller's own lock_timeout stays unchanged.
+				// This session has no lock_timeout at first, so only wait => false prevents the wait. That option must not change a
+				// lock_timeout that the caller sets.
 				atOnce := e.session(t, level)
 				r.Wait = ptr(false)
 				_, err = gen.EnqueueUnique(t.Context(), atOnce, r)
@@ -184,7 +189,8 @@ func TestA16_BoundedWaits(t *testing.T) {
 	}
 }
 
-// A16, Case07: a wait that ends by statement_timeout or by the client's cancel is that error, and writes nothing.
+// A16, Case07: if statement_timeout or a cancel request interrupts the wait for a key, the enqueue fails with 57014 (query_canceled) and
+// writes nothing.
 func TestA16_CancelledWait(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -204,7 +210,8 @@ func TestA16_CancelledWait(t *testing.T) {
 	}
 }
 
-// A16, Case07: a prepared transaction that has the key holds it like an open one, without a session.
+// A16, Case07: a duplicate waits for an enqueue in a prepared transaction as it does for one in an open transaction, even after the
+// preparing session has disconnected.
 func TestA16_PreparedTransaction(t *testing.T) {
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
@@ -233,8 +240,9 @@ func TestA16_PreparedTransaction(t *testing.T) {
 	}
 }
 
-// A10, A16: while an enqueue waits for its key, a task with that key is created and finishes. Neither the new task nor its ID may be older
-// than that finish, so that the history shows no overlap.
+// A10, A16: while an enqueue waits for its key, the transaction that holds the key completes its task. The waiting enqueue then creates a
+// new task. Neither its created_at nor the timestamp in its ID may precede the first task's finished_at, or the two would appear to have
+// held the key at the same time.
 func TestA16_CreatedAfterTheWait(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -295,7 +303,8 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	}
 }
 
-// A16: a table lock is not reported as a held key. Waiting for it ends with the plain lock_timeout error, whatever the wait argument is.
+// A16: an enqueue that times out waiting for a table lock fails with 55P03 (lock_not_available), whatever its wait argument is. It must not
+// fail with 40001, which would mean that another transaction holds the key.
 func TestA16_TableLock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -320,7 +329,7 @@ func TestA16_TableLock(t *testing.T) {
 	}
 }
 
-// both is a request with both keys.
+// both returns a request with the given active key and window key.
 func (e *env) both(active, window string) request {
 	r := e.window(window, time.Hour)
 	r.ActiveKey = &active

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// function is a public function or procedure.
+// function describes a public function or procedure of the pgqueue schema, as read from the system catalogs.
 type function struct {
 	Name, Comment, Result string
 	Procedure             bool
@@ -69,10 +69,10 @@ func rows[T any](t *testing.T, conn *pgx.Conn, query string) []T {
 	return collected
 }
 
-// folderOf is the folder of functions/ that a function lives in.
+// folderOf returns the subdirectory of functions/ that contains a function. It determines the function's section in docs/sql.md.
 func folderOf(t *testing.T, function string) string {
 	t.Helper()
-	// These are filed by what they call, but readers look for them by subject.
+	// These two are documented with their subject, where readers expect them, although their files are in other directories.
 	if subject, found := map[string]string{"open_group": "group", "wake_step": "scope"}[function]; found {
 		return subject
 	}
@@ -87,7 +87,7 @@ func folderOf(t *testing.T, function string) string {
 
 type folder struct{ name, subject string }
 
-// folders are those of functions/ and what they are about, as its README tells.
+// folders returns the subdirectories of functions/ and their subjects, from the table in functions/README.md.
 func folders(t *testing.T) (found []folder) {
 	t.Helper()
 	for line := range strings.Lines(read(t, "functions/README.md")) {

@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// fixedValues makes the output of examples deterministic, with a frozen clock that example.later advances, and sequential IDs.
+// fixedValues is SQL that makes the output of examples deterministic. It makes IDs sequential and freezes the clock. An example can advance
+// the clock by setting example.later to an interval.
 const fixedValues = `
 create sequence public.example_id;
 create or replace function pgqueue._new_id(p_time timestamptz) returns uuid language sql volatile as $$
@@ -33,12 +34,14 @@ const exampleBegins = "-- example\n"
 
 var (
 	psqlVariable = regexp.MustCompile(`\B:'?([a-z]\w*)'?`)
-	// noise matches psql output that a page does not need: trailing spaces, long rules and the input position of an error.
+	// noise matches the psql output that is omitted from the page: trailing spaces, the file and line prefix of an error, and the excess
+	// dashes of a long RECORD header.
 	noise   = regexp.MustCompile(`(?m) +$|^psql:[^ ]+:\d+: |^(-\[ RECORD .{60})-*$`)
 	refusal = regexp.MustCompile(`-- .*\b[A-Z0-9]{5}\b`)
 )
 
-// examples runs them in one database and, until one ends with an error, in one session.
+// examples runs the SQL examples in docs/sql/. They share one database and one psql session. psql exits on an error, so the example after
+// an error starts a new session.
 type examples struct {
 	site *site
 	sql  *terminal
@@ -53,8 +56,8 @@ func newExamples(t *testing.T) *examples {
 	return e
 }
 
-// run returns an example with its output. Its transaction is rolled back, so it leaves nothing behind, not even roles. A procedure commits
-// by itself, so it gets its own database.
+// run executes the example text for f, and returns the example and its output as Markdown. The example runs in a transaction that is rolled
+// back, so it leaves nothing behind, not even roles. A procedure commits, so its example runs in a separate database instead.
 func (e *examples) run(t *testing.T, f function, text string) string {
 	t.Helper()
 	begin, end := "begin;\n", "\nrollback;\n"

@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "write docs/sql.md anew")
 
-// root is the top of the repository, seen from here.
+// root is the path of the repository's root, relative to this package.
 const root = "../.."
 
 func TestMain(m *testing.M) {

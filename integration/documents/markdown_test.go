@@ -16,17 +16,18 @@ import (
 	"github.com/yuin/goldmark/text"
 )
 
-// document is what the tests read of a Markdown page.
+// document holds the code blocks, links and heading anchors of a Markdown page.
 type document struct {
-	path    string // from the top of the repository
+	path    string // relative to the repository's root
 	blocks  []block
 	links   []link
 	anchors map[string]bool
 }
 
-// block is a fenced block. Its info string is a language, and sometimes a mark with a reason: "sh no-run: needs a cloud account".
+// block is a fenced code block. The text after the opening fence gives its language, optionally followed by a mark (such as markNotRun) and
+// a reason: "sh no-run: needs a cloud account".
 type block struct {
-	line                         int // of the first line of its text
+	line                         int // the page's line number at which text starts
 	language, mark, reason, text string
 }
 
@@ -40,7 +41,7 @@ func readDocument(t *testing.T, path string) document {
 	source := []byte(read(t, path))
 	d := document{path: path, anchors: map[string]bool{}}
 	lineOf := func(at int) int { return 1 + bytes.Count(source[:at], []byte("\n")) }
-	line := 1 // of the block that is being walked, for its links
+	line := 1 // the first line of the current Markdown block, used to locate its links
 	err := ast.Walk(goldmark.DefaultParser().Parse(text.NewReader(source)), func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering {
 			return ast.WalkContinue, nil
@@ -82,7 +83,8 @@ func readDocument(t *testing.T, path string) document {
 	return d
 }
 
-// firstText locates an inline node, which has no position of its own, by its first text.
+// firstText returns the text node at the start of n, if any. An inline node such as a link has no source position, so callers use that of
+// its text.
 func firstText(n ast.Node) (*ast.Text, bool) {
 	for child := n.FirstChild(); child != nil; child = child.FirstChild() {
 		if words, found := child.(*ast.Text); found {
@@ -92,7 +94,7 @@ func firstText(n ast.Node) (*ast.Text, bool) {
 	return nil, false
 }
 
-// anchor is the name that GitHub gives a heading.
+// anchor returns the URL fragment that GitHub generates for a heading.
 func anchor(heading string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -105,7 +107,7 @@ func anchor(heading string) string {
 	}, strings.TrimSpace(heading))
 }
 
-// markdownFiles are all pages of the repository.
+// markdownFiles returns the paths of the repository's Markdown files, relative to its root.
 func markdownFiles(t *testing.T) (paths []string) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	// mostNotRun limits the blocks that are marked no-run, across all pages.
+	// mostNotRun is the maximum number of blocks that may be marked no-run, across all pages.
 	mostNotRun = 5
 
-	markNotRun     = "no-run"     // ```sh no-run: why no test can run it
-	markCI         = "ci"         // ```sh ci: what it needs besides Go and PostgreSQL. Runs where documentsEnv is set, see .ci/docs
-	markBackground = "background" // ```sh background: runs until the next such block, or the end of the page
+	markNotRun     = "no-run"     // "```sh no-run: REASON" is never run.
+	markCI         = "ci"         // "```sh ci: REASON" needs more than Go and PostgreSQL. It runs only if documentsEnv is set, as in .ci/docs.
+	markBackground = "background" // "```sh background" keeps running until the next background block or the end of the page.
 
 	documentsEnv = "PGQUEUE_TEST_DOCUMENTS"
 
-	// emptyDatabase begins a page, or a part of it, that installs the schema itself.
+	// emptyDatabase is a marker for pages that install the schema themselves. The blocks after it run in a new database without the schema.
 	emptyDatabase = "<!-- in an empty database -->"
 
-	// beforehand begins an HTML comment with hidden setup SQL.
+	// beforehand begins an HTML comment that contains setup SQL. The test runs that SQL, but the rendered page does not show it.
 	beforehand = "<!-- beforehand\n"
 )
 
@@ -59,7 +59,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// runnable reports whether a page is for users or contributors. The examples of docs/sql.md run when it is generated.
+// runnable reports whether TestPages runs the blocks of the page at path. It excludes docs/sql.md, whose examples TestDocumentsSQL runs.
 func runnable(path string) bool {
 	folder := filepath.ToSlash(filepath.Dir(path))
 	return folder == "." && path != "CHANGELOG.md" || folder == "docs" && path != "docs/sql.md" || folder == "examples" || strings.HasPrefix(folder, "examples/")
@@ -101,7 +101,8 @@ func (d document) run(t *testing.T) {
 	}
 }
 
-// commands reports whether a block is run. One that runs all tests would recurse, so CI stages cover it instead.
+// commands reports whether b is runnable: a shell script, SQL or a complete Go program. A block that contains "go test ./..." is excluded,
+// because it would run this test recursively. CI runs those tests separately.
 func (b block) commands() bool {
 	if strings.Contains(b.text, "go test ./...") {
 		return false
@@ -116,7 +117,7 @@ func (b block) buildsGo() bool {
 	return b.commands() && (b.language == "go" || goCommand.MatchString(b.text))
 }
 
-// matches compares an output with the page's expected output, in which … matches anything.
+// matches reports whether printed matches picture, the output shown on the page. In picture, … matches any text.
 func matches(picture, printed string) bool {
 	tidy := func(text string) string {
 		return strings.TrimSpace(regexp.MustCompile(`(?m)[ \t]+$`).ReplaceAllString(text, ""))
@@ -125,7 +126,7 @@ func matches(picture, printed string) bool {
 	return regexp.MustCompile("^" + pattern + "$").MatchString(tidy(printed))
 }
 
-// reader goes through a page with a shell and psql, each opened when it is first needed.
+// reader simulates a user who runs the blocks of a page in a shell and in psql. Both are started when the first block runs.
 type reader struct {
 	page       string
 	site       *site
@@ -159,10 +160,11 @@ func (r *reader) do(t *testing.T, b block) string {
 	return printed
 }
 
-// ownDatabase matches the line where a reader sets the database, which the test has already done.
+// ownDatabase matches a page's command that sets DATABASE_URL. The command is skipped, so that the page uses the test's database.
 var ownDatabase = regexp.MustCompile(`(?m)^export DATABASE_URL=.*$`)
 
-// inBackground starts a command and continues once it has printed something. The command ends with the shell, or when the next one starts.
+// inBackground is a shell script that starts the command %s in the background and waits for its first output. The command is killed when
+// the shell exits or the next background command starts.
 const inBackground = `stop() { [ -z "$background" ] || { kill -- "-$background" && wait "$background"; } 2>/dev/null || true; }
 trap stop EXIT
 stop
@@ -176,6 +178,6 @@ until [ -s "$log" ] || ! kill -0 $background 2>/dev/null; do sleep 0.05; done
 cat "$log"
 ` + stillThere
 
-// stillThere fails if the background command has exited.
+// stillThere is a shell command that fails if the command started by inBackground has exited.
 const stillThere = `[ -z "$background" ] || kill -0 "$background" 2>/dev/null || { echo "the command in the background has ended"; exit 1; }
 `

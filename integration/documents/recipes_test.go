@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestRecipesShowTheCodeThatRuns: each Go block of docs/recipes.md is a whole file of examples/recipes, from the end of its imports.
-// TestPages runs that program.
+// TestRecipesShowTheCodeThatRuns checks that each Go block of docs/recipes.md equals the code after the imports in a file of
+// examples/recipes. TestPages runs the program in that directory.
 func TestRecipesShowTheCodeThatRuns(t *testing.T) {
 	t.Parallel()
 	paths, err := filepath.Glob(filepath.Join(root, "examples/recipes/*.go"))

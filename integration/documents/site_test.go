@@ -19,11 +19,12 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// site is a reader's environment: a database in DATABASE_URL, psql, pgqueue in PATH, and a directory with this repository's files.
+// site is the environment in which a page's commands run. DATABASE_URL names a test database, psql and pgqueue are in PATH, and the working
+// directory has this repository's files.
 type site struct {
 	dir  string
 	env  []string
-	psql string // the program
+	psql string // the name or path of the psql executable
 }
 
 func newSite(t *testing.T, db *pgtest.DB) *site {
@@ -47,7 +48,8 @@ func newSite(t *testing.T, db *pgtest.DB) *site {
 	return s
 }
 
-// scratch is a folder for all pages, with links to what is in the repository and the command in bin.
+// scratch returns the temporary working directory that all pages share. It contains symlinks to the repository's top-level entries, and the
+// pgqueue executable in bin/.
 func scratch(t *testing.T) string {
 	t.Helper()
 	dir, err := scratchOnce()
@@ -63,7 +65,7 @@ var scratchOnce = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	scratchDir = dir
-	if err := os.Chmod(dir, 0o711); err != nil { // for the account of a development server
+	if err := os.Chmod(dir, 0o711); err != nil { // a development server may run as another OS user, who needs access
 		return "", err
 	}
 	top, err := filepath.Abs(root)
@@ -90,7 +92,7 @@ var scratchOnce = sync.OnceValues(func() (string, error) {
 	return dir, nil
 })
 
-// scratchDir is what removeScratch has to remove.
+// scratchDir is the directory that scratchOnce created, or "" if it has not run.
 var scratchDir string
 
 func removeScratch() error { return os.RemoveAll(scratchDir) }
@@ -108,7 +110,7 @@ func libpq(t *testing.T, databaseURL string) []string {
 	}
 }
 
-// program stores a Go program of a page, and returns the command that runs it.
+// program writes the Go program in b to a new directory, and returns the shell command that runs it.
 func (s *site) program(t *testing.T, b block) string {
 	t.Helper()
 	dir, err := os.MkdirTemp(s.dir, "program-")
@@ -123,10 +125,11 @@ func (s *site) program(t *testing.T, b block) string {
 
 var newRole = regexp.MustCompile(`(?i)\bcreate (?:role|user) (\w+)`)
 
-// tidy drops the roles that a block creates once the page is done, because roles are server-wide.
+// tidy registers a test cleanup that drops each role created by the block's text. Roles are server-wide, so they would outlive the test's
+// database.
 func (s *site) tidy(t *testing.T, text string) {
 	for _, m := range newRole.FindAllStringSubmatch(text, -1) {
-		if m[1] == "mapping" { // create user mapping makes no role
+		if m[1] == "mapping" { // CREATE USER MAPPING does not create a role
 			continue
 		}
 		t.Cleanup(func() {

@@ -92,7 +92,7 @@ func (f function) section(types []rowType) string {
 		about, explained := cutNames(line, f.Arguments)
 		for _, argument := range explained {
 			meaning, more := argument.meaning, ""
-			if argument.names == "namespace" { // it takes one sentence, and what follows is about the whole
+			if argument.names == "namespace" { // Only the first sentence after "namespace:" describes the argument. The rest describes the function.
 				meaning, more, _ = strings.Cut(meaning, ". ")
 			}
 			if strings.TrimSuffix(meaning, ".") != "default 'default'" {
@@ -161,7 +161,7 @@ func (r rowType) section() string {
 var (
 	// errorsLabel begins the part of a comment that lists the SQLSTATEs.
 	errorsLabel = regexp.MustCompile(`(?:^|\. )(?:Errors|Refusals)(?:, [^:]*)?: `)
-	// neverNull is a line for gen/generate.
+	// neverNull matches the "Never null:" line of a SQL comment. That line is input for gen/generate, and is omitted from the page.
 	neverNull = regexp.MustCompile(`\n?Never null: .*`)
 )
 
@@ -171,14 +171,15 @@ func cutErrors(line string) (rest, failures string) {
 		return line, ""
 	}
 	if at[0] > 0 {
-		at[0]++ // the full stop
+		at[0]++ // keep the period that ends the previous sentence
 	}
 	return line[:at[0]], line[at[1]:]
 }
 
 type explained struct{ names, meaning string }
 
-// cutNames parses "About it. name: what it is. other, third: what they are."
+// cutNames splits a line of a SQL comment into its general description and the explanations of the given names. For example, "Adds a task.
+// a: the queue. b, c: the limits." yields "Adds a task.", one explanation for "a" and one for "b, c".
 func cutNames(line string, names []string) (about string, found []explained) {
 	if len(names) == 0 {
 		return line, nil

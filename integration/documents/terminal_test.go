@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// blockTimeout ends a page whose command hangs. It is long because some commands compile programs first.
+// blockTimeout is how long one block may run before the test fails. It is long because some commands compile programs first.
 const blockTimeout = 10 * time.Minute
 
 // prompt is what a terminal prints when a block is done.
@@ -29,7 +29,7 @@ type terminal struct {
 	cmd    *exec.Cmd
 	input  io.WriteCloser
 	output *os.File
-	enter  string // runs the file %s
+	enter  string // the format of the command that runs a script; %s is the script's path
 	dir    string
 }
 
@@ -38,7 +38,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 	ctx, cancel := context.WithCancel(context.Background())
 	term := &terminal{cmd: exec.CommandContext(ctx, program, args...), enter: enter, dir: t.TempDir()}
 	term.cmd.Env, term.cmd.Dir = s.env, s.dir
-	// A command that does not end must not outlive its shell.
+	// Start a new process group, so that Cancel also kills any commands that the shell has left running.
 	term.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	term.cmd.Cancel = func() error { return syscall.Kill(-term.cmd.Process.Pid, syscall.SIGKILL) }
 	reading, writing, err := os.Pipe()
@@ -76,7 +76,7 @@ func (s *site) sql(t *testing.T, args ...string) *terminal {
 	return s.open(t, `\i '%s'`, s.psql, append([]string{"-X", "-v", "ON_ERROR_STOP=1"}, args...)...)
 }
 
-// run returns a block's output, and an error if it fails.
+// run executes b in the terminal and returns its output. It returns an error if the block fails or times out.
 func (term *terminal) run(page string, b block) (string, error) {
 	// Pad with empty lines, so that line numbers in errors match the page.
 	file := filepath.Join(term.dir, filepath.Base(page))
