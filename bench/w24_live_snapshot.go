@@ -19,7 +19,8 @@ const (
 	liveWarmUp    = 5 * time.Second
 )
 
-// W24: live traffic at a fixed rate, first without an old snapshot and then with one.
+// W24: tasks are enqueued at a fixed rate while a worker runs them. After a baseline period, another session holds a snapshot open, which
+// keeps vacuum from removing dead rows.
 func workload24() workload {
 	return workload{"W24", "live traffic with an old snapshot", func(e *env) []group {
 		if e.long.length == 0 {
@@ -104,16 +105,17 @@ func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, lengt
 	return s, nil
 }
 
-// liveFigures are the figures that W24 reports. The target for each is to stay within limit times its value before the snapshot was taken.
+// liveFigures lists the metrics that W24 reports. A metric meets its target if its worst value with the snapshot is at most limit times its
+// value before the snapshot.
 var liveFigures = []struct {
 	name  string
 	of    func(point) float64
 	limit float64
 }{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
 
-// extremes returns three values of one figure in a W24 sample: before the snapshot, in the last interval with the snapshot, and the highest
-// in any interval with the snapshot. The parameter of extracts the figure from a point. worst is NaN if any interval with the snapshot has
-// a NaN.
+// extremes returns three values of one metric in a W24 sample: the value before the snapshot, the value in the last interval, and the
+// highest value in any interval with the snapshot. If the metric is NaN in any interval with the snapshot, worst is NaN.
+// The function passed as "of" extracts the metric from a point of the sample's timeline.
 func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
 	values := make([]float64, len(s.Timeline))
 	for n, p := range s.Timeline {

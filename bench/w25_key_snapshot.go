@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// keyBacklog is the number of tasks loaded per second of the run. The backlog does not run out: one key cannot start tasks this fast,
-// because each start waits for two commits, the previous task's outcome and the claim.
+// keyBacklog is how many tasks W25 preloads for each second that it will run. Tasks that share the resource key cannot start at this rate,
+// so the backlog never runs out. Each start must wait for two commits: that of the previous task's outcome, and that of the claim.
 const keyBacklog = 1500
 
 // W25: the throughput of a backlog whose tasks share one resource key of capacity 1, with and without an old snapshot in another session.
@@ -25,8 +25,8 @@ func workload25() workload {
 	}}
 }
 
-// drainKey runs workers on the backlog of one resource key, and measures the rate of the whole run and of each quarter of it. With
-// snapshot, another session holds a snapshot throughout.
+// drainKey runs workers on the backlog of one resource key, and measures the rate of the whole run and of each quarter of it. If snapshot
+// is true, another session holds a snapshot throughout.
 func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error) {
 	tasks := int(keyBacklog*e.keyLength.Seconds()) + 1
 	i, pool, q, err := e.prepareOneKey(ctx, "capacity => 1", tasks+1)

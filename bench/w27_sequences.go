@@ -21,7 +21,8 @@ const (
 // W27: how much sequences slow down their own tasks, and tasks outside any sequence.
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
-		// e.snapshot is used only as a task count that is large enough for both variants to include archiving, which starts after a second.
+		// e.snapshot is the task count of W8; no snapshot is held here. Archiving starts only after a second, and with this many tasks both
+		// variants run long enough to include its cost.
 		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshot), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
 			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshot, mark: 1000}))
@@ -85,7 +86,8 @@ func fillSequence(ctx context.Context, i *instance, tasks int) error {
 	return q.load(ctx, tasks, false)
 }
 
-// fillHeldSequence enqueues the given number of tasks in one sequence, behind one further task that it claims and leaves RUNNING.
+// fillHeldSequence enqueues tasks+1 tasks in one sequence. It claims the first and leaves it RUNNING, so that the others stay blocked. If
+// tasks is 0, it does nothing.
 func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	if tasks == 0 {
 		return nil

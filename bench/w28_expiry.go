@@ -16,8 +16,8 @@ import (
 // arrivalInterval is the time between the tasks that W28 enqueues behind the expired ones.
 const arrivalInterval = 20 * time.Millisecond
 
-// liveTask's payload is the time of its enqueue. The expired tasks have the same type, but their payload has no Sent field, which is how
-// the handler recognizes them.
+// liveTask is the task type of W28. An unexpired task has its enqueue time in the payload's Sent field. The expired tasks have no Sent
+// field, which is how the handler recognizes them.
 var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
 
 // W28: workers start on a queue whose whole backlog has expired, while new tasks arrive behind that backlog.

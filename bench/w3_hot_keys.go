@@ -13,12 +13,14 @@ import (
 const (
 	hotKeys = 1000
 	zipf    = 1.1
-	// hotHold is how long each handler takes. At a concurrency of 100, the worker then finishes at most 1,000 tasks per second. A key can
-	// create a new task only when its previous task has finished, so all systems create about the same number of tasks.
+	// hotHold is how long each handler takes. It limits a worker with a concurrency of 100 to 1,000 tasks per second, whichever system is
+	// measured. An enqueue creates a task only if the previous task with its key has finished, so this common limit makes all systems
+	// create about the same number of tasks.
 	hotHold = 100 * time.Millisecond
 )
 
-// W3: hot keys with a skewed distribution, enqueued while a worker finishes their tasks.
+// W3: producers enqueue tasks with active keys while a worker runs them. The keys follow a Zipf distribution, so a few "hot" keys get most
+// of the enqueues.
 func workload3() workload {
 	return workload{"W3", "hot keys with a worker", func(e *env) []group {
 		var groups []group
@@ -66,14 +68,16 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if err != nil {
 		return s, err
 	}
-	if err := i.vacuum(ctx); err != nil { // analyze while the warm-up tasks are there: statistics of empty tables are unrealistic
+	// Vacuum and analyze while the tables still contain the warm-up tasks, because planner statistics from empty tables are unrealistic.
+	if err := i.vacuum(ctx); err != nil {
 		return s, w.killWithError(err)
 	}
 	f := calls(q)
 	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
 		return s, w.killWithError(err)
 	}
-	if _, err := w.await(eventMark, 1); err != nil { // wait for the first task: the worker's startup can outlast the measurement
+	// Wait until the worker has started its first task. Otherwise the measurement could end while the worker is still starting up.
+	if _, err := w.await(eventMark, 1); err != nil {
 		return s, err
 	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)
@@ -104,8 +108,9 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.cleanUp(ctx, false)
 }
 
-// checkHandled fails unless the task counts in the database match made and handled, the numbers of tasks that were created and run after
-// the worker's warm-up. It also fails if the worker ran only the single task that withWorker enqueues to see that it has started.
+// checkHandled returns an error unless the task counts in the database agree with made and handled. These are the numbers of tasks created
+// and run, respectively, after the worker's warm-up.
+// It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect its startup.
 func checkHandled(ctx context.Context, q queue, name string, made, handled int) error {
 	found, err := q.count(ctx)
 	if err != nil {

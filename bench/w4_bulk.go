@@ -8,8 +8,8 @@ import (
 
 const (
 	bulk      = 1000
-	bulkHeld  = 20_000    // pending tasks that duplicates are taken from
-	bulkFirst = 1_000_000 // the number of the first new key
+	bulkHeld  = 20_000    // how many pending tasks prepareBulk creates; duplicate requests reuse their keys
+	bulkFirst = 1_000_000 // new keys are numbered from here, above the keys that prepareBulk uses
 
 	newBatches = "1,000 new keys a call, "
 )
@@ -59,8 +59,8 @@ func prepareBulk(ctx context.Context, q queue) (int, error) {
 	return total, err
 }
 
-// bulkCall returns a call that enqueues one batch, in which held is the number of duplicates of pending tasks. The duplicates come first
-// and in ascending order, because systems that lock existing rows would otherwise deadlock.
+// bulkCall returns a call that enqueues one batch. The first held requests of the batch duplicate pending tasks, and the rest have new
+// keys. The duplicates are in ascending key order, so that concurrent batches cannot deadlock in systems that lock the existing rows.
 func bulkCall(q queue, held int) call {
 	var next atomic.Int64
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {

@@ -30,8 +30,8 @@ func workload6() workload {
 				return e.latency(ctx, s, func(took time.Duration) time.Duration { return 20*time.Millisecond - took })
 			}})
 		}
-		// Commit latency varies more between rounds than between pgqueue and River, so this variant alternates between the two task by
-		// task.
+		// Commit latency drifts between rounds by more than pgqueue and River differ. This variant therefore alternates between the two
+		// systems after every task, so that the drift affects both equally.
 		paired := variant{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) {
 			random := rand.New(rand.NewPCG(6, uint64(round)))
 			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())
@@ -90,7 +90,7 @@ func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.D
 	return s, err
 }
 
-// idleWorker is a running worker on empty tables, with a producer.
+// idleWorker holds a worker that was started on empty tables, and the producer that enqueues tasks for it.
 type idleWorker struct {
 	instance  *instance
 	producer  queue

@@ -19,7 +19,8 @@ func workload7() workload {
 
 const baselineSuffix = ", alone"
 
-// longSystems returns the systems that W7 and W8 compare. If the run has a time budget, it omits gue, which is slow and which W5 measures.
+// longSystems returns the systems that W7 and W8 compare. If the run has a time budget, it omits the gue library, which would take too
+// long. W5 still measures gue.
 func (e *env) longSystems() []system {
 	if e.budget > 0 {
 		return e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileTunedSystem(), bareSystem()})

@@ -19,7 +19,7 @@ type workCell struct {
 	system system
 	label  string // selects the database; see env.instance
 	tasks  int    // how many tasks to measure
-	mark   int    // tasks per measurement window
+	mark   int    // the worker's rate is also reported for each consecutive block of this many tasks
 	// backlog, if set, is the size of a longer queue, of which the worker runs only a part. The remaining tasks are kept for the next
 	// round. If no task is pending, env.work first loads this many, half of them not yet due.
 	backlog int
@@ -62,8 +62,8 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	// With other tasks in the tables, polling cannot detect quickly enough when the measured ones have finished. The duration is then taken
-	// from the handlers' start times.
+	// untilFinished polls until no task at all is pending. If the tables also hold other tasks, that poll may be slow or never succeed. In
+	// that case, the duration is computed from the handlers' start times instead.
 	byHandlers := c.backlog > 0 || c.keep
 	if !byHandlers {
 		if err := untilFinished(ctx, q); err != nil {

@@ -24,7 +24,7 @@ type workerSpec struct {
 	Warm        int           `json:"warm"`         // how many tasks to run as a warm-up, before the process reports that it is ready
 	Mark        int           `json:"mark"`         // report the start of the first task, and of every Mark-th, as a mark event
 	Hold        time.Duration `json:"hold"`         // how long a handler takes
-	SampleEvery int           `json:"sample_every"` // if set, report the start of tasks whose number is a multiple of this
+	SampleEvery int           `json:"sample_every"` // if not 0, send a sample event at the start of each task whose payload number is a multiple of this
 	Retention   time.Duration `json:"retention"`
 	Length      time.Duration `json:"length"` // planned duration of the measurement, if known; extends the process's timeout
 }
@@ -32,11 +32,11 @@ type workerSpec struct {
 // event is a message from the worker process, sent as one line of JSON.
 type event struct {
 	Event   string        `json:"event"`            // ready, mark, sample, end
-	Number  int           `json:"number,omitempty"` // the sampled task's number
+	Number  int           `json:"number,omitempty"` // in a sample event, the number in the task's payload
 	Tasks   int           `json:"tasks,omitempty"`
 	At      int64         `json:"at,omitempty"` // Unix time in nanoseconds
 	CPU     time.Duration `json:"cpu,omitempty"`
-	NodeCPU time.Duration `json:"node_cpu,omitempty"` // CPU time of a Node child; includes its startup, which distorts short runs
+	NodeCPU time.Duration `json:"node_cpu,omitempty"` // CPU time of the Node.js subprocess, if any; includes its startup, which distorts short runs
 	Memory  int64         `json:"memory,omitempty"`
 	Peak    int64         `json:"peak,omitempty"`
 }

@@ -41,7 +41,8 @@ func startWorker(ctx context.Context, spec workerSpec) (*workerProcess, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, spec.Length+cellTimeout)
 	w := &workerProcess{cmd: exec.CommandContext(ctx, self), cancel: cancel}
-	w.cmd.Env = append(os.Environ(), workerEnv+"="+string(text)) // as an argument, a password in the URL would be visible in ps
+	// Pass the spec in the environment. Its URL may contain a password, which ps would show if the spec were a command-line argument.
+	w.cmd.Env = append(os.Environ(), workerEnv+"="+string(text))
 	w.cmd.Stderr = &w.stderr
 	var inErr, outErr error
 	var out io.Reader
@@ -92,7 +93,7 @@ func (w *workerProcess) killWithError(err error) error {
 	return errors.Join(err, killErr, waitErr, errors.New(w.stderr.String()))
 }
 
-// begin tells the worker process, which waits after its warm-up, to start running tasks.
+// begin signals the worker process to start running tasks. The process waits for this signal after its warm-up.
 func (w *workerProcess) begin() error {
 	_, err := io.WriteString(w.in, "go\n")
 	return err
@@ -106,7 +107,7 @@ func (w *workerProcess) end() (event, error) {
 	return w.wait()
 }
 
-// wait reads events until the worker has ended, and returns the last.
+// wait waits for the worker process to exit, and returns its final event.
 func (w *workerProcess) wait() (event, error) {
 	last, err := w.await(eventEnd, 0)
 	if err != nil {
@@ -122,8 +123,8 @@ func (w *workerProcess) wait() (event, error) {
 	return last, nil
 }
 
-// between returns the time from the start of the first task to the start of the nth, where n is the parameter tasks. It fails unless the
-// worker has reported both starts in mark events.
+// between returns the time from the start of task 1 to the start of task number tasks, counting in the order in which they started. It
+// returns an error unless the worker has reported both starts in mark events.
 func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	var first, last int64
 	for _, m := range w.marks {

@@ -33,9 +33,10 @@ func workloads() []workload {
 	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29()}
 }
 
-// run measures the selected groups of a workload, and returns them with their samples. The order of the variants rotates with each round (A
-// B C, B C A, C A B), so that drift on the machine affects them all equally. If budget is not 0, each group gets an equal share of the
-// remaining time, and starts a further round only if that should finish within the share.
+// run measures the selected groups of a workload, and returns them with their samples.
+// The order of the variants rotates with each round (ABC, BCA, CAB), so that drift in the machine's speed affects them all equally.
+// If budget is not 0, each group gets an equal share of the remaining time. After its first round, a group starts another only if the
+// duration of the previous round suggests that it will finish within that share.
 func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]group, error) {
 	groups := e.filter(w.groups(e))
 	end := time.Now().Add(budget)

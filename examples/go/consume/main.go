@@ -1,4 +1,4 @@
-// Command consume writes invoices until SIGINT or SIGTERM, or with --drain until none is due.
+// Command consume runs a worker that writes invoices. It stops on SIGINT or SIGTERM. With --drain, it also stops when no task is due.
 //
 // Usage: consume [--drain], with DATABASE_URL in the environment.
 package main
@@ -37,8 +37,8 @@ func main() {
 		Concurrency: int(pool.Config().MaxConns), ExitWhenEmpty: *drain,
 	})
 	pgqueue.Handle(worker, invoice.Write, func(ctx context.Context, task *pgqueue.Task[invoice.Args]) error {
-		// Write the invoice and complete the task in one transaction. If this worker has lost the task, CompleteTx fails and the invoice is
-		// rolled back.
+		// Write the invoice and complete the task in one transaction. If this worker no longer owns the task, for example because its lease
+		// expired, CompleteTx fails and the invoice is rolled back.
 		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 			log.Printf("invoice of order %d", task.Args.OrderID)
 			_, err := tx.Exec(ctx, "insert into shop_invoice select $1, count(*) + 1 from shop_invoice on conflict (order_id) do nothing", task.Args.OrderID)

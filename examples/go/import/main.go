@@ -1,5 +1,5 @@
-// Command import places the orders in a CSV file, with one task for every 1,000 lines. When all of these tasks have succeeded, a final task
-// adds up the orders that they placed.
+// Command import inserts the orders listed in a CSV file, using one task for every 1,000 lines. When all of these tasks have succeeded, a
+// final task adds up how many orders they inserted.
 //
 // Usage: import FILE, with DATABASE_URL in the environment. The file's first column holds the order IDs.
 package main

@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Args is the payload, which programs in other languages write and read too.
+// Args is the payload of a Write task. The examples in other languages use the same JSON format.
 type Args struct {
 	OrderID int64 `json:"order_id"`
 }

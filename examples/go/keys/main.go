@@ -1,5 +1,5 @@
-// Command keys prints the unique key that the database derives for each test vector in a file. The examples in the other languages print
-// the same keys.
+// Command keys reads test vectors from a file. For each, it prints the deduplication key that the database derives from the vector's task
+// and payload. The examples in the other languages print the same keys.
 //
 // Usage: keys integration/testdata/unique_key_vectors.json, with DATABASE_URL in the environment.
 package main

@@ -26,7 +26,8 @@ var (
 	packItem     = pgqueue.Define("pack_item", pgqueue.TaskOptions[string]{Queue: "orders"})
 )
 
-// write runs a statement, with the order's ID as $1, in a transactional step. It takes effect once, even if the handler runs again.
+// write executes statement, with the order's ID as $1, in the same transaction that records the named step as done. The statement therefore
+// takes effect only once, even if the handler runs again.
 func write(ctx context.Context, task *pgqueue.Task[order], step, statement string) error {
 	_, err := pgqueue.StepTx(ctx, task, step, func(ctx context.Context, tx pgx.Tx) (int64, error) {
 		tag, err := tx.Exec(ctx, statement, task.Args.ID)
@@ -44,7 +45,7 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	}
 	paid, err := pgqueue.AwaitSignal[bool](ctx, task, "paid", 24*time.Hour)
 	if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {
-		return err // this is also how the task starts waiting
+		return err // If the signal has not arrived yet, AwaitSignal returns a special error. Returning that error suspends the task.
 	}
 	if !paid {
 		return write(ctx, task, "release", "update shop_reservation set state = 'released' where order_id = $1")
@@ -66,15 +67,15 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	return write(ctx, task, "ship", "update shop_reservation set state = 'shipped' where order_id = $1")
 }
 
-// refund handles the failure task of an order. It runs when fulfill has ended without success, even if the worker that ran fulfill was
-// killed.
+// refund is the handler of refundOrder. The database enqueues that task when a fulfillOrder task ends without success (see OnFailure
+// above), so refund runs even if the worker that ran fulfill was killed.
 func refund(ctx context.Context, task *pgqueue.Task[order]) error {
 	failure, err := task.Failure(ctx)
 	if err != nil {
 		return err
 	}
 	if failure.Saved("ship") || failure.Saved("release") {
-		return nil // the order was already shipped or released, so there is nothing to undo
+		return nil // the order was shipped or its reservation was released, so there is nothing to undo
 	}
 	// The idempotency key identifies the charge even if its result was lost in a crash. If the order was never charged, the payment
 	// provider does not know the key and ignores the refund.

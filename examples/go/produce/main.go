@@ -28,7 +28,8 @@ func placeOrder(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client,
 			if _, err := tx.Exec(ctx, "insert into shop_order (id) values ($1) on conflict do nothing", orderID); err != nil {
 				return err
 			}
-			// A rejected enqueue leaves the transaction usable, so the order could still be committed. Here the error rolls it back.
+			// If pgqueue rejects the enqueue, the transaction is not aborted, so the order could still be committed without its invoice
+			// task. Returning the error makes BeginFunc roll the order back.
 			receipt, err = invoice.Write.EnqueueTx(ctx, client, tx, invoice.Args{OrderID: orderID}, pgqueue.WithWindowKey(requestID, 24*time.Hour))
 			return err
 		})

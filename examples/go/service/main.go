@@ -32,7 +32,8 @@ func main() {
 	pgqueue.Handle(worker, sendReminder, remind)
 	http.HandleFunc("POST /orders", s.placeOrder)
 	http.Handle("GET /healthz", worker.HealthHandler())
-	http.Handle("/queue/", http.StripPrefix("/queue", pgqueueui.New(client, pgqueueui.Options{}))) // add your authentication
+	// In production, wrap the web UI's handler in your own authentication middleware.
+	http.Handle("/queue/", http.StripPrefix("/queue", pgqueueui.New(client, pgqueueui.Options{})))
 	go func() { check(http.ListenAndServe(cmp.Or(os.Getenv("ADDRESS"), "127.0.0.1:8080"), nil)) }()
 	check(worker.Run(ctx))
 }
