@@ -22,7 +22,8 @@ import (
 
 type jobBatch = pgqueue.Batch[job]
 
-// newBatchHandlerEnv is a worker with one slot and a batch handler, which records the tasks of each call.
+// batchHandlerEnv is a worker with one slot and a batch handler. Its calls field records the job numbers that each call of the handler
+// received.
 type batchHandlerEnv struct {
 	*pgqueue.Worker
 
@@ -93,7 +94,7 @@ func hasJob(b *jobBatch, n int) bool { return slices.Contains(b.Args(), job{n}) 
 
 func sized(size int) batchSetup { return batchSetup{BatchConfig: pgqueue.BatchConfig{Size: size}} }
 
-// Y1, Y2, Y3: sizes, waits and outcomes.
+// Y1, Y2, Y3: a batch respects the configured size and wait time, and each of its tasks gets its own outcome.
 func TestY3_BatchOutcomes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -176,7 +177,7 @@ func TestY3_BatchOutcomes(t *testing.T) {
 	})
 }
 
-// Y4, Y5: what one task does to its batch costs the others no attempt.
+// Y4, Y5: when one task interrupts its batch by a panic, crash, cancellation or timeout, the other tasks do not use up an attempt.
 func TestY4_Y5_BatchIsolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -204,8 +205,9 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
 					e.crash(t)
-					// This worker is still alive. A failure would be accepted for a LOST task unless the worker has noticed the loss of its
-					// lease first. A snooze is always rejected, so nothing is written, as in a real crash.
+					// In a real crash the worker would record no outcome, but this worker is still alive. If the handler returned an error,
+					// the worker might report it before noticing that its lease has expired, and the database accepts a late failure of a
+					// LOST task. The handler snoozes instead, because the database always rejects a late snooze.
 					return pgqueue.Snooze(time.Hour)
 				}
 				return nil

@@ -25,7 +25,7 @@ func aroundHandlers(f func(context.Context, *pgqueue.Task[json.RawMessage], pgqu
 	}}}
 }
 
-// Y6, Y7: batches with middleware and other handlers.
+// Y6, Y7: middleware sees each task of a batch separately, and a batch handler shares the worker's slots with the other handlers.
 func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -66,7 +66,7 @@ func (e *env) cancelInBulk(t testing.TB, db gen.DB, bulk, task uuid.UUID) {
 	exec(t, db, "select pgqueue.cancel($1::uuid, $2::text)", task.String(), e.ns)
 }
 
-// inNamespace completes a call such as pause_queue('a') with the namespace.
+// inNamespace returns a SELECT statement that runs call, such as "pause_queue('a')", with e's namespace as an additional argument.
 func (e *env) inNamespace(call string) string {
 	return "select pgqueue." + strings.Replace(strings.TrimSuffix(call, ")")+", namespace => '"+e.ns+"')", "(, ", "(", 1)
 }

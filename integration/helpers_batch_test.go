@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// batchItem is a request as an item of enqueue_many. Unique corresponds to calling enqueue_unique instead of enqueue.
+// batchItem is a request that marshals to a JSON item for enqueue_many. If Unique is set, the item behaves like a call of enqueue_unique
+// instead of enqueue.
 type batchItem struct {
 	request
 
@@ -75,7 +76,7 @@ func (e *env) batch(all any, options ...batchOption) gen.EnqueueManyParams {
 	return p
 }
 
-// enqueueMany enqueues a batch, and requires one outcome per item, in order.
+// enqueueMany enqueues a batch and checks that it gets one receipt per item, in order.
 func (e *env) enqueueMany(t testing.TB, db gen.DB, all []batchItem, options ...batchOption) []gen.Receipt {
 	t.Helper()
 	receipts, err := gen.EnqueueMany(t.Context(), db, e.batch(all, options...))
@@ -93,7 +94,7 @@ func (e *env) enqueueMany(t testing.TB, db gen.DB, all []batchItem, options ...b
 	return receipts
 }
 
-// actives is one item for each key.
+// actives returns one item for each key, with that key as its active key.
 func (e *env) actives(keys ...string) []batchItem {
 	all := make([]batchItem, len(keys))
 	for i, key := range keys {
@@ -102,7 +103,7 @@ func (e *env) actives(keys ...string) []batchItem {
 	return all
 }
 
-// keysInOrder returns n keys of task "send", sorted by hash, which is the order in which batches lock them.
+// keysInOrder returns n keys for the task type "send". They are sorted by hash, which is the order in which enqueue_many locks them.
 func keysInOrder(t testing.TB, db gen.DB, n int) []string {
 	t.Helper()
 	return value[[]string](t, db, `select array_agg(k order by pgqueue._lock_key('send', k)) from generate_series(1, $1::integer) g,

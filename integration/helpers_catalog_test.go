@@ -13,7 +13,8 @@ import (
 //go:embed testdata/catalog.sql
 var catalogSQL string
 
-// catalog lists every installed object and property, one per line, under names that are the same in every database.
+// catalog describes every object in the pgqueue schema as sorted text. The text uses names instead of OIDs, so the catalogs of two
+// databases can be compared.
 func catalog(t testing.TB, db gen.DB) string {
 	t.Helper()
 	exec(t, db, "set search_path = ''")

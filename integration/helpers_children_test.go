@@ -32,7 +32,8 @@ func (p *parentEnv) sibling() *parentEnv {
 	return &parentEnv{stepEnv: s}
 }
 
-// childItems returns an item for each argument, which holds further members of its JSON object.
+// childItems returns a JSON array with one child task per argument, in the queues "a", "b" and so on. Each argument holds extra JSON
+// members for its item, such as `"priority": 1`, or is empty.
 func childItems(members ...string) string {
 	items := make([]string, len(members))
 	for i, more := range members {
@@ -47,7 +48,8 @@ func (p *parentEnv) trySpawn(db gen.DB, members ...string) ([]gen.Receipt, error
 	})
 }
 
-// spawn returns the dispositions.
+// spawn calls spawn_children and stores the children's IDs in p.children. It returns the dispositions of the receipts, such as "CREATED
+// REUSED".
 func (p *parentEnv) spawn(db gen.DB, members ...string) string {
 	p.t.Helper()
 	receipts, err := p.trySpawn(db, members...)
@@ -62,7 +64,7 @@ func (p *parentEnv) spawn(db gen.DB, members ...string) string {
 	return strings.Join(dispositions, " ")
 }
 
-// await calls await_children, for a wait that is named after its condition.
+// await calls await_children and checks that it returns the state want. It uses the condition, until, as the name of the wait step too.
 func (p *parentEnv) await(db gen.DB, until gen.ChildCondition, want gen.StepState) {
 	p.t.Helper()
 	got, err := gen.AwaitChildren(p.t.Context(), db, gen.AwaitChildrenParams{
@@ -79,7 +81,7 @@ func (p *parentEnv) startChild(i int) gen.ClaimedTask {
 	return p.claim(p.t, p.pool, p.leaseID, p.children[i], p.task(p.t, p.children[i]).Queue)
 }
 
-// succeed completes a child with 10 times its ordinal.
+// succeed claims the child at index i and completes it with the result 10*(i+1).
 func (p *parentEnv) succeed(db gen.DB, i int) {
 	p.t.Helper()
 	child := p.startChild(i)
@@ -91,7 +93,8 @@ func (p *parentEnv) failChild(i int) {
 	p.fail(p.t, p.pool, p.startChild(i), gen.TaskStatusFailed)
 }
 
-// wantChildren compares list_children as of a wait, or as of now for "".
+// wantChildren checks that a summary of list_children's rows equals want. If asOf names a wait step, the children are listed as they were
+// when that wait ended. If asOf is empty, they are listed as they are now.
 func (p *parentEnv) wantChildren(asOf, want string) {
 	p.t.Helper()
 	p.want(`select coalesce(string_agg(concat_ws(' ', coalesce(status::text, 'deleted'), result, error,

@@ -47,11 +47,12 @@ func removeCLI() error { return os.RemoveAll(cliDir) }
 type cliEnv struct {
 	bin string
 	env []string
-	// group starts commands in process groups of their own, as a terminal does.
+	// If group is set, each command starts in its own process group, as it would in an interactive shell.
 	group bool
 }
 
-// cliWithURL names the database, or no database when the URL is empty.
+// cliWithURL returns a cliEnv whose DATABASE_URL is url, or is unset if url is empty. The entries of env are added to the commands'
+// environment.
 func cliWithURL(bin, url string, env ...string) cliEnv {
 	s := cliEnv{bin: bin}
 	for _, entry := range os.Environ() {
@@ -70,14 +71,15 @@ func cliWithURL(bin, url string, env ...string) cliEnv {
 	return s
 }
 
-// cliWithDatabase is a migrated database of the test.
+// cliWithDatabase returns a cliEnv that uses a new, migrated test database.
 func cliWithDatabase(t *testing.T, bin string) cliEnv {
 	t.Helper()
 	s, _ := newCLIEnv(t, bin)
 	return s
 }
 
-// newCLIEnv is a migrated database that the test reaches beside the command.
+// newCLIEnv creates a migrated test database. It returns a cliEnv that runs commands against the database, and an env through which the
+// test can query it directly.
 func newCLIEnv(t *testing.T, bin string) (cliEnv, *env) {
 	t.Helper()
 	e := newEnv(t)
@@ -88,13 +90,15 @@ func newCLIEnv(t *testing.T, bin string) (cliEnv, *env) {
 	return cliWithURL(bin, e.db.URL()), e
 }
 
-// cliWithDevServer is an embedded development server of the test.
+// cliWithDevServer returns a cliEnv without a database URL, so its commands use the embedded development server. The server's files go in a
+// temporary directory.
 func cliWithDevServer(t *testing.T, bin string) cliEnv {
 	t.Helper()
 	return cliWithURL(bin, "", devserver.DirEnv+"="+devServerDir(t))
 }
 
-// devServerDir is a folder that also the unprivileged account of the server may enter.
+// devServerDir creates a temporary directory for the development server. Other users can traverse it, because the server may run under a
+// separate, unprivileged account.
 func devServerDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "pgqueue-cli-")
@@ -112,14 +116,14 @@ func devServerDir(t *testing.T) string {
 	return dir
 }
 
-// onDatabaseAndDevServer runs a test on a database that is given, and on the embedded server.
+// onDatabaseAndDevServer runs test twice: with DATABASE_URL set to a test database, and with the embedded development server.
 func onDatabaseAndDevServer(t *testing.T, bin string, test func(t *testing.T, s cliEnv)) {
 	t.Run("database", func(t *testing.T) {
 		t.Parallel()
 		test(t, cliWithDatabase(t, bin))
 	})
 	t.Run("embedded", func(t *testing.T) {
-		slow.Long(t) // it starts a server; cliDev covers that by default
+		slow.Long(t) // starting a server is slow, and cliDev already tests it in the default run
 		t.Parallel()
 		test(t, cliWithDevServer(t, bin))
 	})
@@ -150,7 +154,7 @@ func (w *syncBuffer) String() string {
 	return w.text.String()
 }
 
-// await waits until the output has the text so many times.
+// await waits until text has appeared in the output at least the given number of times.
 func (w *syncBuffer) await(t *testing.T, text string, times int) {
 	t.Helper()
 	eventually(t, func() bool { return strings.Count(w.String(), text) >= times }, func() string {
@@ -190,7 +194,7 @@ func (p *process) signal(t *testing.T, signal os.Signal) {
 	}
 }
 
-// wait returns the exit code, -1 of a process that was killed.
+// wait waits for the process to exit and returns its exit code, or -1 if a signal killed it.
 func (p *process) wait(t *testing.T) int {
 	t.Helper()
 	defer p.cancel()
@@ -202,7 +206,7 @@ func (p *process) wait(t *testing.T) int {
 	return p.cmd.ProcessState.ExitCode()
 }
 
-// run returns the standard output of a command that must end well.
+// run runs a command, checks that it exits with code 0, and returns its standard output.
 func (s cliEnv) run(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	p := s.start(t, stdin, args...)
@@ -212,7 +216,8 @@ func (s cliEnv) run(t *testing.T, stdin string, args ...string) string {
 	return p.stdout.String()
 }
 
-// fails runs a command that must end with the code and a message in plain words, and returns its standard output.
+// fails runs a command that must exit with code, and returns its standard output. The standard error must contain message, and must not
+// contain internal details such as a SQLSTATE or a stack trace.
 func (s cliEnv) fails(t *testing.T, code int, stdin, message string, args ...string) string {
 	t.Helper()
 	p := s.start(t, stdin, args...)
@@ -247,7 +252,7 @@ func (s cliEnv) created(t *testing.T, args ...string) string {
 	return words[0][1]
 }
 
-// shownTask is what the tests need of pgqueue task --json.
+// shownTask holds the fields that the tests read from the output of "pgqueue task --json".
 type shownTask struct {
 	Name     string
 	Status   string

@@ -53,12 +53,12 @@ func (h *clientEnv) conn(t *testing.T) *pgx.Conn {
 	return h.db.Conn(t, atLevel(readCommitted))
 }
 
-// testLog writes to the test's log. It avoids t.Log, because abandoned handlers may log after the test has ended.
+// testLog returns a logger that writes messages of all levels to the test's output.
 func testLog(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// newWorker returns a worker with short intervals and a long lease, which it does not lose on a busy machine.
+// newWorker returns a worker with short polling intervals. Its lease is long, so that it does not expire on a busy machine.
 func (h *clientEnv) newWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
 	config := pgqueue.WorkerConfig{
 		Name: "quick", Concurrency: 4, Lease: time.Hour, PollInterval: 50 * time.Millisecond,
@@ -70,20 +70,21 @@ func (h *clientEnv) newWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Wo
 	return pgqueue.NewWorker(h.Client, config)
 }
 
-// logTo keeps the worker's log in memory too.
+// logTo returns an option that makes a worker log to both the given buffer and the test's output.
 func logTo(t testing.TB, log *syncBuffer) func(*pgqueue.WorkerConfig) {
 	return func(c *pgqueue.WorkerConfig) {
 		c.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 }
 
-// withShortLease configures a worker to renew its lease during the test. A worker renews after a third of the lease.
+// withShortLease sets a lease short enough that the worker renews it during the test. A worker renews its lease after a third of its
+// length, here 2 seconds.
 func withShortLease(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second }
 
-// withMediumLease is like renewing, for workers that must not lose their lease on a slow machine.
+// withMediumLease is like withShortLease, but sets a longer lease, for tests in which the lease must not expire even on a slow machine.
 func withMediumLease(c *pgqueue.WorkerConfig) { c.Lease = 20 * time.Second }
 
-// startWorker runs a worker; stop drains it.
+// startWorker runs w in a goroutine. The returned function shuts the worker down and waits for Run to return.
 func startWorker(t *testing.T, w *pgqueue.Worker) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -20,7 +20,8 @@ func (e *env) enqueueItems(t testing.TB, items string) []uuid.UUID {
 	return e.items(t, parsed)
 }
 
-// wantDue claims everything that can start, which must be exactly these tasks, and returns the claims in the same order.
+// wantDue claims all tasks that can start and checks that they are exactly those in want. It returns the claimed tasks in the order of
+// want.
 func (e *env) wantDue(t testing.TB, want ...uuid.UUID) []gen.ClaimedTask {
 	t.Helper()
 	due := e.due(t)
@@ -44,7 +45,7 @@ func (e *env) completeWith(t testing.TB, db gen.DB, task gen.ClaimedTask, result
 	}
 }
 
-// wantOutcomes compares group_results, each as status:result.
+// wantOutcomes checks that group_results returns the outcomes in want, each formatted as "status:result".
 func (e *env) wantOutcomes(t testing.TB, group uuid.UUID, want ...string) {
 	t.Helper()
 	var got []string
@@ -61,7 +62,7 @@ func (e *env) countStatus(t testing.TB, status gen.TaskStatus) int {
 	return value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1 and status::text = $2", e.ns, string(status))
 }
 
-// stuckFindings returns what diagnose says about stuck tasks.
+// stuckFindings returns the descriptions of the problems that the stuck_tasks check of pgqueue.diagnose reports, or "" if there are none.
 func (e *env) stuckFindings(t testing.TB) string {
 	t.Helper()
 	return value[string](t, e.pool, `select coalesce(string_agg(description, ' '), '') from pgqueue.diagnose(namespace => $1)

@@ -27,7 +27,7 @@ const (
 
 var levels = []string{readCommitted, repeatableRead, serializable}
 
-// atLevel sets the default isolation level of a session, whatever the database's own is.
+// atLevel sets the default isolation level of a session, overriding the database's default.
 func atLevel(level string) pgtest.ConnOption {
 	return pgtest.RuntimeParam("default_transaction_isolation", level)
 }
@@ -40,10 +40,10 @@ func withStatementTimeout() pgtest.ConnOption {
 // waitTimeout is how long the tests wait for an expected event.
 const waitTimeout = pgtest.WaitTimeout
 
-// env is a namespace in a test's database. Subtests that share the database take a namespace each, see scope.
+// env is a namespace in a test's database. Subtests that share the database each get their own namespace from newNamespace.
 type env struct {
 	db   *pgtest.DB
-	pool *pgxpool.Pool // at READ COMMITTED
+	pool *pgxpool.Pool // its sessions use READ COMMITTED
 	ns   string
 	made *atomic.Int64
 }
@@ -72,12 +72,12 @@ func ptr[T any](v T) *T { return &v }
 
 type request = gen.EnqueueUniqueParams
 
-// active returns a request of task "send" with an active key.
+// active returns an enqueue request for a task of type "send" with the given active key.
 func (e *env) active(key string) request {
 	return request{TaskName: "send", ActiveKey: &key, Namespace: &e.ns}
 }
 
-// window is a request with a window key.
+// window returns an enqueue request for a task of type "send" with the given window key.
 func (e *env) window(key string, length time.Duration) request {
 	return request{TaskName: "send", WindowKey: &key, WindowLength: &length, Namespace: &e.ns}
 }
@@ -144,7 +144,9 @@ func wantError(t testing.TB, err error, state string) *pgconn.PgError {
 	return failed
 }
 
-// wantNoUnicode requires the error for a text with NUL or invalid UTF-8. In the simple protocol, a NUL ends the message early.
+// wantNoUnicode checks that err is the server's error for a string that contains NUL or invalid UTF-8. That is normally 22021
+// (character_not_in_repertoire). In the simple query protocol, a NUL terminates the query string early, which causes 08P01
+// (protocol_violation) instead.
 func wantNoUnicode(t testing.TB, err error) {
 	t.Helper()
 	var failed *pgconn.PgError
@@ -153,7 +155,8 @@ func wantNoUnicode(t testing.TB, err error) {
 	}
 }
 
-// wantRace checks the error of a lost race and its cause.
+// wantRace checks that err is the serialization failure (40001) that an enqueue raises when it loses a race for a key. The JSON in the
+// error's detail must have the given cause.
 func wantRace(t testing.TB, err error, cause string) *pgconn.PgError {
 	t.Helper()
 	failed := wantError(t, err, "40001")
@@ -166,7 +169,7 @@ func wantRace(t testing.TB, err error, cause string) *pgconn.PgError {
 	return failed
 }
 
-// wantRejection checks a rejection that was returned in the receipt.
+// wantRejection checks that the receipt reports a rejected enqueue with the given error code.
 func wantRejection(t testing.TB, r gen.Receipt, code string) {
 	t.Helper()
 	if r.ErrorCode == nil || *r.ErrorCode != code || r.ErrorMessage == nil || r.TaskID != nil || r.Disposition != "" {
@@ -185,7 +188,7 @@ func member(t testing.TB, object []byte, name string) string {
 	return text
 }
 
-// exec runs SQL. $1 is usually the namespace.
+// exec runs a SQL statement and fails the test if it returns an error.
 func exec(t testing.TB, db gen.DB, sql string, args ...any) {
 	t.Helper()
 	if _, err := db.Exec(t.Context(), sql, args...); err != nil {
@@ -213,7 +216,7 @@ func (e *env) tasks(t testing.TB) int {
 	return value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text", e.ns)
 }
 
-// rows counts everything that an enqueue could write in the namespace.
+// rows counts the namespace's rows in the tables task, unique_lock and unique_window, which an enqueue writes to.
 func (e *env) rows(t testing.TB) int {
 	t.Helper()
 	return value[int](t, e.pool, `select (select count(*) from pgqueue.task where namespace = $1::text)
@@ -231,7 +234,8 @@ func (e *env) task(t testing.TB, id uuid.UUID) gen.TaskView {
 	return found[0]
 }
 
-// keyHolder is what the only lock row of the namespace points to; the zero UUID when there is none.
+// keyHolder returns the task ID in the namespace's unique_lock row, which records the holder of an active key. It returns the zero UUID if
+// there is no such row. The namespace must not have more than one.
 func (e *env) keyHolder(t testing.TB) uuid.UUID {
 	t.Helper()
 	text := value[string](t, e.pool,
@@ -270,13 +274,15 @@ func wait[T any](t testing.TB, done <-chan T) T {
 	}
 }
 
-// checkInvariants checks for rows that must never exist, with its own queries and with pgqueue.check_invariants.
+// checkInvariants fails the test if the database contains inconsistent rows, such as a RUNNING task without a lease. It runs both the query
+// in checkInvariantsIn and pgqueue.check_invariants.
 func checkInvariants(t testing.TB, db gen.DB) {
 	t.Helper()
 	checkInvariantsIn(t, db, nil)
 }
 
-// checkNamespace limits check_invariants, whose cost grows with the number of namespaces, to that of a test case.
+// checkNamespace is like checkInvariants, but runs pgqueue.check_invariants only on e's namespace. This is faster in a database with many
+// namespaces.
 func (e *env) checkNamespace(t testing.TB) {
 	t.Helper()
 	checkInvariantsIn(t, e.pool, &e.ns)

@@ -27,14 +27,15 @@ func expiryCases(t *testing.T, cases map[string]func(*testing.T, expiryEnv)) {
 	}
 }
 
-// code is a request with an active key that expires after a minute.
+// code returns a request with an active key, for a task that expires after a minute, as one that sends a login code would.
 func (q expiryEnv) code() request {
 	r := q.active("user:1")
 	r.ExpiresAfter = new(time.Minute)
 	return r
 }
 
-// one enqueues a task of type send with these further JSON members.
+// one enqueues one task of type "send" and returns its ID. The members argument holds extra JSON members for the enqueue_many item, such as
+// `"max_attempts": 1`.
 func (q expiryEnv) one(t *testing.T, members string) uuid.UUID {
 	t.Helper()
 	return q.enqueueItems(t, `[{"task_name": "send", `+members+`}]`)[0]

@@ -10,12 +10,14 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// fairnessEnv is a queue with a stopped clock. Each task is named after its one-letter fairness key, or - if it has none.
+// fairnessEnv is a namespace with a stopped clock, for tests of fairness keys. Each task's name is its one-letter fairness key, or "-" if
+// it has no key.
 type fairnessEnv struct {
 	*env
 	clock  clock
 	worker uuid.UUID
-	// weighted gives each namespace a weight for an unused key, which turns off the fast path.
+	// If weighted is set, inNewNamespace sets a fairness weight for a key that no task uses. Claims skip the handling of weights in a
+	// namespace that has none, so this makes them run that code without changing the expected order.
 	weighted bool
 }
 
@@ -26,7 +28,7 @@ func newFairnessEnv(t *testing.T) fairnessEnv {
 	return fairnessEnv{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
 }
 
-// withAndWithoutWeights runs a test in a namespace without weights, and in one with.
+// withAndWithoutWeights runs test twice: in a namespace without fairness weights, and in one that has a weight for an unused key.
 func withAndWithoutWeights(t *testing.T, test func(*testing.T, fairnessEnv)) {
 	t.Helper()
 	for name, weighted := range map[string]bool{"no weights": false, "weights": true} {
@@ -50,7 +52,8 @@ func (q fairnessEnv) inNewNamespace(t *testing.T) fairnessEnv {
 	return q
 }
 
-// load enqueues n tasks for each letter of keys. fields are further JSON members of the items.
+// load enqueues n tasks for each letter of keys, with that letter as their fairness key. Each of fields is an extra JSON member for every
+// item, such as `"priority": 1`.
 func (q fairnessEnv) load(t *testing.T, keys string, n int, fields ...string) {
 	t.Helper()
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
@@ -67,7 +70,7 @@ func (q fairnessEnv) setWeight(t *testing.T, key string, weight int) {
 	}
 }
 
-// handling returns the queue as a worker with only these task types sees it.
+// handling returns a copy of q with a new lease that claims only the named task types.
 func (q fairnessEnv) handling(t *testing.T, names ...string) fairnessEnv {
 	t.Helper()
 	var err error
@@ -78,7 +81,8 @@ func (q fairnessEnv) handling(t *testing.T, names ...string) fairnessEnv {
 	return q
 }
 
-// turns makes one claim of each size and returns the names of the tasks.
+// turns calls claim once for each of sizes, asking for that many tasks. It returns the names of the claimed tasks in order, concatenated,
+// such as "abab".
 func (q fairnessEnv) turns(t *testing.T, db gen.DB, sizes ...int) string {
 	t.Helper()
 	var names strings.Builder

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// lease opens a worker session.
+// lease opens a lease of the given length, as a starting worker does, and returns its ID.
 func (e *env) lease(t testing.TB, length time.Duration) uuid.UUID {
 	t.Helper()
 	id, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Length: &length, Namespace: &e.ns})
@@ -19,7 +19,7 @@ func (e *env) lease(t testing.TB, length time.Duration) uuid.UUID {
 	return id
 }
 
-// claim takes the one due task of a queue, which must be this one.
+// claim claims tasks from the given queues, checks that it gets only the task want, and returns that task.
 func (e *env) claim(t testing.TB, db gen.DB, lease, want uuid.UUID, queues ...string) gen.ClaimedTask {
 	t.Helper()
 	claimed, err := gen.Claim(t.Context(), db, gen.ClaimParams{LeaseID: lease, Queues: queues, MaxTasks: ptr(10), Namespace: &e.ns})
@@ -40,7 +40,7 @@ func (e *env) complete(t testing.TB, db gen.DB, task gen.ClaimedTask) {
 	}
 }
 
-// fail ends an attempt; want is the status after it.
+// fail reports a failed attempt and checks that the task's new status is want.
 func (e *env) fail(t testing.TB, db gen.DB, task gen.ClaimedTask, want gen.TaskStatus) {
 	t.Helper()
 	failure, err := gen.Fail(t.Context(), db, gen.FailParams{
@@ -86,7 +86,8 @@ func (e *env) prune(t testing.TB, db gen.DB) gen.Pruned {
 	return pruned
 }
 
-// settle takes a READY task, which must be the only due one, to a final status through the functions of workers and operators.
+// settle brings a READY task to the given settled status by calling the SQL functions that a worker or operator would call. No other task
+// may be due.
 func (e *env) settle(t testing.TB, id uuid.UUID, status gen.TaskStatus) {
 	t.Helper()
 	switch status {
@@ -112,8 +113,9 @@ func (e *env) settle(t testing.TB, id uuid.UUID, status gen.TaskStatus) {
 	}
 }
 
-// leaveStale runs end while another transaction has the namespace's key rows locked. The rows of the finished tasks therefore remain, for
-// the next enqueue to take over.
+// leaveStale calls end, which should settle tasks, while another transaction locks the namespace's rows in unique_lock. Settling a task
+// normally deletes the row for its active key, but skips a locked row. The stale rows therefore remain, and the next enqueue of each key
+// has to take its row over.
 func (e *env) leaveStale(t testing.TB, end func()) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())
@@ -127,7 +129,7 @@ func (e *env) leaveStale(t testing.TB, end func()) {
 	}
 }
 
-// lastAttempt leaves a task one attempt.
+// lastAttempt sets a task's max_attempts so that its next attempt is its last.
 func (e *env) lastAttempt(t testing.TB, id uuid.UUID) {
 	t.Helper()
 	exec(t, e.pool, "update pgqueue.task set max_attempts = attempt + 1 where namespace = $1::text and id = $2::uuid", e.ns, id.String())

@@ -14,9 +14,11 @@ import (
 // faultProxy is a loopback TCP proxy between a worker process and the test's server.
 type faultProxy struct {
 	address string
-	// A marker closes the first connection that carries it in that direction, undelivered, and is then reset.
+	// dropRequest and dropReply each hold a string to search for, in data from the client and from the server respectively. On the first
+	// match, the proxy discards that data, closes the connection and resets the field to nil.
 	dropRequest, dropReply atomic.Pointer[string]
-	// While silent is set, a connection that carries data stops delivering permanently, without closing.
+	// If the proxy reads data while silent is set, it discards that data and all later data in the same direction of that connection, even
+	// after silent is cleared. The connection stays open.
 	silent atomic.Bool
 }
 

@@ -44,7 +44,8 @@ func (q repairEnv) open(t *testing.T) gen.DB {
 	return conn
 }
 
-// wantResults compares the outcome of each task, or its reason if it was skipped.
+// wantResults checks the results of a repair against want, a comma-separated list in the order of ids. Each entry is the task's outcome or,
+// if the task was skipped, the reason.
 func wantResults(t *testing.T, got []pgqueue.RepairResult, ids []uuid.UUID, want string) {
 	t.Helper()
 	results := map[uuid.UUID]string{}
@@ -77,7 +78,8 @@ func (q repairEnv) wantTimeOut(t *testing.T, name, want string, ids ...uuid.UUID
 	wantResults(t, got, ids, want)
 }
 
-// wantChanged returns a check for the results of a repair that says whether it changed anything.
+// wantChanged returns a function that checks the return values of a method such as PauseTasks, which reports whether it changed anything.
+// The bool must equal want, and the error must be nil.
 func wantChanged(t *testing.T, want bool) func(bool, error) {
 	t.Helper()
 	return func(got bool, err error) {
@@ -98,13 +100,13 @@ func (q repairEnv) resume(t *testing.T, target pgqueue.PauseTarget) {
 	wantChanged(t, true)(q.c.ResumeTasks(t.Context(), target))
 }
 
-// held counts the tasks that have a pause as their reason to wait.
+// held counts the tasks that are blocked because their type or fairness key is paused.
 func (q repairEnv) held(t *testing.T) int {
 	t.Helper()
 	return value[int](t, q.pool, "select count(*) from pgqueue.task_view where namespace = $1::text and waits_for like 'pause %'", q.ns)
 }
 
-// replace runs a patched copy instead of a task, and returns the copy.
+// replace enqueues a copy of a task with patch applied to its payload, discards the original, and returns the copy's ID.
 func (q repairEnv) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 	t.Helper()
 	receipt, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: json.RawMessage(patch), DiscardOriginal: true})
@@ -114,7 +116,8 @@ func (q repairEnv) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 	return receipt.TaskID
 }
 
-// awaiting returns a task that has saved the step charge and is suspended for an hour, or until the signal arrives.
+// awaiting creates a task that has saved a step named "charge" and is now waiting up to an hour for the given signal. It returns the task's
+// ID.
 func (q repairEnv) awaiting(t *testing.T, signal string) uuid.UUID {
 	t.Helper()
 	task := q.wantDue(t, q.one(t, `"max_attempts": 1`))[0]
@@ -124,7 +127,7 @@ func (q repairEnv) awaiting(t *testing.T, signal string) uuid.UUID {
 	return task.ID
 }
 
-// wantWait calls await_signal, and compares the state and value.
+// wantWait calls await_signal and checks that the returned state and value, separated by a space, equal want.
 func (q repairEnv) wantWait(t *testing.T, task gen.ClaimedTask, signal, want string) {
 	t.Helper()
 	got := value[string](t, q.pool,
@@ -166,7 +169,7 @@ func (q repairEnv) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uu
 	}
 }
 
-// wantAudit compares the actions and counts of the audit log, sorted by action.
+// wantAudit checks that the audit log's entries, formatted as "action count" and sorted by action, equal want.
 func (q repairEnv) wantAudit(t *testing.T, want ...string) {
 	t.Helper()
 	got := value[string](t, q.pool, `select coalesce(string_agg(action || ' ' || count, ', ' order by action, count), '')

@@ -35,7 +35,7 @@ func (e *env) role(t testing.TB, purpose string) string {
 
 func quoted(name string) string { return pgx.Identifier{name}.Sanitize() }
 
-// as opens a session of a role that logs in.
+// as opens a connection that logs in as the given role.
 func (e *env) as(t testing.TB, role string, options ...pgtest.ConnOption) *pgx.Conn {
 	t.Helper()
 	return e.session(t, readCommitted, append(options, loginAs(role))...)
@@ -45,7 +45,8 @@ func loginAs(role string) pgtest.ConnOption {
 	return pgtest.Configure(func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = role, rolePassword })
 }
 
-// grant calls one of the grant functions as the schema's owner. Without a namespace, it grants all.
+// grant calls the grant function for kind, such as grant_worker, as the schema's owner. If no namespace is given, the grant applies to all
+// namespaces.
 func (e *env) grant(t testing.TB, kind gen.RoleKind, role string, namespace ...string) {
 	t.Helper()
 	var in *string
@@ -71,7 +72,7 @@ func grantTo(ctx context.Context, db gen.DB, kind gen.RoleKind, role string, nam
 	return fmt.Errorf("no such kind: %s", kind)
 }
 
-// callable is a public function as the catalog has it.
+// callable describes a public function or procedure of the pgqueue schema, as read from pg_proc.
 type callable struct {
 	Name      string
 	Procedure bool
@@ -96,7 +97,7 @@ func callables(t testing.TB, db gen.DB) []callable {
 	return all
 }
 
-// call is a call in which all arguments but the given ones are null.
+// call returns a SQL statement that calls c. The given map holds SQL expressions by argument name, and all other arguments are null.
 func (c callable) call(given map[string]string) string {
 	var arguments []string
 	for i, name := range c.Arguments {
@@ -113,7 +114,7 @@ func (c callable) call(given map[string]string) string {
 	return fmt.Sprintf(format, c.Name, strings.Join(arguments, ", "))
 }
 
-// has reports whether the function takes an argument.
+// has reports whether the function has an argument with the given name.
 func (c callable) has(argument string) bool {
 	for _, name := range c.Arguments {
 		if name == argument {

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// keyed enqueues a plain task with resource keys.
+// keyed enqueues a task with the given resource keys and returns its ID.
 func (e *env) keyed(t testing.TB, keys ...string) uuid.UUID {
 	t.Helper()
 	return e.add(t, gen.EnqueueParams{ResourceKeys: keys})
@@ -24,7 +24,7 @@ func (e *env) limit(t testing.TB, p gen.DeclareScopeParams) {
 	}
 }
 
-// wantStarts claims all that may start, which must be these tasks in this order.
+// wantStarts claims all tasks that can start and checks that they are exactly those in want, in that order.
 func (e *env) wantStarts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.UUID) []gen.ClaimedTask {
 	t.Helper()
 	claimed := e.claimMany(t, db, lease, 100)
@@ -38,7 +38,8 @@ func (e *env) wantStarts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.
 	return claimed
 }
 
-// sweep calls wake_step, as workers do every second.
+// sweep runs wake_step, the maintenance function that wakes blocked tasks, and returns its delay until the next call. It first makes the
+// step due, because wake_step does nothing until the previous delay has passed.
 func (e *env) sweep(t testing.TB) time.Duration {
 	t.Helper()
 	exec(t, e.pool, "update pgqueue.chore set due_at = 'epoch' where namespace = $1::text and name = 'wake'", e.ns)
@@ -49,7 +50,7 @@ func (e *env) sweep(t testing.TB) time.Duration {
 	return next
 }
 
-// explainScope is what the queue says of a resource key.
+// explainScope returns the state of a resource key, as reported by explain_scope.
 func (e *env) explainScope(t testing.TB, key string) gen.ScopeState {
 	t.Helper()
 	state, err := gen.ExplainScope(t.Context(), e.pool, gen.ExplainScopeParams{Key: key, Namespace: &e.ns})
@@ -59,7 +60,7 @@ func (e *env) explainScope(t testing.TB, key string) gen.ScopeState {
 	return state
 }
 
-// waitsFor is what a READY task waits for; empty for nothing.
+// waitsFor returns the waits_for column of a READY task, which names what blocks the task. It returns "" if the task is not blocked.
 func (e *env) waitsFor(t testing.TB, id uuid.UUID) string {
 	t.Helper()
 	task := e.task(t, id)

@@ -74,7 +74,8 @@ func (s *stepEnv) awaitPaid(db gen.DB, want gen.StepState) {
 	}
 }
 
-// sendPaid uses the expected disposition as the value, so that awaitPaid notices if another signal wins.
+// sendPaid sends the signal "paid" and checks that its disposition is want. It also uses want as the signal's value. That lets awaitPaid
+// verify that the task received the signal whose disposition was SENT, and not a duplicate.
 func (s *stepEnv) sendPaid(db gen.DB, want gen.SignalDisposition) {
 	s.t.Helper()
 	got, err := gen.SendSignal(s.t.Context(), db, gen.SendSignalParams{

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// declare declares a type in the namespace.
+// declare declares a task type in the namespace.
 func (e *env) declare(t testing.TB, p gen.DeclareTaskParams) {
 	t.Helper()
 	p.Namespace = &e.ns
@@ -22,18 +22,19 @@ func (e *env) declare(t testing.TB, p gen.DeclareTaskParams) {
 	}
 }
 
-// typed is a request of a declared type.
+// typed returns a request without keys or options, for a task type that the test has declared.
 func (e *env) typed(name, payload string) request {
 	return request{TaskName: name, Payload: json.RawMessage(payload), Namespace: &e.ns}
 }
 
-// enqueueMethod is one way to enqueue a task. Rejections are reported as error codes, whether raised or returned.
+// enqueueMethod is one way to enqueue a task. Depending on the method, call reports a rejected enqueue either as an error or in the
+// receipt's ErrorCode.
 type enqueueMethod struct {
 	name string
 	call func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error)
 }
 
-// enqueueMethods lists every way to enqueue: each database function, called in SQL and through the client.
+// enqueueMethods lists every way to enqueue a task: the SQL functions and the methods of the Go client.
 func enqueueMethods() []enqueueMethod {
 	batch := func(more string) func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {
 		return func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {

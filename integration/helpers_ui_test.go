@@ -21,7 +21,7 @@ type uiEnv struct {
 	client *http.Client
 }
 
-// ui serves the web UI as pgqueue ui does, with an optional token.
+// ui starts a test server that serves the web UI as the "pgqueue ui" command does. If a token is given, requests must authenticate with it.
 func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiEnv {
 	t.Helper()
 	options.Logger = testLog(t)
@@ -92,7 +92,8 @@ func (s uiEnv) get(t *testing.T, path string, status int, texts ...string) strin
 	return got.body
 }
 
-// getWhenLoaded reads a page once its background work has finished. Until then, pages poll every second.
+// getWhenLoaded fetches a page repeatedly until it has finished loading, and then checks that it contains the texts. A page that is still
+// loading has an htmx attribute that makes the browser poll every second.
 func (s uiEnv) getWhenLoaded(t *testing.T, path string, texts ...string) (got uiResponse) {
 	t.Helper()
 	eventually(t, func() bool {

@@ -33,7 +33,7 @@ func wantInvalidArgument(t *testing.T, err error, words string) {
 	}
 }
 
-// find walks all pages of a search.
+// find calls FindTasks repeatedly, with a page size of most, until the search ends. It returns all task IDs and the number of pages.
 func find(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, most int) (found []pgqueue.TaskID, pages int) {
 	t.Helper()
 	var before *pgqueue.TaskID
@@ -144,7 +144,8 @@ func TestInspect_FindTasks(t *testing.T) {
 	wantInvalidArgument(t, err, "max_tasks is 0")
 }
 
-// Each call has a time limit, so a rare task among many is found on a later page, and none is skipped.
+// Each call of find_tasks stops at a time limit, so it may return before it reaches the one match among many tasks. A later page must then
+// contain that task.
 func TestInspect_FindTasksIsBounded(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -284,7 +285,8 @@ func orEmpty(text *string) string {
 	return *text
 }
 
-// Errors that differ only in numbers and IDs form one group, and find_tasks finds each group's tasks. A lost task counts too.
+// Errors that differ only in numbers and IDs are grouped together, and find_tasks finds the tasks that had each such error. LOST tasks are
+// included.
 func TestInspect_Errors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -12,21 +12,23 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// An enqueue makes a task's ID before it sets created_at, and the ID holds only milliseconds.
+// A search by creation time uses the timestamp in the task's ID, which can differ from created_at: an enqueue generates the ID first, and
+// the ID has only millisecond precision. The search must still put each task on exactly one side of a time bound. Unless the clock jumps
+// during the enqueue, created_at must decide which side.
 func TestInspect_FindByCreationTime(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)
 	exec(t, e.pool, "create sequence public.ticks")
-	// split reports on which side of a bound the search puts a task.
+	// split reports whether the task is found by a search with CreatedFrom set to bound, and by one with CreatedBefore set to bound.
 	split := func(id uuid.UUID, bound time.Time) (from, before bool) {
 		later, _ := find(t, c, pgqueue.TaskFilter{CreatedFrom: bound}, 2)
 		earlier, _ := find(t, c, pgqueue.TaskFilter{CreatedBefore: bound}, 2)
 		return slices.Contains(later, id), slices.Contains(earlier, id)
 	}
 	for day, test := range []struct {
-		tick  time.Duration // between two readings of the clock
+		tick  time.Duration // how far the clock moves each time it is read
 		exact bool
 	}{{0, true}, {700 * time.Microsecond, true}, {100 * time.Millisecond, true}, {time.Minute, false}, {-time.Minute, false}} {
 		exec(t, e.pool, fmt.Sprintf(`create or replace function pgqueue._now() returns timestamptz language sql volatile as
