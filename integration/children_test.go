@@ -154,7 +154,7 @@ func waitsForAllChildren(p *parentEnv, _ clock) {
 	p.sweepSteps()
 	p.wantNotDue()
 	p.discard(p.t, p.pool, p.children[1])
-	p.resume() // without maintenance
+	p.resume() // claims the parent, which must be due even though no maintenance has run since the discard
 	p.await(p.pool, "ALL", "DONE")
 	p.wantChildren("ALL", "FAILED boom, DISCARDED, SUCCESSFUL 30")
 	if p.claimed.Attempt != 1 {
@@ -216,7 +216,7 @@ func keepsTheTimeout(p *parentEnv, clock clock) {
 	p.resume()
 	p.await(p.pool, "ALL", "TIMED_OUT")
 	p.want("select pgqueue.delete_step_errors(@, '{ALL,kids}', $1)::text", "1")
-	p.await(p.pool, "ALL", "TIMED_OUT") // it has kept its deadline
+	p.await(p.pool, "ALL", "TIMED_OUT") // the reopened wait keeps its original deadline, so it times out again
 	p.succeed(p.pool, 1)
 	p.want("select pgqueue.delete_step_errors(@, null, $1)::text", "0")
 	p.await(p.pool, "ALL", "TIMED_OUT")
@@ -240,7 +240,8 @@ func restartsTheTimeoutOfAReopenedWait(p *parentEnv, clock clock) {
 	p.await(p.pool, "ALL", "TIMED_OUT")
 }
 
-// The child runs before its second parent exists, and retention 0 deletes it as it ends.
+// sharesAChild checks that two parents that share a child through an active key both receive its result. The child is already running when
+// the second parent spawns it. The retention is 0, so the child's task row is deleted as soon as it finishes.
 func sharesAChild(p *parentEnv, _ clock) {
 	p.must(p.pool, "select pgqueue.set_retention('0', namespace => $1)")
 	id := value[string](p.t, p.pool, "select task_id::text from pgqueue.enqueue('child', queue => 'a', active_key => 'shared', namespace => $1)", p.ns)
@@ -281,7 +282,9 @@ func adoptsAFinishedChild(p *parentEnv, _ clock) {
 	}
 }
 
-// The follower is a child of its own too, so two rows merge.
+// followsASupersededChild checks that a parent gets the result of the task that replaces its child. Child 0 reuses a running task. Child 1
+// has the same active key with on_duplicate LATEST, so it is a new task, which replaces child 0 when child 0 snoozes. Both children must
+// then report the new task's result.
 func followsASupersededChild(p *parentEnv, _ clock) {
 	other := p.sibling()
 	other.spawn(p.pool, sharedKey)
@@ -399,14 +402,16 @@ func deletesChildRowsBesideAnOutcome(p *parentEnv, _ clock) {
 	p.wantNoChildRows()
 }
 
-// A child's outcome and its parent's wait and snooze each run in a transaction, and maintenance runs after every statement.
+// One transaction completes a child, while another makes its parent wait for it and snooze. The test interleaves their statements in
+// several orders, and runs maintenance after each statement. The parent must wake up in every order.
 func TestE13_ChildEndsAtEveryPoint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range []string{readCommitted, repeatableRead} {
 		parent, child := e.session(t, level), e.session(t, level)
-		// w: the parent waits, s: it snoozes, c: it commits. e: the child ends, x: it commits.
+		// Each letter is one statement. The parent calls await_children (w), snoozes (s) and commits (c). The child completes (e) and
+		// commits (x).
 		for _, order := range []string{"wexsc", "wesxc", "wescx", "wsexc", "wsecx", "wscex"} {
 			t.Run(level+" "+order, func(t *testing.T) {
 				p := e.newParentEnv(t)

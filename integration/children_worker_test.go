@@ -64,7 +64,9 @@ func (e *env) childClient(t *testing.T, config pgqueue.Config) *pgqueue.Client {
 	return client
 }
 
-// For the full size: go test ./integration -run TestE13_ParentsHoldNoSlot -parents 1000 -fan-out 4.
+// A parent does not occupy a worker's slot while it waits for its children, so a worker with a concurrency of 1 can run whole trees of
+// tasks.
+// To run the test at full size: go test ./integration -run TestE13_ParentsHoldNoSlot -parents 1000 -fan-out 4.
 func TestE13_ParentsHoldNoSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -112,7 +114,8 @@ var (
 	childJob  = pgqueue.Define("child", pgqueue.TaskOptions[int]{MaxAttempts: 1})
 )
 
-// family returns a worker whose parents return the result of one child, which doubles its argument.
+// family returns a worker that handles parentJob and childJob. Each parent spawns one child and returns the child's result. The child
+// doubles its argument, or fails if broken is true.
 func family(client *pgqueue.Client, broken *atomic.Bool, options ...pgqueue.EnqueueOption) *pgqueue.Worker {
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(worker, parentJob, func(ctx context.Context, task *pgqueue.Task[int]) error {
@@ -177,7 +180,7 @@ func retriedChildRepairsItsParent(t *testing.T, e *env) {
 	}
 }
 
-// onSecondSpawn is a tracer that acts before the second call of spawn_children.
+// onSecondSpawn is a pgx query tracer that calls act just before the second call of spawn_children.
 type onSecondSpawn struct {
 	calls atomic.Int32
 	act   func()

@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// nodesOf returns the node that stores a namespace, and another worker node.
+// nodesOf returns the Citus worker node that stores namespace ns, and one that does not.
 func (e *env) nodesOf(t *testing.T, ns string) (owner, other gen.NodeAddress) {
 	t.Helper()
 	if err := e.pool.QueryRow(t.Context(), `select o.host, o.port, n.nodename, n.nodeport from pgqueue.namespace_node($1) o
@@ -27,7 +27,7 @@ func (e *env) nodesOf(t *testing.T, ns string) (owner, other gen.NodeAddress) {
 	return owner, other
 }
 
-// moveStatement moves the shards of a namespace to another node.
+// moveStatement returns a SQL statement that moves the shards of namespace ns to another node.
 func (e *env) moveStatement(t *testing.T, ns string) string {
 	t.Helper()
 	from, to := e.nodesOf(t, ns)
@@ -35,7 +35,8 @@ func (e *env) moveStatement(t *testing.T, ns string) string {
 		ns, from.Host, from.Port, to.Host, to.Port)
 }
 
-// N3: the functions work on the namespace's node and on any other, for the same roles.
+// N3: the SQL functions work both on the node that stores the namespace and on another node, and a producer role has the same privileges on
+// both.
 func TestN3_EveryNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
@@ -58,7 +59,8 @@ func TestN3_EveryNode(t *testing.T) {
 	}
 }
 
-// N4: a transaction that has only locked rows keeps its shard in place, or it would lose those locks.
+// N4: a shard move waits for an open transaction even if that transaction has only locked rows and written none. Otherwise the move would
+// drop its row locks.
 func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
@@ -108,7 +110,8 @@ func TestN2_RoundTrips(t *testing.T) {
 	}
 }
 
-// N3: a routed client and its worker use the namespace's node, and follow a move.
+// N3: a client created by a Router, and a worker that uses it, connect to the node that stores their namespace. When the namespace moves,
+// they switch to the new node.
 func TestN3_RouterFollowsMove(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)

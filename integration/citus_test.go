@@ -41,7 +41,8 @@ func notOnCitus(t testing.TB, reason string) {
 	}
 }
 
-// orOnCitus picks the second value on a cluster, where calls are slower and locks are on other nodes.
+// orOnCitus returns citus if the tests run on a Citus cluster, and plain otherwise. Tests use it to allow for slower calls, or to query
+// Citus's cluster-wide views.
 func orOnCitus[T any](plain, citus T) T {
 	if os.Getenv(pgtest.CitusURLEnv) != "" {
 		return citus
@@ -49,7 +50,8 @@ func orOnCitus[T any](plain, citus T) T {
 	return plain
 }
 
-// N1: distribute does nothing without Citus. With it, a second call and an upgrade change nothing, and existing rows are kept.
+// N1: distribute does nothing without Citus. On a cluster that is already distributed, calling it again does nothing, and running Migrate
+// again keeps the existing rows.
 func TestN1_Distribute(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -67,7 +69,7 @@ func TestN1_Distribute(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
-	// Every migration ends with this call, and may have made tables.
+	// A migration may create tables, so every migration ends by calling _distribute_tables. Check that this call distributes a new table.
 	exec(t, e.pool, `create table pgqueue.note (namespace text collate "C" primary key)`)
 	if spread := value[int](t, e.pool, "select pgqueue._distribute_tables()"); spread != 1 {
 		t.Errorf("of one new table %d are distributed", spread)
@@ -81,14 +83,15 @@ func TestN1_Distribute(t *testing.T) {
 
 var shardInCommand = regexp.MustCompile(`\bpgqueue\.([a-z_]+)_(\d{5,})\b`)
 
-// N2: a call for one namespace touches one shard of each table. One that read them all would need all nodes, and be slow without an error.
+// N2: a call for one namespace touches only one shard of each table. A call that read every shard would be slow and depend on all nodes,
+// but would raise no error, so the test inspects the commands that Citus sends.
 func TestN2_OneNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
 	e := newEnv(t)
 	p := e.newBystander(t, "a", "first", e.role(t, "first"))
 	var mu sync.Mutex
-	shards := map[string][]string{} // of each table
+	shards := map[string][]string{} // maps each table's name to the IDs of the shards that the call touched
 	conn := e.session(t, readCommitted, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 			mu.Lock()
@@ -125,12 +128,12 @@ func TestN2_OneNode(t *testing.T) {
 // tenant is a namespace with a producer and a worker.
 type tenant struct {
 	client  *pgqueue.Client
-	node    int // its port
+	node    int // the port of the Citus node that stores the namespace
 	created []pgqueue.TaskID
 	done    atomic.Int64
 }
 
-// produce enqueues tasks with one key until ctx ends, ignoring errors.
+// produce repeatedly enqueues a task with the same active key until ctx ends, and records the tasks that were created. It ignores errors.
 func (n *tenant) produce(ctx context.Context) {
 	for ctx.Err() == nil {
 		receipt, err := plainJob.Enqueue(ctx, n.client, job{1}, pgqueue.WithActiveKey("k"))
@@ -144,8 +147,8 @@ func (n *tenant) produce(ctx context.Context) {
 	}
 }
 
-// N2: a node is unavailable under traffic for 5 s, multiplied by -long. The other node's namespaces keep working, no task is lost, and no
-// key is held twice.
+// N2: one Citus node rejects all connections while producers and workers are running. The outage lasts 5 s times the value of the -long
+// flag. The other node's namespaces keep working, no task is lost, and no active key is held by two tasks.
 func TestN2_NodeAway(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
@@ -179,7 +182,8 @@ func TestN2_NodeAway(t *testing.T) {
 		t.Helper()
 		for _, n := range tenants {
 			before := n.done.Load()
-			// The rows of an interrupted call stay locked until Citus cleans up such calls, once a minute.
+			// The deadline is long because an interrupted call can keep its row locks until Citus runs its two-phase commit recovery, once
+			// a minute.
 			for deadline := time.Now().Add(3 * waitTimeout); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: namespace %s on node %d stands still after %d tasks", when, n.client.Namespace(), n.node, n.done.Load())
@@ -211,7 +215,8 @@ func TestN2_NodeAway(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// blockConnections terminates all sessions of the test's database on a node and blocks new ones, or allows them again.
+// blockConnections makes the test's database reject new connections on the node with the given port, and terminates its sessions there. If
+// refuse is false, it allows connections again instead.
 func (e *env) blockConnections(t *testing.T, port int, refuse bool) {
 	t.Helper()
 	address, err := url.Parse(e.db.URL())

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// L13: a claim leaves tasks of other types untouched. However many are at the head of its queue, and whatever their priority, claims do not
-// keep reading them.
+// L13: a claim leaves tasks untouched if its worker does not handle their type. Claims do not read those tasks over and over, however many
+// of them are at the front of the queue and whatever their priority.
 func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -64,7 +64,8 @@ func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L14: a claim from every queue rotates through them, after the named ones. It skips paused queues.
+// L14: a claim from "*" (all queues) takes tasks from each queue in turn, and skips paused queues. A queue that the claim also lists by
+// name is served first.
 func TestL14_ClaimFromEveryQueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -96,7 +97,8 @@ func TestL14_ClaimFromEveryQueue(t *testing.T) {
 	wantError(t, err, "22023")
 }
 
-// I7: a claim that fails because its transaction is stricter than READ COMMITTED says so.
+// I7: when a claim at REPEATABLE READ or SERIALIZABLE fails with a serialization error, the error's hint names the isolation level and
+// recommends READ COMMITTED.
 func TestI7_StrictClaim(t *testing.T) {
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
@@ -116,7 +118,7 @@ func TestI7_StrictClaim(t *testing.T) {
 		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		e.claim(t, conn, lease, id) // it works without a concurrent claim
+		e.claim(t, conn, lease, id) // without a concurrent claim, a claim at this isolation level succeeds
 		exec(t, e.pool, "select pgqueue.snooze(id, lease_number, '0', namespace) from pgqueue.task where id = $1::uuid", id.String())
 	}
 }

@@ -14,13 +14,17 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// deadTasks is how many claimed tasks an old snapshot keeps in the claim index. Their scan cost keeps a position valid for 6 s.
+// deadTasks is the number of finished tasks whose dead entries an old snapshot keeps in task_claim_idx. Claims skip such entries by saving
+// a position, a list of the index ranges that contain claimable tasks (see "Positions" in functions/README.md). A position is valid for 2
+// ms per index entry that was read to build it, so these tasks make it last at least 6 s.
 const deadTasks = 3000
 
-// oldSnapshotEnv is a namespace in which deadTasks tasks have run since another session took its snapshot.
+// oldSnapshotEnv is a namespace in which another session holds an old snapshot. Since that snapshot was taken, deadTasks tasks have been
+// enqueued and completed, so VACUUM cannot remove their index entries.
 type oldSnapshotEnv struct{ fairnessEnv }
 
-// newOldSnapshotEnv takes further JSON members for those tasks, as an SQL expression of their number i.
+// newOldSnapshotEnv creates an oldSnapshotEnv in a new namespace. fields is a SQL expression for a jsonb object with extra enqueue options
+// for the tasks that it runs. The expression may use i, the task's number.
 func newOldSnapshotEnv(t *testing.T, base fairnessEnv, fields string) oldSnapshotEnv {
 	t.Helper()
 	q := oldSnapshotEnv{base.inNewNamespace(t)}
@@ -35,7 +39,8 @@ func newOldSnapshotEnv(t *testing.T, base fairnessEnv, fields string) oldSnapsho
 	return q
 }
 
-// reads runs f in a new session, as behind a pooler, and returns its work in the claim index.
+// reads runs f and returns the cost of its reads in task_claim_idx, in index entries (see _claim_reads). It uses a new session, as a
+// connection pooler might, so f cannot benefit from the session state of earlier claims.
 func (q oldSnapshotEnv) reads(t *testing.T, f func(gen.DB)) int64 {
 	t.Helper()
 	conn := q.db.Conn(t)
@@ -51,15 +56,16 @@ func (q oldSnapshotEnv) reads(t *testing.T, f func(gen.DB)) int64 {
 	return reads
 }
 
-// settle makes a claim that saves a position.
+// settle makes one claim, which finds no task but saves a claim position (see deadTasks). It then advances the clock by 50 ms.
 func (q oldSnapshotEnv) settle(t *testing.T) {
 	t.Helper()
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, 50*time.Millisecond)
 }
 
-// ignoreOpenTransactions keeps claims from searching again when a transaction ends. They cannot tell those of other tests on the server
-// from this test's, so their cost would depend on what else is running.
+// ignoreOpenTransactions replaces _record_open_transactions with a version that records none. Normally, when a recorded transaction ends,
+// the next claim searches the index again for tasks that it may have written. That includes the transactions of other tests on the same
+// server, so the cost of a claim would depend on what else is running.
 func (e *env) ignoreOpenTransactions(t *testing.T) {
 	t.Helper()
 	exec(t, e.pool, `create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
@@ -67,7 +73,8 @@ func (e *env) ignoreOpenTransactions(t *testing.T) {
 		as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`)
 }
 
-// newQuietFairnessEnv is newFairnessEnv for tests that measure or rule out such searches.
+// newQuietFairnessEnv is like newFairnessEnv, but also calls ignoreOpenTransactions, so that other tests' transactions cannot affect what a
+// claim reads or finds.
 func newQuietFairnessEnv(t *testing.T) fairnessEnv {
 	t.Helper()
 	q := newFairnessEnv(t)
@@ -91,7 +98,8 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 			t.Fatalf("%s: the first claim read only %d entries", name, reads)
 		}
 		q.settle(t)
-		// A locked task stays at the front, and the backdated ones come before everything that has run.
+		// Claims must stay cheap even with tasks that sort before the dead index entries. One such task stays locked at the front of the
+		// queue, and the loop enqueues others with a run_after in the past.
 		locked := q.add(t, gen.EnqueueParams{TaskName: "-", RunAfter: new(noon.Add(-time.Hour))})
 		locker := q.session(t, readCommitted)
 		exec(t, locker, "begin")
@@ -115,7 +123,8 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 	checkInvariants(t, base.pool)
 }
 
-// L32: a task that stays locked at the front of a backlog does not hold the position there.
+// L32: a task that stays locked at the front of a backlog does not make claims reread the index entries of the tasks that were claimed
+// after it.
 func TestL32_PositionPassesALockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -138,7 +147,8 @@ func TestL32_PositionPassesALockedTask(t *testing.T) {
 	q.wantTurns(t, q.pool, "first", 1)
 }
 
-// L32: an expired position is not rebuilt while the snapshot lasts.
+// L32: when a saved claim position (see deadTasks) expires while the old snapshot is still open, claims postpone the full index scan that
+// would rebuild it. The test covers 30 minutes.
 func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	notOnCitus(t, "a claim sees only the snapshots of the node that it calls")
 	slow.Test(t)
@@ -186,7 +196,9 @@ func TestL33_LateCommit(t *testing.T) {
 	q.wantTurns(t, q.pool, "late", 1)
 }
 
-// L33: a batch chooses its IDs before it waits for a key, and has no transaction ID while it waits.
+// L33: a claim finds the tasks of a batch enqueue that waited an hour for a window key's lock. They are easy to miss, because claims search
+// for new tasks by the timestamps in their IDs, and the batch generated its IDs before the wait. The batch also has no transaction ID while
+// it waits, so claims do not see it as in progress.
 func TestL33_BatchThatWaited(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -212,13 +224,15 @@ func TestL33_BatchThatWaited(t *testing.T) {
 	q.wantTurns(t, q.pool, "ab", 2)
 }
 
-// L32: a position is replaced when more tasks have arrived than a scan from the front would read, so only one claim reads them.
+// L32: after a burst of enqueues, reading all the new tasks to update the saved claim position (see deadTasks) costs more than scanning the
+// index from the front. The first claim then replaces the position, so that the next claim does not read those tasks again.
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
-	q.load(t, "-", 2*deadTasks, `"priority": 1`) // in front of the dead entries, so that claims are cheap without a position
+	// The higher priority sorts these tasks before the dead index entries, so a scan from the front finds them cheaply.
+	q.load(t, "-", 2*deadTasks, `"priority": 1`)
 	q.clock.forward(t, time.Second)
 	q.wantTurns(t, q.pool, "-", 1)
 	conn := q.session(t, readCommitted)
@@ -230,7 +244,8 @@ func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	}
 }
 
-// L33: a claim with an old snapshot neither conflicts with a newer position, nor saves one that lacks what it cannot see.
+// L33: a claim at REPEATABLE READ saves no claim position (see deadTasks). Saving one could conflict with a position that was saved after
+// the claim's snapshot, and would omit the tasks that the snapshot cannot see.
 func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -247,14 +262,15 @@ func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	q.wantTurns(t, q.pool, "-", 1)
 }
 
-// L33: a task is found even if the position knew neither its time nor its transaction.
+// L33: claims eventually find a task that the saved claim position (see deadTasks) does not cover. The test creates two such tasks: one
+// whose enqueue stalled after reading the clock, and one whose row was edited by hand.
 func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	q.wantTurns(t, q.pool, "", 1)
-	q.clock.forward(t, -200*time.Millisecond) // as if its enqueue had stalled for that long after reading the clock
+	q.clock.forward(t, -200*time.Millisecond) // simulates an enqueue that stalls for 200 ms after reading the clock
 	q.add(t, gen.EnqueueParams{TaskName: "stalled"})
 	q.clock.forward(t, 200*time.Millisecond+1024*time.Millisecond)
 	q.wantTurns(t, q.pool, "stalled", 1)
@@ -273,7 +289,8 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	}
 }
 
-// L33: after any sequence of calls, a claim and next_due return what they would without a position.
+// L33: after a random series of calls, claim and next_due return the same results with a saved claim position (see deadTasks) as without
+// one.
 func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -293,7 +310,7 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 				pick("delay => null", "delay => null", "delay => '200 ms'", "run_after => timestamptz '2000-01-01' + $2::integer * interval '1 s'"),
 				options)+" where $2::integer >= 0", q.ns, random.IntN(1000))
 		}
-		// change calls a function on a random task with this status, unless it is locked.
+		// change calls the SQL function in call on a random unlocked task with the given status, if there is one.
 		change := func(db gen.DB, status, call string) {
 			task := value[*uuid.UUID](t, db, `select (select id from pgqueue.task_live where namespace = $1 and status::text = $2 and name <> 'dead'
 				and (lock_key is null or not $4) -- a LATEST enqueue may wait for its key's task

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// add enqueues a plain task.
+// add enqueues a task in the test's namespace and returns its ID. The task name defaults to "work".
 func (e *env) add(t testing.TB, p gen.EnqueueParams) uuid.UUID {
 	t.Helper()
 	if p.TaskName == "" {
@@ -36,7 +36,8 @@ func (e *env) claimMany(t testing.TB, db gen.DB, lease uuid.UUID, most int, queu
 	return claimed
 }
 
-// L1: queues in the order given, then higher priority, then earlier due time, then id; what is not due is left.
+// L1: claim orders tasks by queue (in the order given), then by higher priority, then by earlier due time, then by ID. It does not return
+// tasks that are not yet due.
 func TestClaimOrder(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -94,8 +95,8 @@ func TestClaimPassesOver(t *testing.T) {
 	}
 }
 
-// L2: claims, reaps and hand-backs increase or invalidate the lease number. An outcome with an old number changes nothing, and does not
-// wait for the task's current worker. Case15.
+// L2: claiming a task, reclaiming it from an expired lease or calling hand_back invalidates its previous lease number. An outcome with an
+// old number changes nothing, and does not wait for the task's current worker. Case15.
 func TestLeaseNumberFences(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -130,7 +131,7 @@ func TestLeaseNumberFences(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// wantFenced checks that every write of an execution is rejected.
+// wantFenced checks that complete, complete_many, fail, snooze and set_progress all reject the lease number of claim c as outdated.
 func (e *env) wantFenced(t testing.TB, db gen.DB, c gen.ClaimedTask) {
 	t.Helper()
 	ctx := t.Context()
@@ -194,7 +195,8 @@ func TestCompleteManyWaits(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// Plans that a session cached while the tables were small still look up tasks by ID after the tables have grown, before any ANALYZE.
+// A session caches query plans while the tables are small. Those plans must still look up tasks by ID after the tables have grown, even if
+// ANALYZE has not run.
 func TestPlansOutliveSmallTables(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -217,7 +219,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.enqueue('work', active_key => gen_random_uuid()::text, namespace => $1::text)
 			from generate_series(1, $2::integer)`, e.ns, n)
 	}
-	for range 10 { // other calls also finish tasks, and they share the plans of _on_ended
+	for range 10 { // Like complete, discard calls _on_ended and so affects which plans are cached for it. Run it too while the tables are small.
 		e.discard(t, conn, e.create(t, e.active("k")))
 	}
 	for range 10 {
@@ -256,7 +258,8 @@ func TestRenewalRewritesNoTask(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Both counters include this session's earlier, unreported activity.
+	// pg_stat_get_xact_tuples_updated can include updates from this session's earlier transactions, so compare its values before and after
+	// the renewal.
 	const updated = "select pg_stat_get_xact_tuples_updated($1::regclass)"
 	leases, tasks := value[int64](t, tx, updated, "pgqueue.lease"), value[int64](t, tx, updated, "pgqueue.task")
 	renewal, err := gen.RenewLease(t.Context(), tx, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
@@ -319,7 +322,7 @@ func TestProgressAndResult(t *testing.T) {
 	}
 }
 
-// L1, B1: tasks of one batch are claimed in its order, as if they had been enqueued one after another.
+// L1, B1: tasks that are enqueued in one batch are claimed in the batch's order, as if they had been enqueued one after another.
 func TestL1_B1_OrderOfBatch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -341,7 +344,8 @@ func TestL1_B1_OrderOfBatch(t *testing.T) {
 	}
 }
 
-// L9: a task keeps its scheduled time through retries, and its worker receives it. It defaults to the requested start.
+// L9: claim returns a task's scheduled_at, which stays the same when the task is snoozed and claimed again. It defaults to the request's
+// run_after, and is null for a task that was enqueued to run immediately.
 func TestL9_ScheduledAt(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -62,7 +62,7 @@ func cliCommands(t *testing.T, bin string) {
 	}
 }
 
-// cliHelp: every command explains itself, and has an example.
+// cliHelp checks that each listed command appears in pgqueue --help, and that its own help has a usage section and an example.
 func cliHelp(t *testing.T, bin string) {
 	s := cliWithURL(bin, "")
 	for _, name := range []string{
@@ -86,7 +86,7 @@ func cliHelp(t *testing.T, bin string) {
 	}
 }
 
-// cliErrors: errors have plain messages and the right exit code.
+// cliErrors checks the message and exit code of commands that fail.
 func cliErrors(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	nowhere := cliWithURL(bin, "postgres://me:secret@127.0.0.1:1/none")
@@ -156,7 +156,7 @@ func cliErrors(t *testing.T, bin string) {
 	}
 }
 
-// cliMigrate installs into an empty database, once.
+// cliMigrate checks that migrate installs the schema in an empty database, and that running it again changes nothing.
 func cliMigrate(t *testing.T, bin string) {
 	s := cliWithURL(bin, pgtest.Empty(t).URL())
 	if out := s.run(t, "", "migrate"); !strings.HasPrefix(out, "schema installed: version ") {
@@ -173,7 +173,8 @@ func cliMigrate(t *testing.T, bin string) {
 	}
 }
 
-// cliUninstall counts the tasks, and removes the schema once that is confirmed and the queue is not in use.
+// cliUninstall checks that uninstall prints the number of tasks, removes the schema only with --yes, and waits for transactions that are
+// using the queue's tables.
 func cliUninstall(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	s.created(t, "t")
@@ -197,7 +198,7 @@ func cliUninstall(t *testing.T, bin string) {
 	s.run(t, "", "migrate")
 }
 
-// cliDev keeps the development server running for other commands until it is stopped.
+// cliDev checks that the dev command keeps a development server running, which other commands can use, until the command is stopped.
 func cliDev(t *testing.T, bin string) {
 	s := cliWithDevServer(t, bin)
 	dev := s.start(t, "", "dev", "--json")

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// An order is charged and shipped, or else refunded by its failure task. The test enqueues orders with only one or two attempts, so that
-// faults make some of them LOST.
+// An order task charges the customer and ships the item. If it fails permanently, its OnFailure task refunds the charge.
+// TestH4_OrdersUnderFaults allows each order only one or two attempts, so that faults make some orders LOST.
 var (
 	refundType = pgqueue.Define("refund", pgqueue.TaskOptions[int]{MaxAttempts: 100, Backoff: 10 * time.Millisecond})
 	orderType  = pgqueue.Define("order", pgqueue.TaskOptions[int]{Backoff: 10 * time.Millisecond, OnFailure: refundType})

@@ -13,7 +13,9 @@ import (
 
 var orders = flag.Int("orders", 200, "orders in TestH4_OrdersUnderFaults")
 
-// Orders come in batches. Each batch meets one fault, and an operator who retries every failed order without asking.
+// The test enqueues orders in batches and injects one fault during each batch. After each fault it acts as an operator, and tries to retry
+// the newest FAILED and LOST orders without checking whether their refunds have started. Every charged order must be either shipped or
+// refunded, exactly once.
 func TestH4_OrdersUnderFaults(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()

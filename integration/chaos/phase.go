@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// plan says how many tasks to create in a phase, and how many faults of each kind to inject. Both are spread over the time given by the
-// field length. On a slow machine, the phase continues beyond that time until all tasks are created and all faults injected.
+// plan specifies how many tasks to create in a phase, and how many faults of each kind to inject. The tasks and faults are spread over the
+// duration in the length field. On a slow machine, the phase lasts longer, until all tasks are created and all faults injected.
 type plan struct {
 	name                       string
 	tasks                      int

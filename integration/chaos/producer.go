@@ -23,7 +23,7 @@ const (
 	maxPending  = 4000
 )
 
-// request is one logical enqueue, which a producer retries until it gets a reply.
+// request is one logical enqueue, which a producer retries until it is accepted or permanently rejected.
 type request struct {
 	work        work
 	maxAttempts int
@@ -46,7 +46,7 @@ type requests struct {
 	last atomic.Int64
 
 	mu     sync.Mutex
-	recent []*request // recent requests with window keys, which redelivery picks from to send one again
+	recent []*request // recent requests that have a window key; the redelivery method picks one to resend
 }
 
 const recent = 2000
@@ -122,7 +122,7 @@ func (q *requests) redelivery(random *rand.Rand) *request {
 	return &r
 }
 
-// producer sends requests, and retries each until it gets a reply.
+// producer enqueues requests, and retries each until it is accepted or permanently rejected.
 type producer struct {
 	name   string
 	client *pgqueue.Client
@@ -227,7 +227,7 @@ func (p *producer) sendTx(ctx context.Context, call pgqueue.Request) (receipt pg
 	return receipt, true, tx.Commit(ctx)
 }
 
-// rollback ends a transaction that may have ended already, on a connection that may be dead.
+// rollback rolls back tx, even if ctx has been canceled. It is safe to call if tx has already ended or its connection is broken.
 func rollback(ctx context.Context, tx pgx.Tx) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()

@@ -16,14 +16,14 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// proxies holds one TCP proxy per producer and worker slot, for injecting network faults.
+// proxies holds one TCP proxy for each producer and each worker, for injecting network faults.
 type proxies struct {
 	api  *toxiproxy.ApiServer
 	all  map[string]*toxiproxy.Proxy
 	list []*toxiproxy.Proxy
 
 	mu   sync.Mutex
-	busy map[string]bool // a fault is in progress
+	busy map[string]bool // the names of the proxies that have a fault in progress
 }
 
 func newProxies() *proxies {
@@ -36,7 +36,8 @@ func newProxies() *proxies {
 // add starts a proxy and returns the database URL that goes through it.
 func (p *proxies) add(name, upstream string) (string, error) {
 	for range 100 {
-		// Stay below the ephemeral port range, so that no client socket takes the port while a failover has the proxy closed.
+		// Choose a port below the ephemeral range. Otherwise an outgoing connection could take the port while the proxy is stopped for a
+		// failover.
 		listen := net.JoinHostPort("127.0.0.1", strconv.Itoa(20000+rand.IntN(12000)))
 		proxy := toxiproxy.NewProxy(p.api, name, listen, upstream)
 		if err := proxy.Start(); err != nil {
@@ -122,7 +123,7 @@ func delay(proxy *toxiproxy.Proxy, direction string, milliseconds int) (remove f
 	return addToxic(proxy, "latency", direction, fmt.Sprintf(`"latency": %d, "jitter": %d`, milliseconds, milliseconds/2))
 }
 
-// networkFault cuts, delays or blackholes the connections of one producer or worker slot.
+// networkFault cuts, delays or blackholes the connections of one random producer or worker.
 func (c *orchestrator) networkFault(random *rand.Rand) error {
 	proxy := c.proxies.take(random, c.victims)
 	defer c.proxies.free(proxy.Name)

@@ -23,8 +23,11 @@ const (
 )
 
 // journal is a worker process's log of its executions, kept outside the database. Each line is written with one unbuffered write(2), so
-// none is lost if the process is killed. A line is "B time task lease-number" when an execution begins, "E time task lease-number how" when
-// it ends (how is endedOK or a sibling constant), or "T from to" for a period in which the process was not scheduled.
+// none is lost if the process is killed. There are three kinds of line, with times in Unix nanoseconds:
+//
+//	B time task lease-number      an execution began
+//	E time task lease-number how  an execution ended; how is one of the ended* constants
+//	T from to                     the operating system did not run the process in this period
 type journal struct {
 	mu   sync.Mutex
 	file *os.File

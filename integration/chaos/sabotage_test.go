@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// Worker processes run the same binary, which here is the test binary.
+// TestMain runs a worker instead of the tests if workerEnv is set. The suite starts its worker processes from its own executable, which
+// under go test is the test binary.
 func TestMain(m *testing.M) {
 	if spec := os.Getenv(workerEnv); spec != "" {
 		if err := workerMain(spec, os.Stdin); err != nil {
@@ -43,7 +44,7 @@ var sabotages = []struct {
 	plan     plan
 	settings map[string]string
 	edits    []edit
-	want     []string // the findings must include one of these
+	want     []string // the suite must report a problem that contains one of these strings; nil means no problems
 }{
 	{name: "nothing", plan: plan{name: "all but failover", tasks: 2500, length: 8 * time.Second, kills: 3, stops: 2, terminations: 10, restarts: 1, network: 2, cutCommits: true}},
 	{name: "outcomes are not fenced", plan: killPlan, want: []string{"SUCCESSFUL under lease number"}, edits: []edit{noFencing}},
@@ -59,7 +60,8 @@ var sabotages = []struct {
 		edits: []edit{{"pgqueue._window_receipt", "elsif (v_now < p_state.expires_at) is not true then", "elsif true then"}}},
 }
 
-// TestSabotage is too slow for CI, so this test notices when a change to the functions has outdated one of its edits.
+// Each edit in sabotages must still match the source of its SQL function. CI does not run the slow TestSabotage, so without this test an
+// outdated edit would go unnoticed.
 func TestSabotagesFitTheFunctions(t *testing.T) {
 	script, err := sql.Script()
 	if err != nil {
@@ -75,7 +77,8 @@ func TestSabotagesFitTheFunctions(t *testing.T) {
 	}
 }
 
-// The suite must fail for each deliberately broken queue, and pass for an intact one.
+// The chaos suite must report the expected problem for each deliberately broken installation in sabotages, and no problem for the intact
+// one.
 func TestSabotage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")

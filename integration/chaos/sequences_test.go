@@ -21,8 +21,9 @@ const sequenceTables = `
 	create table chaos.enqueued (position bigserial, task_id uuid primary key, sequence integer);
 	create table chaos.ran (position bigserial, task_id uuid, alone boolean);`
 
-// The position is drawn while the sequence is locked, so within a sequence it is the order of the commits.
-// The window key makes it safe to repeat a request whose commit is in doubt.
+// enqueueSequenced enqueues a task into sequence $1 and records it in chaos.enqueued. The row's position is assigned while the transaction
+// holds the sequence's lock, so the positions within a sequence are in commit order.
+// The window key $2 makes it safe to repeat the statement when the producer does not know whether it committed.
 const enqueueSequenced = `
 	insert into chaos.enqueued (task_id, sequence)
 	select r.task_id, $1::integer
@@ -30,7 +31,8 @@ const enqueueSequenced = `
 		max_attempts => 2, backoff => '10 ms') r
 	on conflict do nothing`
 
-// produceSequenced enqueues tasks into random sequences until next reaches their number.
+// produceSequenced enqueues tasks into random sequences. The producers share the counter next, and stop when they have enqueued
+// *sequencedTasks tasks in total.
 func produceSequenced(ctx context.Context, pool *pgxpool.Pool, next *atomic.Int64) {
 	for n := next.Add(1); n <= int64(*sequencedTasks) && ctx.Err() == nil; n = next.Add(1) {
 		sequence := rand.IntN(max(1, *sequencedTasks/100))
@@ -42,8 +44,8 @@ func produceSequenced(ctx context.Context, pool *pgxpool.Pool, next *atomic.Int6
 	}
 }
 
-// Eight producers and four workers run at the same time. After each tenth of the tasks a worker is killed, and after half of them the server.
-// The test acts as the operator, and retries the tasks that halt a sequence.
+// Eight producers and four workers run concurrently. Each time another tenth of the tasks has run, the test kills a worker, except that at
+// the halfway point it crashes and restarts the server. It also acts as the operator, and retries the tasks that halt a sequence.
 func TestZ1_SequencesUnderFaults(t *testing.T) {
 	if *sequencedTasks == 0 {
 		t.Skip("needs -sequenced-tasks")
@@ -79,7 +81,8 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 
 	retried, faults := 0, 0
 	for ran, progressAt := 0, time.Now(); ran < *sequencedTasks && sleep(ctx, 200*time.Millisecond); {
-		// A late outcome can end a halt between the two calls, so a rejected retry is no fault.
+		// A LOST task can be completed late, after list_halted_sequences returns it and before retry runs. The retry then fails, so an
+		// error here does not fail the test.
 		if n, err := one[int](ctx, c.admin(), "select count(pgqueue.retry(task_id)) from pgqueue.list_halted_sequences()"); err == nil {
 			retried += n
 		} else {

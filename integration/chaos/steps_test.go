@@ -14,7 +14,7 @@ import (
 
 var steppedTasks = flag.Int("stepped-tasks", 300, "tasks in TestE2_StepsUnderFaults")
 
-// Tasks come in batches, and each batch meets one fault while its steps run.
+// The test enqueues tasks in batches, and injects one fault per batch while the batch's steps are running.
 func TestE2_StepsUnderFaults(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	c, err := startCluster(ctx, nil, "create table chaos.effect (task_id uuid, name text);")
@@ -71,7 +71,8 @@ func TestE2_StepsUnderFaults(t *testing.T) {
 		count("select count(*) from pgqueue.task where lease_number > 1"), count("select count(*) from pgqueue.attempt where outcome = 'LOST'"))
 }
 
-// checkStepExecutions fails if a step ran in an attempt after the one that saved it, or under another idempotency key.
+// checkStepExecutions fails the test if a step ran again in a later attempt than the one that saved its result, or if it ran with an
+// unexpected idempotency key. It returns the number of step executions.
 func checkStepExecutions(t *testing.T, c *cluster, dir string) int {
 	t.Helper()
 	steps, err := structs[struct {

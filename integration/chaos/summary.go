@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// summary counts the faults and findings of one round, or of several rounds added together.
+// summary holds the injected faults and the findings (detected problems) of one round, or the totals of several rounds. A round is one pass
+// through all phases.
 type summary struct {
 	seconds float64
 	broken  bool // a round ended early
@@ -83,7 +84,7 @@ func (s *summary) add(o summary) {
 	}
 }
 
-// maxShown is how many findings are printed.
+// maxShown is the maximum number of problems that summary.write lists.
 const maxShown = 40
 
 // write prints a table of the counts, the first maxShown findings and a one-line summary.

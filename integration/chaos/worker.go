@@ -31,14 +31,15 @@ const (
 
 type workerSpec struct {
 	URL, Name, Journal string
-	// Orders adds the handlers of orders.go, whose types must have been registered.
+	// Orders makes the worker also handle the order and refund tasks of orders.go. The test must first register orderType with
+	// Client.Register.
 	Orders bool
 }
 
 // work is a task's payload. It identifies the request that created the task, and tells the handler how to behave.
 type work struct {
-	// Window and Active are the task's window key and active key. Request numbers the request, and Try counts how often it had been resent.
-	// Try stays 0 if there is a window key.
+	// Window and Active are the task's window key and active key. Request is the request's serial number. Try is the number of times the
+	// producer sent the request before this one, and stays 0 if there is a window key.
 	Window  string `json:"w,omitempty"`
 	Active  string `json:"a,omitempty"`
 	Request int    `json:"r,omitempty"`
