@@ -1,11 +1,11 @@
--- The business tables of the examples. They may be created again.
+-- The application tables that the examples use. It is safe to run this script more than once.
 create table if not exists shop_order (
 	id bigint primary key,
 	placed_at timestamptz not null default now()
 );
 create table if not exists shop_invoice (
 	order_id bigint primary key references shop_order,
-	number bigint not null unique, -- without gaps, so only one invoice may be written at a time
+	number bigint not null unique, -- invoice numbers have no gaps, so invoices must be written one at a time
 	written_at timestamptz not null default now()
 );
 create table if not exists shop_reservation (

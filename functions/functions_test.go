@@ -47,7 +47,8 @@ func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
 	}
 }
 
-// COMMENT ON strings are exempt, because each of their lines is a paragraph of the reference.
+// TestLineWidth limits the line length of the function files. COMMENT ON strings are exempt, because each of their lines becomes a whole
+// paragraph of the generated SQL reference.
 func TestLineWidth(t *testing.T) {
 	const maxColumns, tab = 140, "    "
 	for file := range bodies(t) {
@@ -64,7 +65,8 @@ func TestLineWidth(t *testing.T) {
 	}
 }
 
-// outcome/ and group/ count as one folder: ending a member can end the task that waits for it.
+// TestFoldersHaveNoCycles checks that the calls between folders form no cycle. outcome/ and group/ count as one folder, because they must
+// call each other: when a member of a group settles, the task that waits for the group may settle too.
 func TestFoldersHaveNoCycles(t *testing.T) {
 	code := bodies(t)
 	folder := func(file string) string { return strings.Replace(path.Dir(file), "group", "outcome", 1) }
@@ -73,7 +75,7 @@ func TestFoldersHaveNoCycles(t *testing.T) {
 		home[strings.TrimSuffix(path.Base(file), ".sql")] = folder(file)
 	}
 	literal, call := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`pgqueue\.(\w+)\(`)
-	calls := map[string]map[string]string{} // from, to, an example
+	calls := map[string]map[string]string{} // calls[callerFolder][calleeFolder] describes one such call
 	for file, text := range code {
 		from := folder(file)
 		if calls[from] == nil {

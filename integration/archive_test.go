@@ -91,7 +91,9 @@ func TestM5_CountsAreExact(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// Kept tasks by status, outcomes by status, then creations and outcomes in the activity.
+	// want checks the counts before and after archiving. counts has three groups of digits, with one digit per count:
+	// the stored tasks that are successful, failed, lost and discarded; the cumulative totals of the same four outcomes; and the created,
+	// successful and unsuccessful tasks in queue_activity.
 	want := func(when, counts string) {
 		t.Helper()
 		for _, state := range []string{"before", "after"} {

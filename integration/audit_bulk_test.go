@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Q8, Q9, Q10: bulk actions, and what callers cannot do with them.
+// Q8, Q9, Q10: the audit log records a bulk action as one entry. Writing to the log does not wait for other transactions, and callers
+// cannot tamper with the entries.
 func TestQ8_BulkActions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -69,13 +70,13 @@ func auditOpenTransactions(t *testing.T, e *env) {
 			exec(t, other, "commit")
 		}
 	}
-	e.cancelInBulk(t, open, bulk, ids[0]) // starts the entry
+	e.cancelInBulk(t, open, bulk, ids[0]) // starts the audit entry, and leaves the transaction open
 	commit(ids[1:4])
 	e.wantAudit(t, "cancel 3 ada")
 	exec(t, open, "commit")
 	e.wantAudit(t, "cancel 4 ada")
 
-	e.cancelInBulk(t, open, bulk, ids[4]) // continues it
+	e.cancelInBulk(t, open, bulk, ids[4]) // adds to the same entry in a new open transaction
 	commit(ids[5:8])
 	exec(t, open, "rollback")
 	e.wantAudit(t, "cancel 7 ada")
@@ -100,7 +101,8 @@ func auditOpenTransactions(t *testing.T, e *env) {
 	}
 }
 
-// Predicate locks on the log would make unrelated transactions fail.
+// auditSerializable checks that writing to the audit log takes no predicate locks on its tables. Such locks would cause serialization
+// failures in unrelated transactions that also write to the log.
 func auditSerializable(t *testing.T, e *env) {
 	conn := e.session(t, serializable)
 	exec(t, conn, "begin")
@@ -150,7 +152,8 @@ func auditOtherRoles(t *testing.T, e *env) {
 	}
 }
 
-// A caller can change the setting in which calls pass on their position, but cannot hide or replace a task that way.
+// auditChangedSetting forges the setting pgqueue.audit_discard, in which each discard call stores the location of its audit rows for the
+// next call (see _audit_tasks). A forged value must not hide or overwrite a task in the audit log.
 func auditChangedSetting(t *testing.T, e *env) {
 	ids := e.delayedTasks(t, 4)
 	conn := e.session(t, readCommitted)

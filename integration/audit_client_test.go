@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Q6, Q8: the Go client passes the actor, the reason and bulk actions.
+// Q6, Q8: the Go client passes the actor and the reason to the audit log, and each of its bulk actions is recorded as one entry.
 func TestQ6_Client(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -24,7 +24,7 @@ func TestQ6_Client(t *testing.T) {
 		"errors":  auditClientErrors,
 		"bulk": func(t *testing.T, e *env) {
 			auditClientBulk(t, e.newNamespace(), atLevel(readCommitted))
-			if os.Getenv(pgtest.PoolerURLEnv) == "" { // a pooler rejects a session's own isolation level
+			if os.Getenv(pgtest.PoolerURLEnv) == "" { // a pooler rejects default_transaction_isolation as a startup parameter
 				auditClientBulk(t, e.newNamespace(), atLevel(serializable))
 			}
 			auditClientBulk(t, e.newNamespace(), pgtest.ExecMode(pgx.QueryExecModeSimpleProtocol))
@@ -58,7 +58,7 @@ func auditClientMethods(t *testing.T, e *env) {
 		return err
 	}))
 	check(nil, client.Discard(ctx, ids[0]))
-	check(client.Retry(t.Context(), ids[0])) // on the same connection
+	check(client.Retry(t.Context(), ids[0])) // reuses the pool's only connection, but must not inherit the actor
 	check(nil, client.PauseQueue(ctx, "q"))
 	check(nil, client.SetAuditRetention(ctx, time.Hour))
 	all := e.wantAudit(t, "run_now 501 ada", "send_signal 1 ada", "send_signal 1 ada", "discard 1 ada", "retry 1", "pause_queue 0 ada",

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Q6, Q7: what the log records.
+// Q6, Q7: the audit log records operators' actions, but not ordinary traffic such as enqueues and claims.
 func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -33,9 +33,9 @@ func auditEveryAction(t *testing.T, e *env) {
 	exec(t, conn, "set pgqueue.actor = 'ada'; set pgqueue.reason = 'incident'")
 	const schedule = `'s', '{"task_name": "t", "payload": "secret", "window_key": "w", "window_length": "1 hour"}'`
 	for _, step := range []struct {
-		call, arguments string // without arguments, the call must record nothing
+		call, arguments string // arguments is JSON that the entry must contain; if empty, no entry is expected
 		count           int64
-		once            bool // a repeated call fails, or acts again
+		once            bool // do not repeat the call, because it would fail or add a second entry
 	}{
 		{call: "run_now('{ID}')", arguments: `{}`, count: 1},
 		{call: "reschedule('ID', priority => 3)", arguments: `{"priority": 3}`, count: 1},
@@ -134,7 +134,7 @@ func auditRollback(t *testing.T, e *env) {
 	}
 }
 
-// wantAuditedTasks pages through an entry's tasks.
+// wantAuditedTasks reads the tasks of an audit entry page by page, and checks that they equal want.
 func (e *env) wantAuditedTasks(t *testing.T, entry uuid.UUID, want []uuid.UUID) {
 	t.Helper()
 	var got []string
@@ -187,7 +187,8 @@ func auditContextRules(t *testing.T, e *env) {
 }
 
 func auditPaging(t *testing.T, e *env) {
-	// Each transaction at this level adds a part, and pages must skip those.
+	// At REPEATABLE READ, each transaction of a bulk action adds its own audit_part row to the entry. list_audit must still return the
+	// entry only once, on whichever page it falls.
 	conn, bulk := e.session(t, repeatableRead), uuid.New()
 	for i, id := range e.delayedTasks(t, 7) {
 		if i%3 == 0 {
@@ -225,7 +226,7 @@ func auditPaging(t *testing.T, e *env) {
 	}
 }
 
-// Q11: entries expire, in bounded steps.
+// Q11: audit entries are deleted after their retention period, a limited number of rows at a time.
 func TestQ11_Retention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -15,8 +15,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. Also with
-// window keys, and with an item that links a new window to a held key and so is enqueued by itself.
+// B1: a batch returns one receipt per item, in input order. An item that duplicates an earlier item is REUSED, with that item's task ID.
+// The "set-based" subtest uses no window keys, and "reserved" adds two items with the same window key. "exact" also adds an item with a new
+// window key and an active key that already has a holder, which _batch_sequential must handle individually.
 func TestB1_InputOrder(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -30,7 +31,7 @@ func TestB1_InputOrder(t *testing.T) {
 			e.leaveStale(t, func() { e.discard(t, e.pool, settled) })
 
 			plain := batchItem{request: request{TaskName: "plain", Payload: json.RawMessage(`1`), Namespace: &e.ns}}
-			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`) // these must not force a slower path
+			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`) // must not prevent the bulk insert
 			derived := batchItem{plain.request, true}
 			other := batchItem{e.active("b"), false}
 			other.Payload, other.Priority, other.Queue, other.Delay = json.RawMessage(`"other"`), ptr(9), ptr("q"), ptr(time.Hour)
@@ -67,7 +68,7 @@ func TestB1_InputOrder(t *testing.T) {
 			if got[5].Status != gen.TaskStatusReady || *got[5].Queue != "default" || *got[5].Priority != 0 || !got[5].RunAfter.Equal(*got[0].RunAfter) {
 				t.Errorf("the duplicate of item 1 is answered as %s, it was created as %s", show(got[5]), show(got[0]))
 			}
-			// A7: the first payload stays.
+			// A7: a duplicate does not overwrite the payload of the first item.
 			if task := e.task(t, *got[0].TaskID); string(task.Payload) != "null" {
 				t.Errorf("the stored payload is %s", task.Payload)
 			}
@@ -82,7 +83,7 @@ func TestB1_InputOrder(t *testing.T) {
 	}
 }
 
-// B1, L1: every task of a batch that is due at the same time is claimed exactly once, with its data intact.
+// B1, L1: each task that a batch creates is claimed exactly once, although all of them have the same due time.
 func TestB1_EveryCreatedTaskIsClaimed(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -100,8 +101,9 @@ func TestB1_EveryCreatedTaskIsClaimed(t *testing.T) {
 	}
 }
 
-// B1, B2, Case47: 3 of 1,000 items are already active, so 997 are created and 3 reused, in order. A conflict at item 500 either fails the
-// whole batch and leaves no row or lock, or rejects only that item.
+// B1, B2, Case47: if 3 of 1,000 items have an active key that is already held, 997 are created and 3 are reused, and the receipts are in
+// input order. A conflict at item 500 fails the whole batch and leaves no row or lock behind. With continue_on_conflict, only that item is
+// rejected.
 func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -115,7 +117,8 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 			duplicates[i] = e.create(t, all[i].request)
 		}
 	}
-	// before is the number of tasks before the batch.
+	// check verifies a batch's receipts. refused is the index of the item that must be rejected, or -1 if there is none. before is the
+	// number of tasks that existed before the batch.
 	check := func(t *testing.T, db gen.DB, got []gen.Receipt, refused, before int) {
 		t.Helper()
 		seen := map[uuid.UUID]bool{}
@@ -170,7 +173,8 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 	check(t, conn, e.enqueueMany(t, conn, all), -1, 4)
 }
 
-// B2: every kind of rejection either fails the batch or affects only its own item, whatever the other items are.
+// B2: an item that is rejected for any reason fails the whole batch. With continue_on_conflict, only that item is rejected, and the other
+// items are unaffected.
 func TestB2_Refusals(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

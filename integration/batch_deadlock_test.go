@@ -15,8 +15,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B4, Case45: sessions with batches of the same keys in opposite orders, set-based, through windows and of declared types, while
-// workers make the keys stale and free. A deadlock would surface as an error.
+// B4, Case45: concurrent batches that list the same keys in opposite orders do not deadlock. The batches use explicit active keys, window
+// keys, and keys that a declared task type derives from the payload. Meanwhile, workers settle the tasks and delete the rows of their keys.
+// A deadlock would surface as an error.
 func TestB4_Case45_OppositeOrders(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -58,7 +59,8 @@ func TestB4_Case45_OppositeOrders(t *testing.T) {
 					case gen.DispositionReused:
 						reused[session]++
 					default:
-						// Expected: the open window belongs to an earlier round's task, and a newer task holds the active key.
+						// Two rejections are expected. PQ001: the window key was used for a different request. PQ002: the window key points
+						// to one task, while another task holds the active key.
 						if *r.ErrorCode != "PQ002" && *r.ErrorCode != "PQ001" {
 							t.Errorf("session %d, round %d: %s", session, round, show(r))
 						}
@@ -84,7 +86,8 @@ func TestB4_Case45_OppositeOrders(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// settleAll finishes every other task and discards the rest.
+// settleAll claims tasks until the context over is canceled. It completes half of them and discards the rest. It also calls release_stale
+// periodically, to delete the key rows of settled tasks.
 func (e *env) settleAll(t *testing.T, over context.Context, conn *pgx.Conn, worker int) {
 	ctx := context.WithoutCancel(over)
 	lease, err := gen.OpenLease(ctx, conn, gen.OpenLeaseParams{Worker: fmt.Sprint(worker), Length: ptr(time.Hour), Namespace: &e.ns})
@@ -113,11 +116,12 @@ type batchResult struct {
 	err      error
 }
 
-// sendBatch starts a batch and returns when it waits for a lock.
+// sendBatch enqueues a batch in a goroutine, and returns once the batch is blocked on a lock. The channel receives the batch's result.
 func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchResult {
 	t.Helper()
-	// A batch that assumes new keys first waits briefly and then starts over, which must not be mistaken for the real wait. On Citus it
-	// makes no such assumption, and elsewhere this placeholder setting has the same effect.
+	// Disable the fast path of _batch, which waits briefly for a locked key and then starts over. WaitBlocked could mistake that brief wait
+	// for the one that the test needs. _batch skips the fast path if citus.version is set, so set a dummy value unless the server runs
+	// Citus.
 	exec(t, conn, "select set_config('citus.version', 'test', false) where current_setting('citus.version', true) is null")
 	done := make(chan batchResult, 1)
 	ctx := t.Context()
@@ -129,8 +133,9 @@ func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options .
 	return done
 }
 
-// B4: a batch loses a race for a key whose holder then disappears, and retries that key while it already holds higher ones. It must not
-// deadlock with a batch that waits for those.
+// B4: a batch must lock a stale key (one whose task has settled) before it waits for a key that is higher in the lock order. Otherwise a
+// second batch could take the low key in the meantime. The first batch would then wait for the low key while holding the high one, and the
+// two batches would deadlock.
 func TestB4_ComesBackForALowerKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -150,7 +155,8 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.release_stale(namespace => $1::text)", e.ns)
 	second := e.sendBatch(t, two, e.actives(low, middle, high))
 	exec(t, holdsHigh, "rollback")
-	// Now the first batch holds the high key. Had it not locked the low one, the second batch would hold that by now.
+	// The first batch can now take the high key. Wait until it has finished, or is blocked by a different session. It would be blocked if
+	// it had failed to lock the low key, because the second batch would hold that key by now.
 	for {
 		look, err := pgtest.Look(t.Context(), e.pool, one.PgConn().PID())
 		if err != nil {
@@ -172,8 +178,9 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A10, B4: while a batch waits for one key, a task with another of its keys is created and finishes. The batch's task for that key must not
-// be older than that finish, so that the history shows no overlap.
+// A10, B4: while a batch waits for its first key, another task with the batch's second key is created and finishes. The batch's task for
+// the second key must have a created_at no earlier than that task's finished_at. Otherwise the two tasks would appear to have held the key
+// at the same time.
 func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -197,8 +204,9 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B4: a batch holds an active key and waits for another. A single enqueue holds the window key that the batch needs last, and waits for the
-// batch's active key. They must not deadlock.
+// B4: a batch and a single enqueue that need the same window key and the same active key do not deadlock. The batch lists the window key
+// last, and is blocked on another active key when the single enqueue starts. If the batch locked its keys in input order, the single
+// enqueue would take the window key, and each would then wait for the other.
 func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -212,19 +220,20 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	both.ActiveKey = &keys[0]
 	single := e.startBlockedEnqueue(t, e.session(t, readCommitted), both)
 	exec(t, first, "commit")
-	// The first request gets the window key, and the other is rejected.
+	// The two requests for the window key differ, so one of them gets the key and the other is rejected with PQ001.
 	if codes := codeOf(wait(t, batch).err) + codeOf(wait(t, single).err); codes != "PQ001" {
 		t.Errorf("the errors are %q, want one PQ001", codes)
 	}
 	checkInvariants(t, e.pool)
 }
 
-// B1, B4: if a stale key is deleted while a batch waits for another key, the batch still takes it, and creates no task twice.
+// B1, B4: the row of a stale key (one whose task has settled) is deleted while a batch waits for another key. The batch must still take the
+// deleted key, and create exactly one task for it.
 func TestB4_StaleKeyVanishes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// The batch has seen the stale key, but waits before it reaches it.
+	// The busy key precedes the stale key in the lock order. So the batch reads the stale key's row, but blocks before it can lock it.
 	keys := value[[]string](t, e.pool, "select array(select k from unnest('{a,b,c}'::text[]) k order by pgqueue._lock_key('send', k))")
 	busy, stale := keys[0], keys[1]
 	old := e.create(t, e.active(stale))
@@ -249,8 +258,9 @@ func TestB4_StaleKeyVanishes(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B4: a batch that skips busy keys waits for each of them for a moment, and must keep the lock order even then. Otherwise the deadlock
-// check of a transaction that waits for the batch can find a cycle, and abort that transaction.
+// B4: a batch with wait => false still waits briefly for each locked key before it skips the key, so it must take its keys in the lock
+// order. Otherwise the brief wait could form a cycle with a transaction that waits for the batch, and the deadlock check could abort that
+// transaction.
 func TestB4_SkippingBatchKeepsTheOrder(t *testing.T) {
 	notOnCitus(t, "the trigger would have to be on the shards")
 	t.Parallel()

@@ -20,8 +20,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The kinds of items: fit for the fast paths; competing under LATEST; competing for windows; fit for the set-based path; almost so, or of
-// declared types; everything, mistakes included.
+// The kinds of items that drawItem generates:
+// - plainItems use only basic fields, so that they can take the enqueue fast paths.
+// - latestItems share two active keys, and often set on_duplicate to LATEST.
+// - windowItems share a few window keys.
+// - simpleItems are like plainItems, but may also set a delay, the Unique flag, a fairness key or a sequence key.
+// - declaredItems are like simpleItems, but may have a declared task type or one more optional field.
+// - allItems combine many fields, and may have invalid values.
 const (
 	plainItems    = "plain"
 	latestItems   = "latest"
@@ -72,7 +77,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		return item
 	case simpleItems:
 		return item
-	case windowItems: // mostly equal requests, so that windows replay instead of conflicting
+	case windowItems: // mostly identical requests, so that a repeated window key is REUSED instead of rejected
 		item = batchItem{request: request{TaskName: "send", Namespace: ns, ActiveKey: item.ActiveKey, MaxAttempts: number("attempts", 4, 3)}}
 		item.SequenceKey = text("window's sequence", 4, "s")
 		if item.WindowKey = text("window", 1, "a", "b", "c", "d", ""); *item.WindowKey == "" {
@@ -94,7 +99,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		item.TaskName = rapid.SampledFrom([]string{"active", "whole", "window", "required", "defaults", "latest"}).Draw(t, "type")
 	}
 	if kind == declaredItems {
-		// Add one feature that the set-based path leaves to the sequential one.
+		// In 8 of 21 cases, set one more optional field.
 		switch rapid.IntRange(0, 20).Draw(t, "special") {
 		case 0:
 			item.ResourceKeys = []string{"r"}
@@ -144,16 +149,16 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	return item
 }
 
-// differentialEnv is one of two databases that get the same requests through different paths.
+// differentialEnv is one of two twin databases, which receive the same requests through different enqueue functions.
 type differentialEnv struct {
 	*env
-	labels map[string]string // of ids
-	group  *uuid.UUID        // that all items join, or nil
+	labels map[string]string // maps each UUID to its label, such as "task 1"
+	group  *uuid.UUID        // the group that all items join, or nil
 }
 
 var uuidText = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
 
-// label names ids by the order of their appearance.
+// label replaces each UUID in text with "task N", where N numbers the UUIDs in the order in which w first saw them.
 func (w *differentialEnv) label(text string) string {
 	return uuidText.ReplaceAllStringFunc(text, func(id string) string {
 		if w.labels[id] == "" {
@@ -179,7 +184,8 @@ func (w *differentialEnv) single(ctx context.Context, db gen.DB, i batchItem) (g
 	return gen.TryEnqueue(ctx, db, gen.TryEnqueueParams(i.request))
 }
 
-// stored returns all rows of the namespace. Key hashes are equal in both twins, so they are formatted in a way that label does not replace.
+// stored returns the namespace's task, key, sequence and group member rows as sorted text. Key hashes are UUIDs, but are equal in both
+// databases and should be compared as they are. They are therefore printed without dashes, so that label does not replace them.
 func (w *differentialEnv) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
@@ -197,7 +203,7 @@ func (w *differentialEnv) stored(ctx context.Context) ([]string, error) {
 	return all, err
 }
 
-// labelled replaces the IDs in stored rows with the labels that the receipts gave them, so that the twins can be compared.
+// labelled replaces the IDs in the stored rows with their labels (see label), so that the rows of the two databases can be compared.
 func (w *differentialEnv) labelled(stored []string) string {
 	all := make([]string, len(stored))
 	for i, row := range stored {
@@ -207,7 +213,8 @@ func (w *differentialEnv) labelled(stored []string) string {
 	return strings.Join(all, "\n")
 }
 
-// before creates READY, RUNNING and settled holders, and optionally an open group.
+// before sets up the initial state. It declares the task types, enqueues each items[i], and brings its task into the status states[i]. If
+// grouped is true, it also opens a group.
 func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
 	ctx := t.Context()
 	check := func(_ any, err error) {
@@ -221,7 +228,7 @@ func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.Tas
 	lease, err := gen.OpenLease(ctx, w.pool, gen.OpenLeaseParams{Worker: "w", Namespace: &w.ns})
 	check(w.label(lease.String()), err)
 	for i, item := range items {
-		if states[i] == gen.TaskStatusRunning { // alone in its queue, so that both twins claim the same task
+		if states[i] == gen.TaskStatusRunning { // use a separate queue, so that both databases claim the same task
 			item.Queue, item.Delay, item.DelayAtMost = ptr(fmt.Sprint("running", i)), nil, nil
 		}
 		got, err := w.reference(ctx, item)
@@ -249,8 +256,8 @@ const differentialTypes = `
 	select pgqueue.declare_task('required', active_key_required => true, namespace => $1::text);
 	select pgqueue.declare_task('defaults', queue => 'typed', priority => 3, max_attempts => 4, backoff => '7 s', max_payload_bytes => 10, namespace => $1::text)`
 
-// B1, B2, B3: each enqueue path in one database, and _enqueue item by item in another, with the same clock and the same initial state,
-// return the same receipts and store the same rows, except for ids.
+// B1, B2, B3: each public enqueue function behaves like calling _enqueue once per item. The test runs the two in separate databases with
+// the same clock and initial state. The receipts and the stored rows must be equal, except for their IDs.
 func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -279,7 +286,7 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 			sides[i] = &differentialEnv{env: twins[i].newNamespace(), labels: map[string]string{}}
 		}
 		batch, single := sides[0], sides[1]
-		ns := &batch.ns // the same in both
+		ns := &batch.ns // both databases use the same namespace name
 		kind := rapid.SampledFrom([]string{plainItems, windowItems, allItems, latestItems, windowItems, declaredItems, simpleItems, plainItems, allItems}).Draw(rt, "kind")
 		draw := rapid.Custom(func(t *rapid.T) batchItem { return drawItem(t, ns, kind) })
 		early := rapid.SliceOfN(draw, 0, 4).Draw(rt, "before")

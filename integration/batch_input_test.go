@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B2: a malformed batch is rejected as a whole before anything is written, with a message that locates the mistake. continue_on_conflict
-// does not change that, because it covers only conflicts with other tasks.
+// B2: a malformed batch is rejected as a whole before anything is written, with a message that locates the mistake. This also holds with
+// continue_on_conflict, which applies only to the items of a well-formed batch.
 func TestB2_BadInput(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -83,8 +83,8 @@ func TestB2_BadInput(t *testing.T) {
 
 var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: dirtied=(\d+))?`)
 
-// B5: one call accepts 10,000 items. The work grows linearly on both paths, for new keys and for duplicates. It is measured in pages
-// touched, which does not depend on the machine.
+// B5: one call accepts 10,000 items. The work grows linearly with the number of items, for new keys and for duplicates, whether or not the
+// batch contains a window key. Work is measured in buffer pages accessed, which does not depend on the machine's speed.
 func TestB5_GrowsLinearly(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it reads the plan of a statement with parameters")
@@ -152,7 +152,7 @@ func TestB5_GrowsLinearly(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B2: inconsistent arrays are rejected before anything is written, with a message that names them.
+// B2: enqueue_arrays rejects inconsistent or invalid arguments before anything is written. The message names the argument or item at fault.
 func TestB2_BadArrays(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// contendedItem draws a request from a few keys of every kind. Its windows expire within the time of a few calls.
+// contendedItem returns a random item with an active key, a window key or both. There are only six keys of each kind, so items often
+// collide. Windows last at most 20 ms, so they keep expiring during the test.
 func (e *env) contendedItem(rng *rand.Rand) batchItem {
 	key, window := fmt.Sprint(rng.IntN(6)), fmt.Sprint(rng.IntN(6))
 	item := batchItem{request: e.window(window, time.Duration(1+rng.IntN(20))*time.Millisecond)}
@@ -35,7 +36,7 @@ func (e *env) contendedItem(rng *rand.Rand) batchItem {
 	return item
 }
 
-// enqueueContended makes one call, through a random enqueue function.
+// enqueueContended enqueues random items in one call to try_enqueue, enqueue_arrays or enqueue_many, chosen at random.
 func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Rand) ([]gen.Receipt, error) {
 	items := make([]batchItem, 1+rng.IntN(8))
 	activeOnly := rng.IntN(4) == 0
@@ -60,7 +61,7 @@ func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Ra
 	return gen.EnqueueMany(ctx, conn, p)
 }
 
-// B4: no mix of single and batch enqueues deadlocks, while windows expire and workers and maintenance delete the rows of keys.
+// B4: concurrent single and batch enqueues never deadlock, even while windows expire and while workers and maintenance delete key rows.
 func TestB4_EveryPathBesideMaintenance(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

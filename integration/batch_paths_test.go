@@ -15,13 +15,13 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// enqueuePath is one way to enqueue items. An atomic one can fail as a whole.
+// enqueuePath is one way to enqueue items. If atomic is true, send enqueues all items in one call, so one rejected item can fail them all.
 type enqueuePath struct {
 	send   func(w *differentialEnv, ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error)
 	atomic bool
 }
 
-// reference enqueues an item through _enqueue, whose results every path must match.
+// reference enqueues an item directly through _enqueue. Its receipt is the expected result for every enqueuePath.
 func (w *differentialEnv) reference(ctx context.Context, i batchItem) (gen.Receipt, error) {
 	rows, err := w.pool.Query(ctx, `
 		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
@@ -59,7 +59,7 @@ func (w *differentialEnv) arrays(ctx context.Context, items []batchItem, onConfl
 	return gen.EnqueueArrays(ctx, w.pool, p)
 }
 
-// asArrays omits the arrays that no item uses, as the Go client does.
+// asArrays converts items to the arguments of enqueue_arrays. Like the Go client, it omits the arrays that no item uses.
 func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
 	return gen.EnqueueArraysParams{
 		TaskNames:     itemColumn(items, func(i batchItem) string { return i.TaskName }),
@@ -88,7 +88,7 @@ func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
 	}
 }
 
-// itemColumn has one field of each item, or is nil if the field is null in all.
+// itemColumn returns field(item) for each item, or nil if all of those values encode as JSON null.
 func itemColumn[T any](items []batchItem, field func(batchItem) T) (values []T) {
 	if slices.ContainsFunc(items, func(i batchItem) bool { return show(field(i)) != "null" }) {
 		for _, i := range items {
@@ -105,7 +105,8 @@ func itemJSON(items []batchItem, field func(batchItem) any) json.RawMessage {
 	return nil
 }
 
-// On Citus a batch always looks its keys up first. Without a cluster, a placeholder setting selects that branch.
+// On Citus, _batch skips its fast path and always looks up its keys before it inserts them. If no Citus cluster is available, the test
+// selects that branch by setting citus.version to a dummy value.
 func TestB1_PlainBatchDuplicatesOnCitus(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

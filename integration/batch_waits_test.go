@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B1, A16: a batch waits for a key that another transaction holds uncommitted. Commit: REUSED; rollback: CREATED.
+// B1, A16: a batch waits for a key that another transaction has enqueued but not committed. The item is REUSED if that transaction commits,
+// and CREATED if it rolls back.
 func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -46,7 +47,8 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	}
 }
 
-// B1, A21: like a single duplicate, one in a batch does not wait for the open transaction that completes its holder.
+// B1, A21: a duplicate item in a batch does not wait for an open transaction that is completing the key's holder. A single enqueue behaves
+// the same way.
 func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -60,14 +62,15 @@ func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
 	wantReused(t, got[1], held, gen.DuplicateMatchActive)
 }
 
-// B2, A16: lock_timeout and wait => false limit a batch's waits for keys that single enqueues or other batches hold, including waits that
-// only keep the lock order. The race either fails the batch with nothing written, or only its item.
+// B2, A16: lock_timeout and wait => false limit how long a batch waits for a key that an uncommitted enqueue or batch has locked. When the
+// wait times out, the batch fails with a race error (SQLSTATE 40001) and writes nothing. With continue_on_conflict, only the item with that
+// key fails.
 func TestB2_A16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
 	e := newEnv(t)
-	// The uncommitted work of the other transaction.
+	// Each function takes the key "k" in a different way, in a transaction that the test leaves open.
 	holders := map[string]func(t *testing.T, e *env, conn *pgx.Conn){
 		"single":          func(t *testing.T, e *env, conn *pgx.Conn) { wantCreated(t, enqueue(t, conn, e.active("k"))) },
 		"set-based batch": func(t *testing.T, e *env, conn *pgx.Conn) { e.enqueueMany(t, conn, e.actives("k", "other")) },
@@ -119,8 +122,9 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 	}
 }
 
-// B1, I1-I3: at REPEATABLE READ and SERIALIZABLE, a batch reuses a holder that is pending in its snapshot. A key taken or a holder finished
-// after the snapshot is a race, for the whole batch or only for its item, which leaves the transaction usable.
+// B1, I1-I3: at REPEATABLE READ and SERIALIZABLE, a batch reuses a holder that is pending in its snapshot. If a key was taken or its holder
+// finished after the snapshot, the batch fails with a race error (SQLSTATE 40001). With continue_on_conflict, only that item fails, and the
+// transaction remains usable.
 func TestB1_I3_StricterLevels(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -167,7 +171,8 @@ func TestB1_A6_Notifications(t *testing.T) {
 		}
 		return all
 	}
-	// Each batch runs after a sentinel, whose notification bounds those of the batch before.
+	// expect enqueues a batch and checks that exactly the queues in want are notified. It sends a sentinel notification after the batch,
+	// and reads until the sentinel arrives, so that it has seen all of the batch's notifications.
 	expect := func(what string, want []string, all ...[]batchItem) {
 		t.Helper()
 		var flat []batchItem
@@ -208,7 +213,7 @@ func TestB1_A6_Notifications(t *testing.T) {
 	expect("duplicates", nil, inQueue("q", "a", "b"), inQueue("r", "c"))
 	expect("created", []string{"q", "r"}, inQueue("q", "d", "e", "d"), inQueue("r", "f"), inQueue("s", "g"))
 	expect("some of it", []string{"r"}, inQueue("q", "d"), inQueue("r", "h"))
-	// The duplicate asks for q, its holder is in r.
+	// This duplicate names queue q, but its key's holder is in queue r. Neither queue is notified.
 	expect("elsewhere", nil, inQueue("q", "h"))
 	exact := batchItem{request: e.window("w", time.Hour)}
 	exact.Queue = ptr("q")

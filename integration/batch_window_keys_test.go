@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// B1: a replayed window does not conflict with the task that a later item creates for its active key.
+// B1: an item repeats an earlier request that had both a window key and an active key, and whose task has settled. The item is REUSED, even
+// though a later item in the batch creates a new holder for the active key.
 func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -25,7 +26,8 @@ func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	}
 }
 
-// B3, I8: above READ COMMITTED, a batch reports a window or a holder that was deleted after the snapshot as a single enqueue does.
+// B3, I8: at REPEATABLE READ, a batch item gets a race error (SQLSTATE 40001) if its window was pruned or its key's holder was discarded
+// after the snapshot. A single enqueue gets the same error.
 func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -44,7 +46,8 @@ func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 	}
 }
 
-// A13, C1: a batch that links a new window to a holder locks neither the holder nor its key.
+// A13, C1: an item with a new window key and an already held active key opens a window that points to the holder. The batch locks neither
+// the holder nor its active key, so a second such batch does not have to wait.
 func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -61,7 +64,8 @@ func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 	}
 }
 
-// B4: a batch that joins a group pins its members only after it has its keys. A retry takes the key first, and then waits for the pin.
+// B4: a batch that adds existing tasks to a group locks those tasks (see _pin_tasks) only after it has taken its keys. A manual retry also
+// locks the key before the task, so the opposite order could deadlock with it.
 func TestB4_GroupBatchBesideRetry(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -83,7 +87,8 @@ func TestB4_GroupBatchBesideRetry(t *testing.T) {
 	}
 }
 
-// B1: it does conflict with the task that an earlier item creates.
+// B1: an item repeats an earlier request that had both a window key and an active key, and whose task has settled. The item is rejected if
+// a preceding item in the batch has created a new holder for the active key.
 func TestB1_ReplayAfterNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -95,7 +100,8 @@ func TestB1_ReplayAfterNewHolder(t *testing.T) {
 	wantRejection(t, got[1], "PQ002")
 }
 
-// B1: a task that depends on an earlier item, and so is inserted after the others, keeps its place in the order of claims.
+// B1: a batch's tasks are claimed in input order, even if one is inserted after the others. Here the third item is inserted last, because
+// it can take the key "k" only after the second item has been rejected.
 func TestB1_DependentItemKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -131,7 +137,8 @@ func TestW2_BatchWindowBeginsAfterTheWait(t *testing.T) {
 	wantReused(t, e.enqueue(t, r), wantCreated(t, got.receipts[0]), gen.DuplicateMatchWindow)
 }
 
-// B1: the first item reopens an expired window, and later requests get its task.
+// B1: if a window has expired, the first item with its key creates a task and opens a new window. Later requests with the key reuse that
+// task.
 func TestB1_ExpiredWindow(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -93,7 +93,8 @@ func work(ctx context.Context) error {
 	return worker.Run(ctx)
 }
 
-// slowly leaves time to kill the worker before a handler has run, or before its outcome is reported.
+// slowly is a middleware that sleeps for a second before and after each handler. This leaves time to kill the worker before the handler
+// runs, or before its outcome is reported.
 func slowly(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 	return func(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 		time.Sleep(time.Second)

@@ -21,7 +21,7 @@ func (paymentProvider) Charge(ctx context.Context, key string, order int) error 
 	return err
 }
 
-// Void cancels the charge with the key, also one that has not arrived yet.
+// Void cancels the charge with the given key. If that charge has not arrived yet, a later Charge with the key does nothing.
 func (paymentProvider) Void(ctx context.Context, key string) error {
 	_, err := pool.Exec(ctx, "insert into provider_charges values ($1, null, 'voided') on conflict (key) do update set state = 'voided'", key)
 	return err

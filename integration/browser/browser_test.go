@@ -41,10 +41,11 @@ type site struct {
 	tab     context.Context
 	console chan chromedp.ConsoleMessage
 	served  servedTags
-	lease   string // of the fixtures' worker
+	lease   string // the lease ID under which the fixtures claim tasks, see expand
 }
 
-// newSite serves the web UI. With a token it is at the root, as in pgqueue ui. Otherwise it is under a path prefix, as when embedded.
+// newSite serves the web UI and opens a tab. With a sign-in token, the UI is served at the root path, as the command "pgqueue ui" does.
+// Without one, it is served under a path prefix, as in an application that embeds it.
 func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	t.Helper()
 	s := &site{t: t, db: pgtest.New(t), tab: newTab(t), console: make(chan chromedp.ConsoleMessage, 1000)}
@@ -76,14 +77,15 @@ func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	return s
 }
 
-// browser is shared by all tests, because starting Chromium costs more than most of them do. They run one at a time, since a tab in the
-// background stops its live updates.
+// browser returns the Chromium instance that all tests share, because starting one takes longer than most tests do. The tests do not run in
+// parallel, because the UI stops its live updates in a background tab.
 var browser = sync.OnceValues(startBrowser)
 
-// closeBrowser is replaced once the browser has started.
+// closeBrowser shuts down the shared browser. It does nothing until startBrowser replaces it.
 var closeBrowser = func() error { return nil }
 
-// unusedFeatures cost CPU time for each page load or window: they keep old pages alive, start spare renderers, or render the toolbar.
+// unusedFeatures lists the Chromium features that the tests disable, to save CPU time on each page load and new window. These features keep
+// old pages alive, start spare renderers, or render the toolbar.
 const unusedFeatures = "BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,PaintHolding," +
 	"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIReloadButton"
 
@@ -97,7 +99,7 @@ func startBrowser() (context.Context, error) {
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true), chromedp.Flag("disable-extensions", true),
 		chromedp.Flag("disable-features", unusedFeatures), chromedp.Flag("disable-site-isolation-trials", true),
-		// A name that only this browser knows.
+		// Resolve queue.test to the loopback address, so that tests can reach a local server under a second host name.
 		chromedp.Flag("host-resolver-rules", "MAP queue.test 127.0.0.1"),
 		chromedp.WSURLReadTimeout(pgtest.WaitTimeout),
 	}
@@ -143,7 +145,7 @@ func (s *site) noComplaints() {
 	}
 }
 
-// said returns and clears the console's messages.
+// said returns the console messages that the browser has logged since the previous call.
 func (s *site) said() (messages []chromedp.ConsoleMessage) {
 	s.t.Helper()
 	const end = "all is said"
@@ -195,7 +197,7 @@ func (s *site) await(what, expression string) {
 		ctx, cancel := context.WithTimeout(s.tab, pgtest.WaitTimeout)
 		reached, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("document.readyState === 'complete' && Boolean("+expression+")"))
 		cancel()
-		// An error may only mean that the browser has just left the page.
+		// Retry after an error, because the evaluation also fails while the browser navigates to another page.
 		if err == nil && reached {
 			return
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// readChecks compare the page that a route leads to with the database. id is the ID in its path, if it has one.
+// readChecks maps each read-only route to a function that compares the route's page with the database. The parameter id is the ID in the
+// URL's path, if there is one.
 var readChecks = map[string]func(s *site, id string, query url.Values){
 	"GET /": func(s *site, _ string, query url.Values) {
 		s.showsValue(`select coalesce(min(case when $1 <> '' then queue else name end), 'nothing of that name') from pgqueue.task
@@ -53,12 +54,13 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 	"GET operate": previewsForm, "GET pause": previewsForm, "GET schedule": previewsForm, "GET sweeps": previewsBulk,
 }
 
-// previewsForm checks that a button leads to a form for the same action and target. That form is a control with a check of its own.
+// previewsForm checks that a button leads to a confirmation form for the same action and target. It does not submit the form, which
+// useWritingControls tests separately.
 func previewsForm(s *site, _ string, query url.Values) {
 	s.expect("it asks for confirmation", "document.querySelector('.sure')")
 	sent := s.parse("?" + eval[string](s, "String(new URLSearchParams(new FormData(document.querySelector('.sure').form)))")).Query()
 	for name, values := range query {
-		// The form omits the selected tasks that are not eligible.
+		// The form may send fewer values than the query has, because it omits selected tasks to which the action does not apply.
 		if !sent.Has(name) || slices.ContainsFunc(sent[name], func(v string) bool { return !slices.Contains(values, v) }) {
 			s.t.Errorf("the preview of %s would send %s", query.Encode(), sent.Encode())
 		}
@@ -70,7 +72,8 @@ func previewsForm(s *site, _ string, query url.Values) {
 
 var statusWord = regexp.MustCompile(`[A-Z]{4,}`)
 
-// previewsBulk checks that a button leads to a form for its action, on all matching tasks in the states that the page names.
+// previewsBulk checks that a bulk action's button leads to a confirmation form for that action. The page must show the number of tasks that
+// match the search and have one of the statuses that the page lists.
 func previewsBulk(s *site, _ string, query url.Values) {
 	s.expect("it asks for confirmation", fmt.Sprintf("document.querySelector('.sure')?.form.dataset.action === %q", query.Get("do")))
 	selection := eval[string](s, "document.querySelector('.note code').innerText")
@@ -81,7 +84,8 @@ func previewsBulk(s *site, _ string, query url.Values) {
 	s.showsValue("select format(' %s task', cardinality((" + findTasks(query, 10000) + ")))")
 }
 
-// downloads are the links that return no page, with a query for the JSON values that they must return.
+// downloads maps each route that returns a file to a SQL query for the expected JSON values. SEARCH in a query is replaced with the result
+// of findTasks.
 var downloads = map[string]string{
 	"GET tasks/ID/payload": "select jsonb_build_array(payload) from pgqueue.task where name = 'keyed'",
 	"GET export":           "select jsonb_agg(e.request order by e.task_id) from (SEARCH) f (ids), pgqueue.export_tasks(f.ids) e",
@@ -95,7 +99,7 @@ var findTasksArguments = map[string]string{
 	"since": "created_from", "until": "created_before", "before": "before",
 }
 
-// findTasks returns a query for the array of the tasks that a search must find.
+// findTasks returns a SQL query for the array of task IDs that a search with the given URL parameters must find.
 func findTasks(query url.Values, limit int) string {
 	arguments := fmt.Sprintf("max_tasks => %d, time_limit => '1 minute'", limit)
 	if query.Has("status") {
@@ -149,7 +153,8 @@ func (s *site) parse(address string) *url.URL {
 	return parsed
 }
 
-// useReadingControls uses the pending controls, and those on the pages that they lead to. None may change the database.
+// useReadingControls uses the read-only controls in s.pending, and those on the pages that they lead to. It checks that none of them
+// changes the database.
 func (s *survey) useReadingControls() {
 	const fingerprint = `select md5(string_agg(t::text, '' order by id)) || (select count(*) from pgqueue.list_audit(max_entries => 1000)) from pgqueue.task t`
 	before := s.text(fingerprint)
@@ -165,11 +170,11 @@ func (s *survey) useReadingControls() {
 	}
 }
 
-// useReading reports whether it knows how to check the control.
+// useReading uses a read-only control and checks the result. It returns false if no check exists for the control.
 func (s *survey) useReading(c control) bool {
 	switch {
 	case c.Kind == "script: updates":
-		// TestBrowser_Live uses it, which takes seconds.
+		// Skip the live updates button. Testing it takes seconds, and TestBrowser_Live covers it.
 	case c.Route == "anchor":
 		s.visit(c.Page)
 		eval[bool](s.site, "document.querySelector('.skip').click(), true")
@@ -205,7 +210,7 @@ func (s *survey) download(c control) {
 	}
 }
 
-// searches have values for the fields of each search form. Every set of values narrows the results in its own way.
+// searches maps the control.Kind of each search form to the field values to submit. Each inner map is one search, with a different filter.
 var searches = map[string][]map[string]string{
 	"overview: GET /":  {{"queue": "old 7"}},
 	"keys: GET keys":   {{"name": "keyed", "active": "k"}, {"name": "keyed", "window": "w"}, {"resource": "api"}},
@@ -255,7 +260,7 @@ func (s *survey) useSearches() {
 		}
 	}
 
-	// The form has these two fields only if a link has set them.
+	// The search form shows the fields "error" and "cause" only if they are in the URL, so first open it with a dummy value.
 	const kind = "tasks: GET tasks"
 	for field, value := range map[string]string{"error": "card declined", "cause": s.text("select min(cause) from pgqueue.list_causes()")} {
 		s.visit("/tasks?" + field + "=000000000000")

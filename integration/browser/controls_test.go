@@ -25,7 +25,7 @@ type control struct {
 	// Kind is the same for controls that differ only in their data, such as "overview: GET tasks?queue&status" or
 	// "confirm: POST operate retry".
 	Kind string
-	// Route is the method and path of its request, and URL the address of a link.
+	// Route is the method and path of the control's request. URL is the target of a link, and is empty for a button.
 	Route, URL string
 	// Fields are the inputs of a button's form that the user can edit.
 	Fields []string
@@ -33,7 +33,8 @@ type control struct {
 	Page string
 }
 
-// findControls describes the controls of the page, and marks each with its kind. The marks survive live updates.
+// findControls is JavaScript that returns a control value for each link and button on the page. It also stores the Kind in each element's
+// data-kind attribute, and configures htmx to keep that attribute during live updates.
 const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.querySelectorAll("a[href], button")].map((e) => {
 	const form = e.form, link = e.matches("a");
 	if (!link && !form) return e.dataset.kind = "script: " + e.id, {Kind: e.dataset.kind, Route: "script", Page: location.href};
@@ -43,7 +44,7 @@ const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.qu
 	const sent = link ? url.searchParams : new FormData(form, e);
 	const names = link ? [...new Set(sent.keys())] : [...form.querySelectorAll("[type=hidden]")].map((i) => i.name).filter((n) => n !== "id");
 	const place = e.closest("main") ? document.body.dataset.page : "layout";
-	// These links repeat whatever the user has searched for. useSearches checks them for each filter.
+	// These links carry the current search's parameters, so leave the parameters out of Kind. useSearches checks the links for each filter.
 	const repeatsSearch = e.closest("#with-all") || place === "bulk" && path === "tasks";
 	const query = url.hash || repeatsSearch ? "" : names.filter((n) => n !== "do").sort().join("&");
 	e.dataset.kind = [place + ":", Route + (query && "?" + query), !url.hash && (sent.get("do") ?? form?.dataset.action)].filter(Boolean).join(" ");
@@ -56,13 +57,13 @@ type survey struct {
 	*site
 
 	found map[string]control
-	// pending are the found controls that change nothing and have not been used.
+	// pending holds the read-only controls that have been found but not yet used.
 	pending []control
-	// used has each used kind, and each filled field as "kind field".
+	// used records the Kind of each control that has been used. A form field that has been filled has the key Kind + " " + field name.
 	used map[string]bool
 }
 
-// scan notes the controls of the current page.
+// scan adds the current page's controls to s.found, and the new read-only ones to s.pending.
 func (s *survey) scan() {
 	s.t.Helper()
 	for _, c := range eval[[]control](s.site, findControls) {
@@ -105,9 +106,9 @@ func (s *survey) use(kind string, fields map[string]string) {
 	s.scan()
 }
 
-// TestBrowser_EveryControl finds the links and buttons on all pages and uses each kind. It checks reading controls against the database,
-// and writing controls by their effect on it. It fails for a control or form field without a check, and for one that a template has but no
-// page has shown.
+// TestBrowser_EveryControl finds the links and buttons on all pages, and uses one of each Kind. For a read-only control, it compares the
+// resulting page with the database. For a control that writes, it checks the change in the database.
+// The test fails if a control or form field has no check, or if a template contains a control that no page has shown.
 func TestBrowser_EveryControl(t *testing.T) {
 	s := &survey{site: newSite(t, asOperator), found: map[string]control{}, used: map[string]bool{}}
 	for _, path := range s.populate() {
@@ -116,7 +117,7 @@ func TestBrowser_EveryControl(t *testing.T) {
 	s.useReadingControls()
 	s.step("searches", s.useSearches)
 	s.useWritingControls()
-	s.useReadingControls() // those on the pages that report results
+	s.useReadingControls() // the result pages of the write actions have more read-only controls
 	for _, kind := range slices.Sorted(maps.Keys(s.found)) {
 		if !s.used[kind] {
 			t.Errorf("no check uses the control %q on %s", kind, s.found[kind].Page)
@@ -135,11 +136,12 @@ func TestBrowser_EveryControl(t *testing.T) {
 
 var (
 	controlTag = regexp.MustCompile(`<(?:a|button|form)\b(?:\{\{.*?\}\}|[^>])*>`)
-	// unpredictable matches the rest of a tag from its first conditional, and expression any other template action.
+	// unpredictable matches a tag from its first "if" action to its end. expression matches any single template action.
 	unpredictable, expression = regexp.MustCompile(`\{\{if .*`), regexp.MustCompile(`\{\{.*?\}\}`)
 )
 
-// templatesWereShown fails for each link, button or form in a template that no response had, because populate lacks the data for it.
+// templatesWereShown fails the test for each link, button or form that is in a template but appeared in no HTTP response. Such a failure
+// usually means that populate must create the data that makes the control appear.
 func (s *survey) templatesWereShown() {
 	files, err := filepath.Glob("../../pgqueue/pgqueueui/templates/*.html")
 	if err != nil || len(files) == 0 {
@@ -153,7 +155,7 @@ func (s *survey) templatesWereShown() {
 		}
 		for line := range strings.Lines(string(source)) {
 			if strings.Contains(line, "{{if .SignOut}}") {
-				continue // pgqueue ui handles it, and TestBrowser_LinkFromElsewhere uses it
+				continue // the sign-out form appears only with a token; TestBrowser_LinkFromElsewhere tests it
 			}
 			for _, tag := range controlTag.FindAllString(line, -1) {
 				literals := expression.Split(unpredictable.ReplaceAllString(tag, ""), -1)
@@ -170,7 +172,7 @@ func (s *survey) templatesWereShown() {
 
 // populate creates the data for every control, and returns the pages from which the survey starts.
 func (s *survey) populate() (paths []string) {
-	// More queues, causes, tasks and audit entries than fit a page.
+	// Create more queues, failure causes, tasks and audit entries than fit on one page, so that the paging links appear.
 	s.exec("select pgqueue.enqueue('old', queue => 'old ' || i) from generate_series(1, 201) i")
 	s.exec("select pgqueue.discard(id) from pgqueue.task")
 	s.exec("select pgqueue.set_fairness_weight('tenant:' || i, 2) from generate_series(1, 51) i")
