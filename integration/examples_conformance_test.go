@@ -18,8 +18,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// TestExampleConformance checks the worker duties of docs/clients.md and the features of docs/packages.md. Package conformance specifies
-// the handlers.
+// TestExampleConformance checks that the Go, Python and Node workers meet the requirements in docs/clients.md and have the features in
+// docs/packages.md. The handlers that each worker must provide are described in conformance/main.go.
 func TestExampleConformance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -56,7 +56,8 @@ func TestExampleConformance(t *testing.T) {
 	}
 	for language, command := range conformanceWorkers {
 		for _, scenario := range scenarios {
-			// The Go worker does not exit over a stuck handler, and Go has no exceptions to catch.
+			// These scenarios do not apply to Go: its worker keeps running when a handler is stuck, and its handlers have no exceptions to
+			// catch.
 			if language == "go" && (scenario.name == "stuck" || scenario.name == "careless handlers") {
 				continue
 			}
@@ -76,7 +77,8 @@ var conformanceWorkers = map[string]string{
 	"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
 }
 
-// conformanceEnv is a worker under test. It has only a worker's privileges, on a database that defaults to SERIALIZABLE.
+// conformanceEnv holds a worker process under test and its database. The worker's role has only the privileges of grant_worker and INSERT
+// on two example tables. The database's default isolation level is SERIALIZABLE.
 type conformanceEnv struct {
 	exampleEnv
 
@@ -94,7 +96,7 @@ func newConformanceEnv(t *testing.T, programs, command string, settings []string
 	server := &c.pool.Config().ConnConfig.Config
 	c.proxy = newFaultProxy(t, server)
 	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, rolePassword), Host: c.proxy.address, Path: server.Database}
-	// Polling is too slow to hide a missed wake-up.
+	// The worker polls only every 600 seconds, so a missed notification makes the test time out.
 	c.env = append(c.env, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
 		"CONCURRENCY=2", "LEASE_SECONDS=30", "POLL_SECONDS=600", "SHUTDOWN_SECONDS=600", "GRACE_SECONDS=600")
 	c.env = append(c.env, settings...)
@@ -108,7 +110,7 @@ func (c *conformanceEnv) launch(t *testing.T) {
 	c.p = p
 	t.Cleanup(func() {
 		if p.cmd.ProcessState == nil {
-			p.wait(t) // killed by the end of the test's context
+			p.wait(t) // The test's context is cancelled before cleanup, which kills the process.
 		}
 		if t.Failed() {
 			t.Logf("worker output:\n%s%s", &p.stdout, &p.stderr)
@@ -138,7 +140,8 @@ func (c *conformanceEnv) release(t *testing.T, payload string) {
 	}
 }
 
-// reaches waits until the task's "STATUS attempt result errors" matches a LIKE pattern.
+// reaches waits until a summary of the task with this payload matches a LIKE pattern. The summary is the task's status, attempt number,
+// result and errors, separated by spaces, such as "SUCCESSFUL 1 hello".
 func (c *conformanceEnv) reaches(t *testing.T, payload, pattern string) {
 	t.Helper()
 	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
@@ -177,7 +180,7 @@ func (c *conformanceEnv) fields(t *testing.T) {
 	c.reaches(t, "all", "SUCCESSFUL 1 %")
 	var missing []string
 	if c.command == conformanceWorkers["go"] {
-		missing = []string{"timeout", "run_after", "claimed_at"} // it has a context with a deadline, and Waited
+		missing = []string{"timeout", "run_after", "claimed_at"} // Go handlers get a context deadline and Task.Waited instead of these fields.
 	}
 	var got, want string
 	err := c.pool.QueryRow(t.Context(), `select (result || jsonb_build_object('fence', (result ->> 'fence')::bigint > 0))::text,
@@ -215,7 +218,8 @@ func (c *conformanceEnv) concurrency(t *testing.T) {
 	c.begin(t, "wait", "a")
 	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
 	c.p.stdout.await(t, "started b", 1)
-	if n := c.rows(t, "pgqueue.task where status = 'RUNNING'"); n != 2 { // a last attempt is never prefetched
+	// Task c has only one attempt, and a worker never claims a last attempt before it has a free slot.
+	if n := c.rows(t, "pgqueue.task where status = 'RUNNING'"); n != 2 {
 		t.Errorf("%d tasks are claimed for two slots", n)
 	}
 	c.release(t, "a")
@@ -225,7 +229,8 @@ func (c *conformanceEnv) concurrency(t *testing.T) {
 	}
 }
 
-// A timeout also aborts a guarded transaction that is waiting for a lock.
+// timeout checks that a handler is stopped at its task's timeout. This includes a handler whose transaction has locked the task with
+// pgqueue.guard and is waiting for another lock.
 func (c *conformanceEnv) timeout(t *testing.T) {
 	c.launch(t)
 	locked := c.lockedOrder(t, 1)
@@ -239,7 +244,7 @@ func (c *conformanceEnv) timeout(t *testing.T) {
 		t.Error("the transaction is not guarded")
 	}
 	exec(t, locked, "rollback")
-	c.reaches(t, "next", "SUCCESSFUL 1") // a unique violation if the aborted insert had committed
+	c.reaches(t, "next", "SUCCESSFUL 1") // This task would fail with a unique violation if the insert of task "blocked" had committed.
 	if c.rows(t, "public.shop_invoice") != 1 {
 		t.Error("the invoice was not committed")
 	}
@@ -302,7 +307,8 @@ func (c *conformanceEnv) lostLease(t *testing.T) {
 	c.reaches(t, "a", "SUCCESSFUL 1")
 }
 
-// The worker stops its handlers by its own clock, and abandons connections that never reply.
+// silentServer checks that when the server stops replying, the worker detects the expiry of its lease by its own clock and stops its
+// handlers. The worker must also abandon the unresponsive connections, so that it can recover.
 func (c *conformanceEnv) silentServer(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
@@ -342,7 +348,8 @@ func (c *conformanceEnv) shutdownDeadline(t *testing.T) {
 	c.reaches(t, "b", "READY 0")
 }
 
-// A handler that ignores its timeout ends the process, after other tasks have finished, and uses an attempt.
+// stuck checks that the worker process exits if a handler ignores its timeout. The worker first lets its other tasks finish. The stuck
+// task's attempt counts toward its attempt limit.
 func (c *conformanceEnv) stuck(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
@@ -357,7 +364,7 @@ func (c *conformanceEnv) stuck(t *testing.T) {
 	c.reaches(t, "b", "RUNNING 1") // until the lease expires
 }
 
-// reports waits until the health endpoint returns want, with any time of the last heartbeat.
+// reports waits until the worker's health endpoint returns want. LastHeartbeat is not compared, but must be set.
 func (c *conformanceEnv) reports(t *testing.T, want pgqueue.Health) {
 	t.Helper()
 	c.p.stdout.await(t, "health ", 1)

@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// TestExamples runs the programs of examples/. Each language consumes the tasks that the others produce.
+// TestExamples runs the programs in examples/. Each language's worker runs tasks enqueued by the producers of all languages.
 func TestExamples(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// exampleKeys, A8: every language gets the published keys.
+// exampleKeys, A8: the language's keys program prints the expected unique key for each test vector in testdata/unique_key_vectors.json.
 func exampleKeys(t *testing.T, s exampleEnv, l language) {
 	vectors := readVectors(t)
 	printed := strings.Split(strings.TrimSuffix(s.succeeds(t, l.keys, "testdata/unique_key_vectors.json"), "\n"), "\n")
@@ -83,7 +83,7 @@ func exampleKeys(t *testing.T, s exampleEnv, l language) {
 	}
 }
 
-// exampleRequest: a request is one task, whichever languages it is sent from.
+// exampleRequest checks that sending the same request from every language creates only one task.
 func exampleRequest(t *testing.T, s exampleEnv, spoken []language) {
 	t.Helper()
 	first := ""
@@ -101,7 +101,7 @@ func exampleRequest(t *testing.T, s exampleEnv, spoken []language) {
 	}
 }
 
-// exampleRejection, W4: a different order with the same request key is rejected and not placed.
+// exampleRejection, W4: the producer fails if it reuses a window key for a different order, and its insert of that order is rolled back.
 func exampleRejection(t *testing.T, s exampleEnv, l language, order int) {
 	p := s.example(t, l.produce, strconv.Itoa(order), "request-1")
 	if code := p.wait(t); code != 1 || !strings.Contains(p.stderr.String(), "uniqueness_conflict") || p.stdout.String() != "" {
@@ -112,7 +112,8 @@ func exampleRejection(t *testing.T, s exampleEnv, l language, order int) {
 	}
 }
 
-// exampleRace, I3, I5: at SERIALIZABLE the program loses a race for the key, and runs its transaction again.
+// exampleRace, I3, I5: at SERIALIZABLE, the producer retries its transaction if a concurrent transaction commits a task with the same
+// active key first.
 func exampleRace(t *testing.T, s exampleEnv, l language, order int) {
 	conn := s.db.Conn(t, atLevel(readCommitted), withStatementTimeout())
 	exec(t, conn, "begin")
@@ -179,9 +180,9 @@ func exampleSignals(t *testing.T, s exampleEnv, l language) {
 	}
 }
 
-// exampleStop: a notification wakes the worker. While a task runs it is guarded (S13), and the worker renews its lease (L3), reclaims a
-// dead worker's tasks (L5) and wakes tasks whose resource key has free capacity (S5). After SIGTERM it finishes that task and returns the
-// rest to the queue.
+// exampleStop checks a worker from its first task to its shutdown. A notification wakes the worker. While the task runs, its row is locked
+// by pgqueue.guard (S13). Meanwhile, the worker renews its lease (L3), reclaims a dead worker's tasks (L5) and wakes tasks whose resource
+// key has free capacity (S5). After SIGTERM, the worker finishes the running task and leaves the other tasks READY.
 func exampleStop(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 101)
@@ -215,8 +216,8 @@ func exampleStop(t *testing.T, s exampleEnv, l language) {
 	s.succeeds(t, l.consume, "--drain")
 }
 
-// exampleCtrlC: Ctrl-C interrupts all of a worker's processes. The running task either finishes or returns to the queue as if it had not
-// started.
+// exampleCtrlC sends SIGINT to the worker's whole process group, as Ctrl-C does. The running task must either finish or return to the queue
+// as if it had not started.
 func exampleCtrlC(t *testing.T, s exampleEnv, l language) {
 	s.group = true
 	w := s.worker(t, l)
@@ -266,8 +267,9 @@ func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	locked := s.lockedOrder(t, 201)
 	wantCreated(t, enqueue(t, s.pool, invoiceOf(201)))
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
-	exec(t, s.pool, "update pgqueue.lease set closed_at = now(), expires_at = null") // close_lease would wait for the task, which is under guard
-	awaitEnd(t, strconv.Itoa(w.cmd.Process.Pid))                                     // while the task still waits for its order
+	// Update the row directly, because close_lease would wait for the handler's lock on the task.
+	exec(t, s.pool, "update pgqueue.lease set closed_at = now(), expires_at = null")
+	awaitEnd(t, strconv.Itoa(w.cmd.Process.Pid)) // The worker must exit while its handler is still blocked by the lock on the order.
 	exec(t, locked, "rollback")
 	if code := w.wait(t); code != l.lost || !strings.Contains(w.stderr.String(), "the lease is lost") {
 		t.Errorf("exit code %d, want %d\n%s%s", code, l.lost, &w.stdout, &w.stderr)
@@ -285,13 +287,14 @@ func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	}
 }
 
-// exampleKilled: nothing that a killed worker leaves behind renews its lease.
+// exampleKilled checks that a worker's lease expires after SIGKILL, so no surviving child process is still renewing it.
 func exampleKilled(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	s.await(t, w, "open a lease", "pgqueue.lease")
 	w.signal(t, syscall.SIGKILL)
 	w.wait(t)
-	exec(t, s.pool, "update pgqueue.lease set expires_at = now() + interval '3 seconds'") // time for one more renewal
+	// Three seconds are enough for a surviving process to renew the lease.
+	exec(t, s.pool, "update pgqueue.lease set expires_at = now() + interval '3 seconds'")
 	s.await(t, w, "lose its lease", "pgqueue.lease where expires_at < now()")
 }
 
@@ -302,8 +305,9 @@ func invoiceOf(order int) request {
 	}
 }
 
-// worker starts a language's worker, and returns once it is idle. Its lease is short enough for the test to see a renewal, and long enough
-// for a busy machine. A worker that listens polls too rarely to hide a missed notification.
+// worker starts a language's worker and returns once it is idle. The lease is short enough for the test to observe a renewal, but long
+// enough not to expire on a busy machine. A worker that uses LISTEN polls only every 600 seconds, so a missed notification makes the test
+// time out.
 func (s exampleEnv) worker(t *testing.T, l language) *process {
 	t.Helper()
 	poll, waiting := "600", "pgqueue.queue where name = 'billing' and waiting_until > now() + interval '10 minutes'"
@@ -316,7 +320,8 @@ func (s exampleEnv) worker(t *testing.T, l language) *process {
 	return w
 }
 
-// lockedOrder places an order that no invoice can refer to before the session rolls back.
+// lockedOrder inserts an order, locks its row in an open transaction and returns that transaction's connection. Until the transaction ends,
+// inserting an invoice for the order blocks on the foreign key check.
 func (s exampleEnv) lockedOrder(t *testing.T, id int) *pgx.Conn {
 	t.Helper()
 	exec(t, s.pool, "insert into public.shop_order (id) values ($1)", id)
@@ -371,7 +376,8 @@ func exampleImport(t *testing.T, s exampleEnv) {
 	}
 }
 
-// exampleService: an HTTP request creates an order and a task, the worker runs it, and the web UI shows what is next.
+// exampleService checks the example HTTP service. A request creates an order and a task, and the service's worker runs that task. The web
+// UI then lists the reminder task that the handler enqueued.
 func exampleService(t *testing.T, s exampleEnv) {
 	t.Helper()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -416,7 +422,7 @@ func exampleGORM(t *testing.T, s exampleEnv) {
 	if got := s.succeeds(t, "go run ./examples/go/gorm", "888"); !strings.HasPrefix(got, "CREATED ") {
 		t.Errorf("it prints %s", got)
 	}
-	p := s.example(t, "go run ./examples/go/gorm", "888") // the order is there already
+	p := s.example(t, "go run ./examples/go/gorm", "888") // This run must fail, because order 888 already exists.
 	if code := p.wait(t); code != 1 || s.rows(t, `pgqueue.task where payload = '{"order_id": 888}'`) != 1 {
 		t.Errorf("exit code %d\n%s%s", code, &p.stdout, &p.stderr)
 	}

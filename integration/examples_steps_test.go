@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// The scenarios of TestExampleConformance for steps, sleeps and signals.
+// This file has the scenarios of TestExampleConformance for steps, sleeps and signals.
 
 func (c *conformanceEnv) taskID(t *testing.T, payload string) string {
 	t.Helper()
@@ -36,7 +36,8 @@ func (c *conformanceEnv) send(t *testing.T, payload, signal, text string) {
 	exec(t, c.pool, "select pgqueue.send_signal($1, to_jsonb($2::text), $3)", signal, text, c.taskID(t, payload))
 }
 
-// wantSteps compares what is stored, as "name KIND STATE value" for each step. The value of an error is its message.
+// wantSteps compares the task's stored steps, sorted by name, with want. Each step has the form "name KIND STATE value", where value is its
+// result or its error message.
 func (c *conformanceEnv) wantSteps(t *testing.T, payload string, want ...string) {
 	t.Helper()
 	got := value[string](t, c.pool, `select coalesce(string_agg(concat_ws(' ', name, kind, state, coalesce(result -> 'message', result) #>> '{}'),
@@ -46,13 +47,13 @@ func (c *conformanceEnv) wantSteps(t *testing.T, payload string, want ...string)
 	}
 }
 
-// idempotent describes a step that has returned its idempotency key.
+// idempotent returns the string that wantSteps expects for a finished step whose result is its own idempotency key.
 func (c *conformanceEnv) idempotent(t *testing.T, payload, step string) string {
 	t.Helper()
 	return step + " STEP DONE " + uuid.NewSHA1(uuid.MustParse(c.taskID(t, payload)), []byte(step)).String()
 }
 
-// wantRuns counts the runs of a step's function in this worker.
+// wantRuns checks that the current worker process has run a step's function exactly want times for the task with this payload.
 func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) {
 	t.Helper()
 	line := step + " " + payload + "\n"
@@ -62,7 +63,7 @@ func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) 
 	}
 }
 
-// The parts share a worker, because starting one costs more than they do.
+// steps runs several scenarios on one worker, because starting a worker takes longer than running them.
 func (c *conformanceEnv) steps(t *testing.T) {
 	c.launch(t)
 	c.misusedSteps(t)
@@ -73,7 +74,9 @@ func (c *conformanceEnv) steps(t *testing.T) {
 	}
 }
 
-// E2, E4, E5, E9. The reply to the saving of a step is lost, and the handler ignores the suspension of its sleep.
+// E2, E4, E5, E9: a handler runs two steps, a sleep and two waits for signals. The step "charge" must run only once, although the proxy
+// drops the server's reply when the step is saved. The handler mistakes the error that suspends it for a failed sleep and attempts the step
+// "refund", which must not run.
 func (c *conformanceEnv) order(t *testing.T) {
 	const id = "order"
 	c.add(t, "order", id, "delay => '1 hour'")
@@ -97,7 +100,8 @@ func (c *conformanceEnv) order(t *testing.T) {
 	}
 }
 
-// E8: how a run ends decides whether the declined card is tried again.
+// E8: the handler continues after its step "card" has failed. That step runs again only if the handler later returns the step's error or an
+// error of its own. It does not run again if the handler succeeds or fails because of another step. See pay in conformance/steps.go.
 func (c *conformanceEnv) failedSteps(t *testing.T) {
 	cases := []struct {
 		payload, outcome string
@@ -125,7 +129,8 @@ func (c *conformanceEnv) failedSteps(t *testing.T) {
 	}
 }
 
-// E11.
+// E11: if a step's result cannot be stored, the task is discarded and no later step runs. The scenario also checks that using a step name
+// twice is an error, and that a failed transactional step is rolled back.
 func (c *conformanceEnv) misusedSteps(t *testing.T) {
 	for _, payload := range []string{"huge", "nul"} {
 		c.add(t, "misuse", payload)
@@ -144,7 +149,8 @@ func (c *conformanceEnv) misusedSteps(t *testing.T) {
 	}
 }
 
-// E10: a branch continues after its sibling has begun to wait, and its failure wins.
+// E10: a handler has two concurrent branches. One keeps running steps after the other has begun to wait for a signal. If one of those steps
+// fails, the task fails instead of being suspended.
 func (c *conformanceEnv) branches(t *testing.T) {
 	for _, payload := range []string{"both", "failing"} {
 		c.begin(t, "branches", payload, "max_attempts => 1")
@@ -158,7 +164,8 @@ func (c *conformanceEnv) branches(t *testing.T) {
 	c.reaches(t, "both", "SUCCESSFUL 1 cash")
 }
 
-// A handler that catches everything cannot skip a wait or a step.
+// carelessHandlers checks that a handler cannot skip a wait or a step by catching every exception. In Python and Node, a sleep or wait
+// suspends the task by throwing an exception.
 func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 	c.launch(t)
 	suspended := map[string]string{
@@ -176,14 +183,16 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 		c.suspendsAt(t, payload, step)
 	}
 	c.wantSteps(t, "inside", "nap SLEEP WAITING")
-	c.add(t, "careless", "locked", "max_attempts => 1") // sleeps in a transaction that has locked the task, and catches the error
+	c.add(t, "careless", "locked", "max_attempts => 1") // This handler calls sleep inside a transaction that has locked the task, and catches the error.
 	c.reaches(t, "locked", "FAILED 1 %cannot start inside a transaction%")
-	c.add(t, "careless", "progress") // stores and reads its progress in such a transaction
+	c.add(t, "careless", "progress") // This handler stores and reads its progress inside a transaction that has locked the task.
 	c.reaches(t, "progress", "SUCCESSFUL 1 committed")
 	if node {
 		c.add(t, "careless", "unawaited step", "max_attempts => 1")
 		c.reaches(t, "unawaited step", "FAILED 1 too late")
-		c.add(t, "careless", "unlisted") // tests for a class that its step does not list, in two runs
+		// This handler's step throws a Declined error, but does not list that class in its errors option. The handler must catch a copy
+		// that is not an instance of Declined, both in the first run and when it resumes after a sleep.
+		c.add(t, "careless", "unlisted")
 		c.skipWait(t, "unlisted", "nap")
 		c.reaches(t, "unlisted", "SUCCESSFUL 1 false Declined 51, false Declined 51")
 	} else {
@@ -192,14 +201,15 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 			c.reaches(t, payload, "FAILED 1 %"+want)
 		}
 	}
-	c.begin(t, "careless", "interrupted") // returns normally after the shutdown has interrupted its step
+	c.begin(t, "careless", "interrupted") // This handler returns normally after the shutdown has interrupted its step.
 	c.p.signal(t, syscall.SIGTERM)
 	c.stopped(t, c.p, language{}, syscall.SIGTERM)
 	c.reaches(t, "interrupted", "READY 0")
 	c.wantSteps(t, "interrupted")
 }
 
-// relay has each language continue what the previous one has stored. A stored error keeps its message, but not its type.
+// relay checks that a worker in one language can resume tasks from the steps that a worker in another language saved. A failed step's error
+// keeps its message across languages, but not its type.
 func (c *conformanceEnv) relay(t *testing.T) {
 	const id = "relayed"
 	c.add(t, "order", id)

@@ -15,23 +15,24 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// languagesEnv, set to "all", also tests the examples in languages that may not be installed. A missing one is then a failure.
+// languagesEnv names an environment variable. If it is "all", the tests also run the examples whose language runtimes may not be installed,
+// and fail if a runtime is missing.
 const languagesEnv = "PGQUEUE_TEST_LANGUAGES"
 
 // language is a directory of examples/, with the commands that examples/README.md gives.
 type language struct {
 	name                   string
 	produce, consume, keys string
-	foreign                bool // needs more than Go and the programs of PostgreSQL
+	foreign                bool // needs more than Go and PostgreSQL's client programs
 
 	conforms bool   // TestExampleConformance covers its worker
-	signaled bool   // the exit code of its worker after a signal is that of the signal, not 0
+	signaled bool   // after a signal, its worker exits with 128 + the signal number instead of 0
 	lost     int    // exit code of a worker that has lost its lease
 	stopping string // what its worker prints on a signal during a task; "" if it handles signals only between tasks
-	polls    bool   // its worker does not listen
-	failure  string // the type of a driver's error, as its worker reports it
+	polls    bool   // its worker polls instead of using LISTEN
+	failure  string // the error_type that its worker records for a database error
 
-	changed []string // vectors with numbers that the language's native types alter
+	changed []string // names of the key test vectors whose numbers change when this language parses and re-encodes them
 }
 
 var (
@@ -67,7 +68,7 @@ var languages = []language{
 	},
 }
 
-// hasBash is false on Alpine.
+// hasBash reports whether bash is installed. Alpine Linux lacks it by default.
 func hasBash() bool {
 	_, err := osexec.LookPath("bash")
 	return err == nil
@@ -85,7 +86,8 @@ func TestExampleFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	folders := []string{"psql", "monitoring", "deploy", "recipes"} // see TestExamplesInPSQL, .ci/monitoring, .ci/deploy and TestPages
+	// These are tested by TestExamplesInPSQL, .ci/monitoring, .ci/deploy and TestPages, respectively.
+	folders := []string{"psql", "monitoring", "deploy", "recipes"}
 	for _, l := range languages {
 		folders = append(folders, l.name)
 		for command, arguments := range map[string]string{
@@ -112,7 +114,7 @@ type exampleEnv struct {
 	cliEnv
 	db       *pgtest.DB
 	pool     *pgxpool.Pool
-	programs string // folder of the examples in Go
+	programs string // directory of the compiled Go examples
 }
 
 func buildExamples(t *testing.T) (programs string) {
@@ -135,7 +137,8 @@ func newExampleEnv(t *testing.T, programs string, options ...pgtest.Option) exam
 	}
 }
 
-// jdbcURL converts a libpq URL. JDBC needs a socket factory from another library to reach a Unix socket.
+// jdbcURL converts a libpq URL to a JDBC URL. For a Unix socket, the result names the socket factory of the junixsocket library, because
+// the JDBC driver cannot connect to one by itself.
 func jdbcURL(t *testing.T, libpq string) string {
 	t.Helper()
 	from, err := url.Parse(libpq)

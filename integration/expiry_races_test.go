@@ -44,7 +44,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			old := q.wantDue(t, q.create(t, q.code()))[0]
 			q.clock.forward(t, time.Minute)
 			q.create(t, q.code())
-			q.clock.forward(t, time.Minute) // the follower expires too
+			q.clock.forward(t, time.Minute) // The second task, which waits behind the running one, expires too.
 			fresh := q.create(t, q.code())
 			q.wantDue(t)
 			q.fail(t, q.pool, old, gen.TaskStatusDiscarded)
@@ -75,7 +75,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			producer := q.session(t, readCommitted)
 			exec(t, producer, "begin")
 			fresh := wantCreated(t, enqueue(t, producer, q.code()))
-			q.sweep(t) // skips the locked task
+			q.sweep(t) // Maintenance skips the expired task, because the producer has locked it.
 			duplicate := q.startBlockedEnqueue(t, q.session(t, readCommitted), q.code())
 			exec(t, producer, "commit")
 			got := wait(t, duplicate)
@@ -117,7 +117,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			exec(t, producer, "begin")
 			enqueue(t, producer, r)
 			q.clock.forward(t, time.Millisecond)
-			q.wantDue(t) // saves a position behind all of them
+			q.wantDue(t) // This claim sees only expired tasks, and saves a scan position past them for later claims to start from.
 			exec(t, producer, "commit")
 			q.wantDue(t, id)
 		},

@@ -174,7 +174,8 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			for range 3 {
 				exec(t, q.pool, "select pgqueue.run_schedules(namespace => $1::text)", q.ns)
 			}
-			// The first run has expired, so it does not hold the key against the second. The third is a duplicate of that.
+			// The first run's task has already expired, so the second run creates a new task with the same active key. The third run is
+			// deduplicated against the second.
 			second := value[uuid.UUID](t, q.pool, "select last_task_id from pgqueue.list_schedules($1::text)", q.ns)
 			q.wantExpiry(t, second, 210*time.Second)
 			q.wantDue(t, second)
@@ -190,7 +191,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			task := q.wantDue(t, id)[0]
 			follower := q.one(t, `"active_key": "user:1", "on_duplicate": "LATEST", "expires_after": "1 s"`)
 			q.clock.forward(t, time.Second)
-			q.fail(t, q.pool, task, gen.TaskStatusReady) // an expired follower supersedes nothing
+			q.fail(t, q.pool, task, gen.TaskStatusReady) // The newer task has expired, so the failed task is retried instead of being superseded by it.
 			q.sweep(t)
 			q.wantExpired(t, follower)
 			wantReused(t, q.enqueue(t, q.code()), id, gen.DuplicateMatchActive)
@@ -318,7 +319,8 @@ func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 	q.checkNamespace(t)
 }
 
-// A backlog of expired tasks is read once by claims and once by maintenance, even while an old snapshot keeps its index entries.
+// Claims and maintenance each scan a backlog of expired tasks only once, even while an old snapshot prevents the removal of the tasks'
+// index entries.
 func TestX5_ExpiredBacklogIsPassedOnce(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the counters are those of one node")

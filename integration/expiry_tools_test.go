@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// X7: the command enqueues, shows, finds, counts and retries expired tasks.
+// X7: the CLI can enqueue tasks with an expiry, and can show, find, count and retry expired tasks.
 func cliExpiry(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	shows := func(want string, args ...string) {
@@ -38,7 +38,7 @@ func cliExpiry(t *testing.T, bin string) {
 	shows("RETRIED", "retry", "--discard-reason", "expired", "--ignore-expiry", "--yes")
 }
 
-// The remedy for a halted sequence works although the halting task has expired since it failed.
+// The statement that diagnose suggests for resuming a halted sequence works even if the task that halted it has since expired.
 func TestX7_RemedyForAnExpiredHalt(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

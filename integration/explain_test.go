@@ -96,7 +96,8 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 	check("deleted by hand", id, "", false, "", "was pruned")
 }
 
-// W1, W8: explain_key of window keys: open, with its task in any state or pruned, ended, forgotten.
+// W1, W8: explain_key describes a window key while its window is open, whether the task is pending, settled or pruned. It also describes
+// the key after the window has ended and after forget_window.
 func TestW1_ExplainWindowKey(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -137,7 +138,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 	}
 	check("forgotten", uuid.Nil, "", false, "no request has it")
 
-	// Both keys in one call, neither, and a derived key.
+	// Call explain_key with both kinds of key, with no key, and with a key derived from the payload.
 	r.ActiveKey = ptr("k")
 	id = e.create(t, r)
 	both, err := gen.ExplainKey(t.Context(), e.pool, gen.ExplainKeyParams{TaskName: "send", ActiveKey: ptr("k"), WindowKey: ptr("w"), Namespace: &e.ns})
@@ -263,7 +264,7 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 			}
 		}
 	}
-	// Without a namespace: all of them.
+	// Without a namespace argument, check_invariants reports the violations of all namespaces.
 	for _, v := range violations(nil) {
 		where[v.Namespace]--
 	}

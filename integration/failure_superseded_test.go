@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// endBackoff makes a task due. It still waits for anything else.
+// endBackoff makes a task due now. The task stays blocked if it is also waiting for something other than its due time.
 func (e *env) endBackoff(t testing.TB, id uuid.UUID) {
 	t.Helper()
 	exec(t, e.pool, "select pgqueue.run_now(array[$2::uuid], namespace => $1)", e.ns, id.String())
@@ -28,7 +28,7 @@ func TestF8_F9_FailuresOfOneKey(t *testing.T) {
 		r.MaxAttempts, r.Backoff, r.MaxBackoff = &attempts, ptr(time.Second), ptr(time.Minute)
 		return r
 	}
-	// wantDelay checks a task's start, allowing for jitter, and moves the clock there.
+	// wantDelay checks that the task is due after the delay want, give or take 10% for jitter. It then advances the clock to the due time.
 	wantDelay := func(t *testing.T, e *env, id uuid.UUID, want time.Duration) {
 		t.Helper()
 		start := e.task(t, id).RunAfter
@@ -68,7 +68,7 @@ func TestF8_F9_FailuresOfOneKey(t *testing.T) {
 				t.Errorf("RETRYING: %s, want the follower", got)
 			}
 
-			// A success ends the series.
+			// A success resets the count of consecutive failures, so the next backoff is one second again.
 			task := e.claim(t, e.pool, lease, id)
 			id = e.create(t, latest(e, 3))
 			e.complete(t, e.pool, task)

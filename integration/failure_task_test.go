@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// declareRefund makes "refund", in its own queue, the failure task of "order".
+// declareRefund declares two task types, so that a "refund" task is enqueued in the queue "refunds" when an "order" task fails. That task
+// is the order's failure task. If discarded is true, discarding an order also enqueues one.
 func (e *env) declareRefund(t testing.TB, discarded bool) {
 	t.Helper()
 	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), MaxAttempts: ptr(2)})
@@ -68,7 +69,7 @@ func (e *env) tryRetry(t testing.TB, db gen.DB, id uuid.UUID, ignoreFailureTask 
 	return err
 }
 
-// The tests of H1 to H6 share a database.
+// The tests of H1 to H6 cover failure tasks, which are enqueued when another task fails. They share a database.
 func TestH1_H2_H3_H4_H5_H6_FailureTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -124,7 +125,7 @@ func failureOnEveryEnding(t *testing.T, e *env) {
 				continue
 			}
 			if c.status != "DISCARDED" {
-				e.discard(t, e.pool, order.ID) // not a second ending
+				e.discard(t, e.pool, order.ID) // Discarding an order that has already failed must not enqueue a second refund.
 			}
 			e.wantRefunds(t, 1)
 			refund := e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, order.ID), "refunds")
@@ -247,7 +248,7 @@ func failureTaskRejected(t *testing.T, e *env) {
 	}
 }
 
-// failureReports returns what list_causes, list_errors and diagnose say.
+// failureReports returns the failures reported by list_causes, list_errors and diagnose as one string.
 func (e *env) failureReports(t testing.TB) string {
 	t.Helper()
 	return value[string](t, e.pool, `select concat(
@@ -275,7 +276,7 @@ func retryWithFailureTask(t *testing.T, e *env) {
 	if err := e.guard(t, handler, refund); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, e.tryRetry(t, e.pool, order, true), "PQ009") // without waiting for the handler
+	wantError(t, e.tryRetry(t, e.pool, order, true), "PQ009") // The retry is rejected immediately, without waiting for the handler's lock on the refund.
 	exec(t, handler, "commit")
 	e.fail(t, e.pool, refund, gen.TaskStatusReady)
 	wantError(t, e.tryRetry(t, e.pool, order, false), "PQ009")
@@ -295,7 +296,9 @@ func retryWithFailureTask(t *testing.T, e *env) {
 	}
 }
 
-// The refund never starts, but its own failure task does its work.
+// retryWithFailureChain checks the retry of an order whose failure task, "refund", has a failure task of its own, "manual". The refund
+// fails without starting, because the payload exceeds its size limit. The manual task runs instead, so the retry must be rejected while
+// that task is running.
 func retryWithFailureChain(t *testing.T, e *env) {
 	e.declareRefund(t, false)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "manual", Queue: ptr("manual")})
@@ -311,7 +314,8 @@ func retryWithFailureChain(t *testing.T, e *env) {
 	e.wantStatus(t, manual.ID, gen.TaskStatusDiscarded)
 }
 
-// A claim that finds a resource key closed resets the task's start time.
+// retryWithBlockedFailureTask checks that an order cannot be retried once its failure task has started, even if that task's started_at is
+// null again. A claim clears started_at when it finds the task blocked by a resource key.
 func retryWithBlockedFailureTask(t *testing.T, e *env) {
 	e.declareRefund(t, false)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), ResourceKeys: []string{"bank"}})
@@ -338,7 +342,9 @@ func retryRacesWithFailureTask(t *testing.T, e *env) {
 
 	order, refund = e.failedOrder(t)
 	e.discard(t, e.pool, refund)
-	exec(t, e.pool, "select pgqueue._reopen($1, $2, '{DISCARDED}')", e.ns, refund.String()) // so that the retry does not write its row
+	// _reopen sets the refund's counted flag now, so that the order's retry does not update the refund's task row. The serialization
+	// failure below must then come from the change to failure_record.
+	exec(t, e.pool, "select pgqueue._reopen($1, $2, '{DISCARDED}')", e.ns, refund.String())
 	stale := e.openTransaction(t, repeatableRead)
 	exec(t, stale, "select count(*) from pgqueue.task where namespace = $1", e.ns)
 	if err := e.tryRetry(t, e.pool, order, true); err != nil {

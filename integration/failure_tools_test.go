@@ -47,7 +47,7 @@ func TestH2_F9_Worker(t *testing.T) {
 	if err := w.RunUntilEmpty(ctx); err == nil || !strings.Contains(err.Error(), "Client.Register") {
 		t.Fatalf("without Register: %v", err)
 	}
-	// A version of the program that does not know OnFailure keeps it.
+	// Registering the same type without OnFailure, as an older version of the program would, keeps the declared failure task.
 	if err := h.Register(ctx, order, pgqueue.Define("order", pgqueue.TaskOptions[job]{})); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestH2_F9_Worker(t *testing.T) {
 	}
 }
 
-// H4 for the command and the web UI.
+// H4: the CLI and the web UI retry a task whose failure task has run only when asked to ignore the failure task.
 func cliFailureTasks(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	e.declareRefund(t, true)
@@ -119,7 +119,8 @@ func cliFailureTasks(t *testing.T, bin string) {
 	ui.send(t, http.MethodPost, sweep, url.Values{"ignore_failure_task": {"true"}}, nil)
 	ui.getWhenLoaded(t, sweep, "1 changed")
 
-	// A dependent that is rejected does not count as revived by its member.
+	// The order is discarded together with the task that it depends on, and its failure task then runs. When both tasks are retried, the
+	// CLI must report that the order's retry was rejected. It must not assume that retrying the dependency made the order READY.
 	ids := e.enqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
 	e.discard(t, e.pool, ids[0])
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, ids[1]), "refunds"))

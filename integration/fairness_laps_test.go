@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// J1: keys that are prefixes of each other, or that look like internal lanes, take one turn each wherever a claim begins or ends.
+// J1: each fairness key gets one turn per round, for every claim size. This includes keys that are prefixes of each other, and keys that
+// equal the markers used in the column task.lane ("k", "l", "t" and "u"; see _lane).
 func TestJ1_KeysNextToEachOther(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -32,7 +33,7 @@ func TestJ1_KeysNextToEachOther(t *testing.T) {
 	})
 }
 
-// J5: a task in its key's lane does not start early if the clock is set back.
+// J5: if the clock is set back, a task that was due when it was enqueued is not claimed until it is due again.
 func TestJ5_ClockSetBack(t *testing.T) {
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
@@ -43,7 +44,7 @@ func TestJ5_ClockSetBack(t *testing.T) {
 	})
 }
 
-// J3: a turn costs one index probe, even if a concurrent claim holds the key's first task.
+// J3: each fairness key's turn costs one index probe, even if a concurrent claim has locked the key's first task.
 func TestJ3_OneProbePerTurn(t *testing.T) {
 	t.Parallel()
 	q := newFairnessEnv(t)

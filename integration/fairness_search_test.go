@@ -66,7 +66,8 @@ func TestFairness_SearchPages(t *testing.T) {
 	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:*")})
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 
-	fairness := site.getWhenLoaded(t, "/fairness", "<td><code>tenant:*</code></td>").body // a link would select the whole class
+	// The key "tenant:*" must not be a link, because a search for it would match every key that starts with "tenant:".
+	fairness := site.getWhenLoaded(t, "/fairness", "<td><code>tenant:*</code></td>").body
 	elsewhere := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key), Queue: new("elsewhere")})
 	task := site.get(t, "/tasks/"+keyed.String(), http.StatusOK, "<dt>Fairness key</dt>")
 	var list string

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// J1, J2, J3: whatever the sizes of the claims and their sessions, tasks start in the order of a weighted round robin.
+// J1, J2, J3: tasks start in weighted round-robin order of their fairness keys, regardless of how many tasks each claim requests and which
+// session makes it.
 func TestJ1_WeightedRoundRobin(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -66,7 +67,8 @@ func TestJ1_PriorityComesFirst(t *testing.T) {
 	})
 }
 
-// J1, N2: the order does not depend on the query plan. On Citus, a function's planner settings do not reach other nodes.
+// J1, N2: the order in which tasks are claimed does not depend on the query plan. This matters on Citus, where a function's planner
+// settings do not apply on other nodes.
 func TestJ1_WithoutIndexScans(t *testing.T) {
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
@@ -97,7 +99,7 @@ func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 	}
 }
 
-// J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
+// J3: an uncommitted claim blocks neither other claims nor enqueues. Other claims still find the delayed tasks that have become due.
 func TestJ3_OpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -118,7 +120,7 @@ func TestJ3_OpenTransactions(t *testing.T) {
 	})
 }
 
-// J3: a worker for other task types does not move this worker's turn.
+// J3: workers that handle different task types rotate through the fairness keys independently of each other.
 func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
@@ -149,7 +151,8 @@ func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
 	}
 }
 
-// J5: however a task is postponed, it sets the workers' timer and then takes its key's turn.
+// J5: whichever function postpones a task, next_due reports the new due time. Once the task is due, it is claimed in its fairness key's
+// next turn.
 func TestJ5_PostponedTasks(t *testing.T) {
 	t.Parallel()
 	base := newFairnessEnv(t)
@@ -235,7 +238,7 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 	})
 }
 
-// J5: plans made for a few tasks do not scan a backlog that has grown since.
+// J5: query plans that were cached while the queue had few tasks do not scan the whole backlog after it has grown.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -262,7 +265,7 @@ func TestJ5_PlansSuitABacklog(t *testing.T) {
 	})
 }
 
-// J1: during an online upgrade the claim index has no lanes yet.
+// J1: fairness keys take turns even while task_claim_idx lacks the column lane, as it does during an online upgrade (see _lanes_indexed).
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -273,7 +276,8 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 		q.load(t, "ab", 2)
 		q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
 
-		// Claims do not sort a backlog to find lanes, and the same session finds them once the index is back.
+		// With the old index, a claim must not read the whole backlog to look for fairness keys. Once the index has the column lane again,
+		// the same session must find a new key despite that backlog.
 		conn := q.session(t, readCommitted)
 		q.load(t, "-", 1000)
 		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// I4: at REPEATABLE READ and SERIALIZABLE, a holder that changed after the snapshot is read again on another connection. If it is still
-// pending the result is REUSED, and otherwise a race.
+// I4: at REPEATABLE READ and SERIALIZABLE, if the holder of an active key has changed since the snapshot, the client reads it again on
+// another connection (a "fresh read"). The enqueue returns REUSED if the holder is still pending, and ErrRace otherwise.
 func TestFreshRead(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
@@ -51,7 +51,8 @@ func TestFreshRead(t *testing.T) {
 	}
 }
 
-// untilFresh repeats a call whose fresh read has given up: it does so after 2 s, and a busy machine may need longer.
+// untilFresh repeats call while it fails after 2 seconds or more, for up to waitTimeout. Such a failure probably means that
+// Client.freshRead reached its 2-second timeout, which can happen on a busy machine.
 func untilFresh[T any](call func() (T, error)) (T, error) {
 	for deadline := time.Now().Add(waitTimeout); ; {
 		began := time.Now()
@@ -64,7 +65,7 @@ func untilFresh[T any](call func() (T, error)) (T, error) {
 
 var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
 
-// snapshot enqueues the holder, and begins a transaction that has seen it pending.
+// snapshot enqueues the request keyed, and begins a transaction whose snapshot sees that task as pending.
 func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
 	t.Helper()
 	held, err := h.Enqueue(t.Context(), keyed)
@@ -81,8 +82,8 @@ func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receip
 	return held, tx
 }
 
-// I4: a fresh read gives up in bounded time if the pool is exhausted or a table lock blocks it, even a lock that is queued behind the
-// caller's own transaction.
+// I4: Client.freshRead gives up in bounded time if the pool is exhausted or a table lock blocks its query. This includes a lock request
+// that is itself waiting for the caller's transaction.
 func TestFreshReadGivesUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -125,7 +126,8 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 }
 
-// mustRace requires ErrRace within a generous timeout. Without the fresh read's own limits, the call would hang.
+// mustRace enqueues the request keyed in tx and requires ErrRace within waitTimeout. The enqueue would hang if Client.freshRead had no
+// timeouts of its own.
 func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 	t.Helper()
 	ended := make(chan error, 1)

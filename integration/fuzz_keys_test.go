@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fuzzEnv is the database of a fuzz target, with a client for each call, in a namespace of its own.
+// fuzzEnv is the database of a fuzz target. Each call of its client method returns a client for a new namespace.
 type fuzzEnv struct {
 	*env
 
@@ -35,7 +35,8 @@ func (h *fuzzEnv) client(t *testing.T) (*pgqueue.Client, *env) {
 	return c, &e
 }
 
-// inTransaction checks that a rejection leaves the transaction usable, and that an accepted task exists after the commit.
+// inTransaction enqueues r in a transaction, commits, and returns the enqueue's result. It fails the test if the enqueue leaves the
+// transaction unusable, even when r is rejected.
 func (h *fuzzEnv) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Request) (got pgqueue.Receipt, err error) {
 	t.Helper()
 	failed := pgx.BeginFunc(t.Context(), h.pool, func(tx pgx.Tx) error {
@@ -49,7 +50,7 @@ func (h *fuzzEnv) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Reque
 	return got, err
 }
 
-// goodKey is the rule of K1 and K2, as Go sees it.
+// goodKey reports whether key is a valid active or window key according to K1 and K2 in docs/guarantees.md.
 func goodKey(key string) bool {
 	return key != "" && len(key) <= 512 && utf8.ValidString(key) && !strings.ContainsFunc(key, unicode.IsControl)
 }
@@ -131,8 +132,8 @@ func FuzzKeys(f *testing.F) {
 	})
 }
 
-// W3, K4: any duration as a window, a delay, or a part of the policy, from every form: a clear error, or stored exactly. A delay counts
-// in microseconds, as all times of the database do.
+// W3, K4: every form of enqueue either stores a duration exactly or rejects it with the expected error. The duration is tried as a window,
+// a delay and a policy setting. A delay is truncated to microseconds, which is PostgreSQL's precision.
 func FuzzIntervals(f *testing.F) {
 	h := newFuzzEnv(f)
 	const day = 24 * time.Hour
@@ -199,7 +200,8 @@ func FuzzIntervals(f *testing.F) {
 	})
 }
 
-// policyText reads a duration of the stored policy in microseconds. The policy omits default values.
+// policyText returns a query for a duration in the task's policy, converted from milliseconds to microseconds. The stored policy omits
+// default values, so the query supplies them.
 func policyText(member string) string {
 	usual := map[string]string{"backoff": "5000", "max_backoff": "3600000"}[member]
 	if usual == "" {
@@ -208,7 +210,8 @@ func policyText(member string) string {
 	return "select coalesce((policy ->> '" + member + "')::bigint, " + usual + ") * 1000 from pgqueue.task where namespace = $1::text"
 }
 
-// W5, P2: any start time is stored to the microsecond by every form of enqueue, and a repeated request is equal whatever its form.
+// W5, P2: a RunAfter time is either rejected or stored to the microsecond. A request sent with EnqueueTx and repeated with EnqueueMany
+// counts as the same request.
 func FuzzRunAfter(f *testing.F) {
 	h := newFuzzEnv(f)
 	for _, s := range []int64{0, 1, -1, 1 << 31, -62135596800, 253402300799, 253402300800, 1 << 50, -1 << 50, 9223372036854, 1<<62 - 1, -1 << 62} {

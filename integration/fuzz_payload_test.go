@@ -21,8 +21,8 @@ func (h *fuzzEnv) rejectsJSON(t *testing.T, text string) bool {
 	return err != nil
 }
 
-// P1, P2, Case60: for any bytes as a payload or metadata, the database stores exactly what the client accepts. What the client rejects is
-// either too large or also rejected by the database.
+// P1, P2, Case60: any payload that the client accepts is stored as the same JSON value. Any payload that the client rejects is either too
+// large or also rejected by the database.
 func FuzzPayload(f *testing.F) {
 	h := newFuzzEnv(f)
 	for _, seed := range []string{

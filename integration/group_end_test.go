@@ -13,8 +13,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G6, G7, O25: a member has ended once it is finished or deleted, for any reason. A task that needs its success is then discarded and names
-// it, as are that task's own dependents. A task that does not need its success runs.
+// G6, G7, O25: a group member counts as ended once it is settled or deleted. If it did not succeed, a task that needs its success is
+// discarded, and so are that task's own dependents. Each discarded task records the member that caused this. A task that does not need the
+// member's success runs.
 func TestG7_HowMembersEnd(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -84,7 +85,7 @@ func TestG8_RetryGoesOn(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G9, O27: the final task reads its members' results. They are not pruned before it has finished.
+// G9, O27: the task that waits for a group can read the members' results. The members are not pruned until that task has finished.
 func TestG9_Results(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -119,13 +120,13 @@ func TestG9_Results(t *testing.T) {
 	}
 }
 
-// G2, O17, O18, O20: the call that finishes the last member releases the waiting task exactly once, even if two calls finish members
-// concurrently and neither sees the other's.
+// G2, O17, O18, O20: the task that waits for a group is released exactly once, even if two concurrent transactions complete the last two
+// members and neither sees the other's change.
 func TestG2_LastTwoAtOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// Normally a call waits only briefly for the other one, and wake_step does the rest.
+	// Disable the lock timeout. Otherwise the second call would wait only briefly for the first, and leave the release to wake_step.
 	exec(t, e.pool, "create or replace function pgqueue._set_lock_timeout(p_limit text) returns void language plpgsql as 'begin end'")
 	lease := e.lease(t, time.Hour)
 	first, second := e.session(t, readCommitted), e.session(t, readCommitted)
@@ -144,7 +145,7 @@ func TestG2_LastTwoAtOnce(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G8: once the waiting task has run, retrying a member does not affect it, and reports no waiting tasks.
+// G8: once the task that waited for a group has run, retrying a member does not affect that task, and the retry reports no waiting tasks.
 func TestG8_TooLate(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -160,7 +161,8 @@ func TestG8_TooLate(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G8: if a retry races with another member's failure that discards the waiting task, that task waits again.
+// G8: one member has failed, so completing the other member discards the task that waits for both. If a retry of the failed member races
+// with that completion, the discarded task must wait again.
 func TestG8_RetryMeetsDiscard(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -182,8 +184,8 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, O18: the worker's connection is killed before and after each statement of the last member's outcome. The task that waits is released
-// by the outcome that is committed, once, and never without one.
+// G2, O18: the worker reports the outcome of a group's last member, and its connection is killed before or after each write statement in
+// turn. The task that waits for the group is released exactly once, and only when the outcome commits.
 func TestG2_KilledAtEachStatement(t *testing.T) {
 	slow.Long(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G1, G2, G7, G10, O20, O29: random graphs in which tasks fail, are discarded or are retried, and workers die. No task starts before its
-// dependencies have ended, and every task ends. -long 10 is 200 graphs.
+// G1, G2, G7, G10, O20, O29: the test runs random graphs while tasks fail, are discarded or are retried, and workers die. No task may start
+// before its dependencies have ended, and every task must end. It runs 20 graphs, multiplied by the flag -long.
 func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

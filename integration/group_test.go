@@ -17,7 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// graph enqueues tasks t1, t2 and so on, of which some wait for earlier ones.
+// graph enqueues one task per argument, named t1, t2 and so on. Each argument lists the earlier tasks that its task waits for, numbered
+// from 1.
 func (e *env) graph(t testing.TB, after ...[]int) []uuid.UUID {
 	t.Helper()
 	items := make([]map[string]any, len(after))
@@ -89,7 +90,8 @@ func (e *env) claimableNames(t testing.TB) string {
 	return value[string](t, e.pool, "select coalesce(string_agg(name, ' ' order by name), '') from pgqueue.task where namespace = $1 and claimable", e.ns)
 }
 
-// G1, G2, G3, O17: tasks wait for earlier ones of the same call. They exist from the start, and start when the last of those has ended.
+// G1, G2, G3, O17: an item of enqueue_many can wait for earlier items of the same call. Its task is created immediately, but becomes
+// claimable only when all of those items have ended.
 func TestG3_After(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -120,8 +122,8 @@ func TestG3_After(t *testing.T) {
 	}
 }
 
-// G3, G4, G5, O21, O23: any enqueue joins an open group. Nothing starts before the seal, and nothing joins after it. A group without
-// members is released by its seal.
+// G3, G4, G5, O21, O23: every form of enqueue can add members to an open group. The task that waits for the group cannot start until
+// seal_group is called, and no member can join afterwards. Sealing a group without members releases that task immediately.
 func TestG3_OpenGroup(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -168,7 +170,7 @@ func TestG3_OpenGroup(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G5: a member that is older than its group does not notify the group when it ends, so wake_step must find it.
+// G5: an existing task that joins a group through deduplication does not release the group when it ends, so wake_step must do so.
 func TestG5_OlderMember(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -189,8 +191,8 @@ func TestG5_OlderMember(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED an outcome leaves that to it, but an approval does
-// not.
+// G2, G4: groups are released at every isolation level. Above READ COMMITTED, completing the last member leaves the release to maintenance
+// (wake_step). Sealing a group without members releases it immediately at every level.
 func TestG4_Isolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -202,7 +204,7 @@ func TestG4_Isolation(t *testing.T) {
 		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		if os.Getenv(pgtest.CitusURLEnv) != "" { // see _never_joined
+		if os.Getenv(pgtest.CitusURLEnv) != "" { // On Citus, the seal may leave the release to maintenance; see _never_joined.
 			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
 		}
 		if free := e.claimableNames(t); free != "approved" {

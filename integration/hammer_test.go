@@ -35,8 +35,8 @@ func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error)
 
 var hammerLine = regexp.MustCompile(`(?m)^hammer: .*, errors 0, violations 0: ok\n\z`)
 
-// A1, A10, A18, I1, Case04: with many sessions, few keys and running workers, every call returns one task, and no key ever has two pending
-// tasks. For the full size, run pgqueue hammer.
+// A1, A10, A18, I1, Case04: many sessions enqueue with a few active keys while workers run the tasks. Every enqueue must return one task,
+// and no key may ever have two pending tasks. For a full-size run, use `pgqueue hammer`.
 func TestA10_Case04_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -46,8 +46,9 @@ func TestA10_Case04_Hammer(t *testing.T) {
 	}
 }
 
-// B4, Case45: batches in opposite orders, and single enqueues with both keys, while workers free their keys. The full size, 100,000
-// enqueues, is -long 42, or pgqueue hammer --batches.
+// B4, Case45: sessions enqueue batches that list the same keys in opposite orders, and single tasks that have both an active key and a
+// window key. Meanwhile, workers finish tasks and so free their keys. For the full size of 100,000 enqueues, pass -long 42 or run `pgqueue
+// hammer --batches`.
 func TestB4_Case45_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -72,14 +73,15 @@ func TestB4_Case45_Hammer(t *testing.T) {
 	}
 }
 
-// S1, S3, S4, S5, S9, S14: sessions claim tasks with hot and new resource keys, while others are killed, delete tasks and change limits.
-// For an hour: pgqueue hammer --limits --duration 1h.
+// S1, S3, S4, S5, S9, S14: sessions claim tasks with heavily contended and newly created resource keys. Meanwhile, sessions are killed,
+// tasks are deleted and limits are changed. For an hour-long run, use `pgqueue hammer --limits --duration 1h`.
 func TestS1_S5_HammerLimits(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	sessions := 16
 	if os.Getenv(pgtest.CitusURLEnv) != "" {
-		// A wake-up skips locked tasks. With more sessions, three servers on one machine keep their locks for longer than the check allows.
+		// Use fewer sessions on Citus, whose three servers share one machine. With more, tasks stay locked for a long time, and wake_step
+		// skips locked tasks. The stress test would then report that they were woken too late.
 		sessions = 4
 	}
 	out, err := runHammer(t, hammer.Options{Sessions: sessions, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})

@@ -12,13 +12,14 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// batchLease opens a lease that runs the type "job" in batches, and "work" singly.
+// batchLease opens a lease for a worker that runs tasks of type "job" in batches and tasks of type "work" one at a time.
 func (e *env) batchLease(t *testing.T) uuid.UUID {
 	t.Helper()
 	return value[uuid.UUID](t, e.pool, "select pgqueue.open_lease('w', '30 days', '{*}', '{job,work}', namespace => $1, batch_names => '{job}')", e.ns)
 }
 
-// jobs enqueues tasks of the type "job" with N from first to last. options are further arguments of enqueue, which may use i.
+// jobs enqueues a task of type "job" with the payload {"n": i} for each i from first to last. options is SQL text that is appended to the
+// arguments of enqueue, and may refer to i.
 func (e *env) jobs(t *testing.T, first, last int, options string) {
 	t.Helper()
 	exec(t, e.pool, `select pgqueue.enqueue('job', jsonb_build_object('n', i), namespace => $1`+options+`)
@@ -34,7 +35,8 @@ func (e *env) claimBatch(t *testing.T, lease uuid.UUID, size int, wait time.Dura
 	return claimed
 }
 
-// wantTally compares the tasks of the namespace, counted by status and attempt, with a text such as "FAILED/2: 1, SUCCESSFUL/1: 9".
+// wantTally counts the namespace's tasks by status and attempt number, and compares the result with want. For example, "FAILED/2: 1,
+// SUCCESSFUL/1: 9" means that one task failed in its second attempt and nine succeeded in their first.
 func (e *env) wantTally(t *testing.T, want string) {
 	t.Helper()
 	got := value[string](t, e.pool, `select string_agg(format('%s/%s: %s', status, attempt, n), ', ' order by status::text, attempt)
@@ -44,7 +46,7 @@ func (e *env) wantTally(t *testing.T, want string) {
 	}
 }
 
-// Y1, Y2: a batch is claimed when it is full or has waited, and until then its tasks are untouched.
+// Y1, Y2: a batch is claimed when it is full or its oldest task has been due for batch_wait. Until then, claims do not modify its tasks.
 func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -57,7 +59,7 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			lease := e.batchLease(t)
 			expect := func(tasks int, due time.Duration) {
 				t.Helper()
-				clock.forward(t, time.Millisecond) // past the enqueues
+				clock.forward(t, time.Millisecond) // Advance the clock past the time at which the tasks were enqueued.
 				claimed := e.claimBatch(t, lease, 5, time.Minute)
 				left, err := gen.NextDue(t.Context(), e.pool, gen.NextDueParams{LeaseID: lease, BatchOf: ptr("job"), BatchWait: ptr(time.Minute), Namespace: &e.ns})
 				if err != nil || len(claimed) != tasks || left.Round(time.Second) != due {
@@ -75,7 +77,7 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			e.jobs(t, 1, 2, options)
 			clock.forward(t, 20*time.Second)
 			e.jobs(t, 3, 4, options)
-			// None of these fills the batch.
+			// A task of another type, a delayed task and a task in a paused queue do not count toward the batch size.
 			plain := e.add(t, gen.EnqueueParams{})
 			e.jobs(t, 0, 0, ", delay => '9 days'")
 			exec(t, e.pool, "select pgqueue.pause_queue('paused', $1)", e.ns)
@@ -92,7 +94,8 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			e.jobs(t, 5, 10, options)
 			expect(5, time.Minute)
 			expect(0, time.Minute)
-			// Expired tasks do not fill a batch, and no task expires because its batch waits.
+			// Expired tasks do not count toward the batch size. A partial batch is claimed early, one second before one of its tasks would
+			// expire.
 			e.jobs(t, 11, 15, options+", expires_after => '1 s'")
 			clock.forward(t, 2*time.Second)
 			e.jobs(t, 16, 16, options+", expires_after => '10 s'")
@@ -150,7 +153,7 @@ func TestY1_BatchClaims(t *testing.T) {
 	})
 }
 
-// Y4: only the task that kills its worker spends attempts, although new tasks keep arriving.
+// Y4: if one task of a batch crashes its worker, the other tasks lose no attempts, even while new tasks keep arriving.
 func TestY4_PoisonTaskInABatch(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

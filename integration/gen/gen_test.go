@@ -38,8 +38,8 @@ var modes = map[string]pgx.QueryExecMode{
 	"simple_protocol": pgx.QueryExecModeSimpleProtocol,
 }
 
-// inAllModes runs a test on a pool in each query execution mode. The session's time zone is far from the client's, and is spelled out for
-// machines without a time zone database.
+// inAllModes runs a test on a pool in each query execution mode. The session uses the time zone UTC+5:30, so that it is unlikely to match
+// the client's. The zone is given as a POSIX offset, because some machines have no time zone database.
 func inAllModes(t *testing.T, test func(t *testing.T, db *pgxpool.Pool)) {
 	t.Parallel()
 	for name, mode := range modes {
@@ -355,7 +355,8 @@ func TestTransaction(t *testing.T) {
 	})
 }
 
-// A century in seconds exceeds 32 bits, and the part below a microsecond is dropped.
+// TestLongDurations checks that long durations reach the database intact, including a delay of a century, whose number of seconds overflows
+// an int32.
 func TestLongDurations(t *testing.T) {
 	inAllModes(t, func(t *testing.T, db *pgxpool.Pool) {
 		long := 3650 * 24 * time.Hour
@@ -371,7 +372,7 @@ func TestLongDurations(t *testing.T) {
 	})
 }
 
-// Every server version parses the text of every duration.
+// TestInterval checks that the server parses the output of gen.Interval as the original duration, truncated to microseconds.
 func TestInterval(t *testing.T) {
 	slow.Test(t)
 	conn := pgtest.New(t).Conn(t)
