@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// Case53: behind the pooler, an interrupted query ends on the server without a cancel request, which can crash PgBouncer 1.18.
+// Case53: test connections send no cancel requests to the pooler, because those can crash PgBouncer 1.18. An interrupted query must still
+// stop on the server.
 func TestPoolerGetsNoCancelRequests(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(pgtest.PoolerURLEnv) == "" {

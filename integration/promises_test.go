@@ -46,8 +46,8 @@ func printPromises(t testing.TB) {
 	}
 }
 
-// A failed test prints the guarantees that its name and its parents' names refer to. The failing test runs in a child process, on the same
-// server.
+// A failed test prints the text of the guarantees whose numbers appear in its name or in a parent test's name. To check that, this test
+// reruns itself in a child process, where it fails on purpose. The child uses the same PostgreSQL server.
 func TestFailedTestPrintsItsPromises(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -27,7 +27,7 @@ type propertyEnv struct {
 
 	e   *env
 	ctx context.Context
-	ids []uuid.UUID // of all tasks ever created
+	ids []uuid.UUID // the IDs of all tasks ever created, including pruned ones
 }
 
 func (l *propertyEnv) forward(rt *rapid.T, by time.Duration) {
@@ -69,7 +69,8 @@ func (l *propertyEnv) anyLease(rt *rapid.T) *modelLease {
 	return rapid.SampledFrom(l.leases).Draw(rt, "lease")
 }
 
-// execution picks a task, usually one that is still owed an outcome, with its latest lease number or an earlier one.
+// execution picks a task and a lease number for which to report an outcome. The task is usually RUNNING or LOST, if there is such a task.
+// The lease number is usually the task's current one, and sometimes an outdated one.
 func (l *propertyEnv) execution(rt *rapid.T) (id uuid.UUID, number int) {
 	var under []uuid.UUID
 	for _, t := range l.tasks {
@@ -92,7 +93,7 @@ func (l *propertyEnv) execution(rt *rapid.T) (id uuid.UUID, number int) {
 }
 
 func (l *propertyEnv) enqueue(rt *rapid.T) {
-	l.forward(rt, time.Second) // so that ids sort like the model's tasks
+	l.forward(rt, time.Second) // IDs start with a timestamp, so this makes them sort in creation order, like model.tasks
 	r := modelRequest{
 		active:  rapid.SampledFrom([]string{"", "a", "a", "b"}).Draw(rt, "active"),
 		window:  rapid.SampledFrom([]string{"", "", "v", "w"}).Draw(rt, "window"),
@@ -113,9 +114,9 @@ func (l *propertyEnv) enqueue(rt *rapid.T) {
 	var got gen.Receipt
 	var err error
 	switch rapid.IntRange(0, 2).Draw(rt, "way") {
-	case 0: // alone
+	case 0: // a single enqueue
 		got, err = (&differentialEnv{env: l.e}).single(l.ctx, l.e.pool, batchItem{p, unique})
-	default: // in a batch, with a window beside it or not: both of its paths
+	default: // enqueue_many with one item
 		all := []batchItem{{p, unique}}
 		var receipts []gen.Receipt
 		if receipts, err = gen.EnqueueMany(l.ctx, l.e.pool, l.e.batch(all, continueOnConflict)); err == nil {
@@ -187,7 +188,8 @@ func (l *propertyEnv) claimOne(rt *rapid.T) {
 		l.openLease(rt)
 	}
 	lease := l.anyLease(rt)
-	// For a second, a session may resume where its last claim ended, and may then get any due task.
+	// If the claim follows the previous action immediately, the test accepts any due task. Otherwise it advances the clock by just over a
+	// second, and requires the task that has been due the longest.
 	anyDue := rapid.Bool().Draw(rt, "at once")
 	if !anyDue {
 		l.forward(rt, time.Second+time.Microsecond)
@@ -233,7 +235,7 @@ func (l *propertyEnv) failOne(rt *rapid.T) {
 	id, number := l.execution(rt)
 	discard := rapid.IntRange(0, 3).Draw(rt, "discard") == 0
 	p := gen.FailParams{TaskID: id, LeaseNumber: number, Error: "boom", Discard: &discard, Namespace: &l.e.ns}
-	least, most := 4500*time.Millisecond, 11*time.Second // 5 s or 10 s, 10 % more or less
+	least, most := 4500*time.Millisecond, 11*time.Second // the backoff is 5 s or 10 s, with up to 10% jitter
 	if rapid.Bool().Draw(rt, "retry after") {
 		least, most = 10*time.Second, 10*time.Second
 		p.RetryAfter = &least
@@ -352,8 +354,9 @@ func (l *propertyEnv) agree(rt *rapid.T) {
 	}
 }
 
-// A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: random lifecycles of tasks with a few keys. Every call must return what the model
-// predicts, and a failing sequence is shrunk. For more: -rapid.checks=2000 -rapid.steps=60.
+// A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: in random sequences of calls on tasks that share a few keys, every call returns
+// what the model predicts. Package rapid shrinks a failing sequence to a minimal one. For a longer run, pass -rapid.checks=2000
+// -rapid.steps=60.
 func TestA1_W1_C1_RandomLives(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

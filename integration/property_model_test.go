@@ -12,12 +12,13 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// model is the simplest specification of the queue's results. It has no lock table: a key's holder is the pending task that was enqueued or
-// retried under it first.
+// model is a minimal in-memory queue that predicts the results of the real one. It has no equivalent of the table unique_lock. Instead, the
+// holder of an active key is the pending task with that key whose latest enqueue or manual retry is the oldest.
 type model struct {
-	crashLimits map[uuid.UUID]int // of the suspects, see L18
+	// for each suspect (a task whose worker crashed), the most suspects that a lease may run along with it, itself included; see L18
+	crashLimits map[uuid.UUID]int
 	now         time.Time
-	tasks       []*modelTask // not pruned, by id
+	tasks       []*modelTask // the tasks that have not been pruned, in ID order
 	windows     map[string]*modelWindow
 	leases      []*modelLease
 	turns       int
@@ -25,8 +26,8 @@ type model struct {
 
 type modelTask struct {
 	id           uuid.UUID
-	key          string // active key, derived ones with a prefix; "" for none
-	turn         int    // grows with each enqueue and retry
+	key          string // the active key, or "" for none; a key derived from the payload starts with "derived from "
+	turn         int    // the order of the task's latest enqueue or manual retry among those of all tasks
 	status       gen.TaskStatus
 	attempt, max int
 	leaseNumber  int
@@ -95,7 +96,8 @@ func (m *model) nextTurn() int {
 	return m.turns
 }
 
-// enqueue predicts a request's result. created adds the new task once its ID is known.
+// enqueue predicts a request's result. If the request creates a task, the caller must add it by calling m.created with the ID from the
+// database.
 func (m *model) enqueue(r modelRequest, window time.Duration) modelReceipt {
 	holder := m.holder(r.key())
 	if r.window == "" {
@@ -132,7 +134,7 @@ func (m *model) created(r modelRequest, id uuid.UUID, runAfter time.Time) {
 	}
 }
 
-// due is the task to be claimed first: the one that has been due the longest.
+// due returns the task that a claim under lease should return, which is the eligible task that has been due the longest, or nil.
 func (m *model) due(lease *modelLease) (first *modelTask) {
 	for _, t := range m.tasks {
 		if t.status == gen.TaskStatusReady && !t.runAfter.After(m.now) && !m.isolated(t, lease) && (first == nil || t.runAfter.Before(first.runAfter)) {
@@ -151,14 +153,15 @@ func (m *model) suspects(lease *modelLease) (limits []int) {
 	return limits
 }
 
-// isolated reports whether starting the task would give the lease more suspects than one of them allows.
+// isolated reports whether t must not start under lease, because the lease would then run more suspects than the smallest of their limits.
+// See model.crashLimits.
 func (m *model) isolated(t *modelTask, lease *modelLease) bool {
 	limit, found := m.crashLimits[t.id]
 	limits := append(m.suspects(lease), limit)
 	return found && len(limits) > slices.Min(limits)
 }
 
-// suspect sets the limits of the tasks that are about to be reaped.
+// suspect updates m.crashLimits for the running tasks whose lease has expired and that are about to be reclaimed.
 func (m *model) suspect() {
 	next := map[uuid.UUID]int{}
 	maps.Copy(next, m.crashLimits)
@@ -182,12 +185,13 @@ func (t *modelTask) claim(lease *modelLease) {
 	t.leaseNumber++
 }
 
-// mayWrite reports whether an execution may write its outcome.
+// mayWrite reports whether a worker with the given lease number may record an outcome for t. If late is true, a LOST task also accepts the
+// outcome.
 func (t *modelTask) mayWrite(number int, late bool) bool {
 	return t != nil && t.leaseNumber == number && (t.status == gen.TaskStatusRunning || late && t.status == gen.TaskStatusLost)
 }
 
-// fail is the status after a failed attempt.
+// fail applies a failed attempt to t and returns its new status.
 func (t *modelTask) fail(discard bool) gen.TaskStatus {
 	switch {
 	case t.status == gen.TaskStatusLost:
@@ -202,7 +206,7 @@ func (t *modelTask) fail(discard bool) gen.TaskStatus {
 	return t.status
 }
 
-// release ends an execution without using an attempt.
+// release ends the running attempt without counting it against the task's attempt limit.
 func (t *modelTask) release() {
 	t.status = gen.TaskStatusReady
 	if t.cancelled {
@@ -259,7 +263,8 @@ func (t *modelTask) reap() gen.TaskStatus {
 	return t.status
 }
 
-// retry returns the error code, or else whether the task holds its key and which task holds it instead.
+// retry applies a manual retry to t, or returns the SQLSTATE with which the retry is rejected. If t has an active key, holds reports
+// whether t gets the key back. If it does not, holder is the task that holds the key.
 func (m *model) retry(t *modelTask) (code string, holds *bool, holder *uuid.UUID) {
 	switch {
 	case t == nil:

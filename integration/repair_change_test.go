@@ -105,7 +105,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			id := q.one(t, `"queue": "mails"`)
 			q.load(t, "-", 700, `"expires_after": "1 s"`)
 			q.clock.forward(t, time.Minute)
-			q.wantDue(t) // saves a position behind the expired tasks
+			q.wantDue(t) // this claim saves a scan position past the expired tasks; see "Positions" in functions/README.md
 			q.clock.forward(t, time.Millisecond)
 			q.wantChange(t, pgqueue.TaskChange{Queue: "default"}, "CHANGED", id)
 			q.wantDue(t, id)

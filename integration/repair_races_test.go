@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// waiting starts a statement, in which $1 is the namespace and $2 the task, and returns once it waits for a lock.
+// waiting runs a statement in a new session, with the namespace as $1 and id as $2. It returns once the statement is blocked on a lock. The
+// returned channel receives the statement's error when it finishes.
 func (q repairEnv) waiting(t *testing.T, statement string, id uuid.UUID) <-chan error {
 	t.Helper()
 	conn, done := q.session(t, readCommitted), make(chan error, 1)
@@ -24,7 +25,8 @@ func (q repairEnv) waiting(t *testing.T, statement string, id uuid.UUID) <-chan 
 	return done
 }
 
-// Q12 and Q14 to Q18, beside transactions that have not committed.
+// Q12 and Q14 to Q18: operations that repair tasks, such as changing or copying them, keep their guarantees while other transactions are
+// open.
 func TestRepairsBesideOpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -138,7 +140,8 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 	})
 }
 
-// Two operators move the same tasks back and forth while workers run them. bench has the same check with 1,000,000 tasks.
+// Two operators move the same tasks back and forth between queues while workers run them. bench/w29_repairs.go runs a similar check with
+// 1,000,000 tasks.
 func TestQ12_MovesBesideWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

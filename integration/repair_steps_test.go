@@ -75,7 +75,7 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 			wantChanged(t, false)(q.c.DeleteSignal(t.Context(), id, "paid"))
 			q.clock.forward(t, time.Hour)
 			task := q.wantDue(t, id)[0]
-			q.wantWait(t, task, "paid", "TIMED_OUT") // the wait kept its deadline
+			q.wantWait(t, task, "paid", "TIMED_OUT") // deleting the signal did not reset the wait's deadline
 			q.fail(t, q.pool, task, gen.TaskStatusFailed)
 			wantChanged(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
 			q.retry(t, q.pool, id)
@@ -106,7 +106,7 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 			q.wantSteps(t, id, "paid WAITING")
 			q.wantDue(t)
 			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "paid"))
-			task := q.wantDue(t, id)[0] // no signal could wake it now
+			task := q.wantDue(t, id)[0] // deleting the step that the task waited at makes it due, because no signal could wake it now
 			q.call(t, "spawn_children", task, `'fan', '[{"task_name": "child"}]'`)
 			if _, err := q.c.DeleteStep(t.Context(), id, "charge"); !errors.Is(err, pgqueue.ErrInvalidState) {
 				t.Errorf("of a running task: %v", err)

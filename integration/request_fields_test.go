@@ -17,7 +17,7 @@ import (
 // requestPath is an entry point that takes a Request.
 type requestPath struct {
 	send func(*pgqueue.Client, pgqueue.Request) error
-	// rejects are the fields for which it returns an error that names them.
+	// rejects lists the fields of Request that send does not support. Setting one must cause an error that names the field.
 	rejects []string
 }
 
@@ -59,7 +59,7 @@ var requestSamples = map[string]pgqueue.Request{
 	"Window":           {WindowKey: "w", Window: time.Second},
 	"Latest":           {ActiveKey: "k", Latest: true, Delay: time.Hour},
 	"DelayAtMost":      {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
-	"GroupID":          {GroupID: pgqueue.TaskID{1}}, // replaced by an open group
+	"GroupID":          {GroupID: pgqueue.TaskID{1}}, // a placeholder, which the test replaces with the ID of an open group
 	"Queue":            {Queue: "q"},
 	"Priority":         {Priority: ptr(5)},
 	"RunAfter":         {RunAfter: noon.Add(time.Hour + 999)},
@@ -76,12 +76,13 @@ var requestSamples = map[string]pgqueue.Request{
 	"ContinueSequence": {SequenceKey: "s", ContinueSequence: true},
 	"ExpiresAt":        {ExpiresAt: noon.Add(time.Hour + 999)},
 	"ExpiresAfter":     {ExpiresAfter: time.Hour, Delay: time.Minute},
-	"WindowKeyOnly":    {WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}, // stores nothing; see TestW10_
+	"WindowKeyOnly":    {WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}, // does not change the stored task; see TestW10_AWindowCanCompareOnlyItsKey
 	"Metadata":         {Metadata: json.RawMessage(`{"m": 1}`)},
-	"NoWait":           {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
+	"NoWait":           {NoWait: true}, // does not change the stored task; see TestA16_NoWaitOnEveryPath
 }
 
-// Every field of Request has the same effect through every entry point, or is rejected by name.
+// Every field of Request has the same effect through every entry point, unless the entry point rejects it with an error that names the
+// field.
 func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -109,7 +110,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		return show(len(members)) + value[string](t, e.pool, `
 			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key, 'sequence', k.sequence_key, 'expiry', k.expires_at) order by t.id)::text
 			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
-			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
+			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // omit the key that Unique derives, because it differs between namespaces
 	}
 	for field := range reflect.TypeFor[pgqueue.Request]().Fields() {
 		if !field.IsExported() {
@@ -143,7 +144,8 @@ func TestA16_NoWaitOnEveryPath(t *testing.T) {
 	exec(t, other, "begin")
 	enqueue(t, other, e.active("k"))
 	for name, path := range requestPaths(t.Context(), e) {
-		// A schedule's own runs never wait, and RunScheduleNow is an operator's call.
+		// NoWait does not apply to the schedule paths. A scheduled enqueue never waits for a lock anyway, and these paths enqueue through
+		// RunScheduleNow, which is meant for operators and not for producers.
 		if slices.Contains(path.rejects, "NoWait") || strings.HasPrefix(name, "Schedule") {
 			continue
 		}

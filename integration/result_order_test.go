@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// Lists have a defined order, whether the planner hashes or sorts, also where their first sort key ties.
+// Functions that return lists order them deterministically, even if rows tie on the first sort key. The order is the same whether the
+// planner aggregates by hashing or by sorting.
 func TestResultsHaveAnOrder(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// V1: producers and workers follow a task by its id, from the first attempt to its pruning, and never see its payload.
+// V1: producers and workers can read a task's status and outcome by its ID, from its first attempt until it is pruned. They never see its
+// payload.
 func TestV1_Result(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

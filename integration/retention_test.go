@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// keepNothing sets a retention of 0 for a type, or for the whole namespace.
+// keepNothing sets a retention of 0 for the task type taskName, or for the whole namespace if taskName is empty.
 func (e *env) keepNothing(t testing.TB, taskName string) {
 	t.Helper()
 	p := gen.SetRetentionParams{Retention: ptr(time.Duration(0)), Namespace: &e.ns}
@@ -67,7 +67,8 @@ func TestM1_WorkerPrunes(t *testing.T) {
 	}
 }
 
-// M1: one session at a time prunes a namespace. If it dies, another takes over immediately, and a finished step is not repeated right away.
+// M1: only one session at a time prunes a namespace. If that session dies, another can take over immediately. After a prune_step call has
+// finished the work, further calls do nothing for a few seconds.
 func TestM1_OneAtATime(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -103,7 +104,7 @@ func TestM1_OneAtATime(t *testing.T) {
 	}
 }
 
-// M1: a step finds expired tasks without reading those that are kept, even older ones.
+// M1: prune_step finds the tasks whose retention has ended without reading the tasks that it must keep, even if those are older.
 func TestM1_ManyKeptTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -124,7 +125,8 @@ func TestM1_ManyKeptTasks(t *testing.T) {
 	exec(t, conn, "commit")
 }
 
-// M2: a type's setting overrides a queue's, which overrides the namespace's. All apply to existing tasks, and null clears them.
+// M2: the retention set for a task type overrides that of a queue, which overrides that of the namespace. Each setting also applies to
+// existing tasks, and setting it to null clears it.
 func TestM2_Settings(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls a volatile function in an update")
@@ -152,7 +154,7 @@ func TestM2_Settings(t *testing.T) {
 			}
 		}
 	}
-	// left is what prune would leave of the eight tasks after so many days.
+	// left checks which of the eight tasks prune would keep after the given number of days.
 	left := func(days int, want string) {
 		t.Helper()
 		tx, err := e.session(t, readCommitted).Begin(t.Context())
@@ -202,8 +204,8 @@ func TestM2_Settings(t *testing.T) {
 	}
 }
 
-// M3: with a retention of 0, the call that completes a task deletes it and its attempts. Its window key still returns its ID, other tasks
-// stay, and completing it again changes nothing.
+// M3: with a retention of 0, the call that completes a task deletes the task and its attempts. An enqueue with the task's window key still
+// returns its ID, and completing the task again changes nothing. Tasks of other types are kept.
 func TestM3_KeepNothing(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -234,14 +236,14 @@ func TestM3_KeepNothing(t *testing.T) {
 
 	e.complete(t, e.pool, alone)
 	completeMany(0, second, kept, first)
-	for range 2 { // and again
+	for range 2 { // completing the tasks again changes nothing
 		result, err := gen.Complete(t.Context(), e.pool, gen.CompleteParams{TaskID: alone.ID, LeaseNumber: alone.LeaseNumber, Namespace: &e.ns})
 		if err != nil || result != gen.WriteResultLeaseLost {
 			t.Errorf("a repeated complete: %s, %v", result, err)
 		}
 		completeMany(3, first, second, kept)
 	}
-	// A task that was reaped as LOST on its last attempt, and whose worker then completes it.
+	// A late completion also deletes the task. Here the task becomes LOST on its last attempt, and its worker completes it afterwards.
 	late := e.create(t, request{TaskName: "short", Namespace: &e.ns})
 	e.lastAttempt(t, late)
 	claimed := e.claim(t, e.pool, e.lease(t, time.Hour), late)
@@ -267,7 +269,8 @@ func TestM3_KeepNothing(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M3: a result that is too large ends an attempt like that of any other task.
+// M3: a result that is too large is rejected even with a retention of 0, when it would not be stored. complete returns an error, and
+// complete_many fails the attempt.
 func TestM3_ResultSize(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -284,8 +287,8 @@ func TestM3_ResultSize(t *testing.T) {
 	}
 }
 
-// M3: a worker reports no error when a completed task's row is gone, even if the handler completed it in its own transaction, or a lost
-// reply made the worker repeat the call.
+// M3: with a retention of 0, a worker may find that the task it is completing has already been deleted, and must not log an error. That
+// happens if the handler completed the task in its own transaction, or if the worker repeats the call after losing the reply.
 func TestM3_Worker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -17,7 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// failedChain returns a chain of three in its own queue: the first task is FAILED, the others DISCARDED.
+// failedChain enqueues three tasks in queue, each depending on the previous one, and returns their IDs. It fails the first task, which
+// leaves that one FAILED and the other two DISCARDED.
 func (e *env) failedChain(t *testing.T, queue string) []uuid.UUID {
 	t.Helper()
 	r := pgqueue.Request{TaskName: "step", Queue: queue, MaxAttempts: 1}
@@ -27,7 +28,8 @@ func (e *env) failedChain(t *testing.T, queue string) []uuid.UUID {
 	return []uuid.UUID{receipts[0].TaskID, receipts[1].TaskID, receipts[2].TaskID}
 }
 
-// followedByApproval returns a running task and its follower, which also waits for a seal.
+// followedByApproval returns a running task and the ID of its follower, a newer task that was enqueued with Latest under the same active
+// key. The follower waits for the running task to end, and also for its own group to be sealed.
 func (e *env) followedByApproval(t *testing.T) (running gen.ClaimedTask, follower string) {
 	t.Helper()
 	running = e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")))
@@ -36,7 +38,7 @@ func (e *env) followedByApproval(t *testing.T) (running gen.ClaimedTask, followe
 	return running, receipt.TaskID.String()
 }
 
-// wantUnblocked expects all tasks to be READY, and only the first n to wait for nothing.
+// wantUnblocked checks that all the tasks are READY, that the first n are not blocked, and that the rest are blocked.
 func (e *env) wantUnblocked(t *testing.T, ids []uuid.UUID, n int) {
 	t.Helper()
 	for i, id := range ids {
@@ -126,7 +128,8 @@ func TestUI_Superseded(t *testing.T) {
 	site.get(t, "/operate?do=retry&id="+old, http.StatusOK, "the old payload of 1 task")
 }
 
-// A task that the cascade revives can run and fail before a bulk retry reaches it.
+// Retrying a task also makes its discarded dependents READY again. Such a dependent can run and fail before the bulk retry reaches it, and
+// the bulk retry must then not retry it a second time.
 func TestBulkRetryGivesOneMoreAttempt(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// R1: the Go client enqueues with a producer's privileges and works with a worker's, each for one namespace, and neither role can do the
-// other's work.
+// R1: the Go client can enqueue with only a producer grant, and can run tasks with only a worker grant, each limited to one namespace.
+// Neither role can do the other's work.
 func TestR1_ClientAndWorker(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

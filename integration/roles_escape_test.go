@@ -9,8 +9,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// escapeAttemptsSQL gives the role "bound" all privileges in namespace "own", and functions that try to read a task in namespace "other" and to
-// enqueue there. They record their results. Role "second" is controlled by the same user and has no grants.
+// escapeAttemptsSQL makes the role "bound" an admin of the namespace "own". As that role, it creates functions that try to read a task in
+// the namespace "other" and to enqueue one there. The functions record their results in escapee.note. The role "second" represents another
+// login of the same user, and has no pgqueue grants.
 const escapeAttemptsSQL = `
 grant "second" to "bound";
 select pgqueue.enqueue('secret', '"payload"', namespace => 'other');
@@ -71,7 +72,8 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	}
 }
 
-// R3: nor can it when autovacuum runs those functions in a superuser's session.
+// R3: a role that was granted one namespace cannot access another even when autovacuum, which runs as a superuser, calls the role's
+// functions.
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -70,7 +70,8 @@ func quoteText(text string) string {
 	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text) + "'"
 }
 
-// R2: a role that may only enqueue gains nothing by operators, functions and tables of its own, in a path or in its temporary schema.
+// R2: a producer role cannot gain privileges by shadowing operators, functions or tables with objects in its search_path or its temporary
+// schema.
 func TestR2_HostileProducer(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

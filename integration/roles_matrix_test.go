@@ -18,8 +18,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// rolesMatrix says who may call what: P a producer, W a worker, R a reader, A an admin. The owner of the schema may call everything, and
-// nobody else anything.
+// rolesMatrix lists the kinds of role that may call each function: P for producer, W for worker, R for reader and A for admin. A dash marks
+// a kind that may not. The schema's owner may call every function, and a role without a grant may call none.
 var rolesMatrix = map[string]string{
 	"enqueue": "P--A", "enqueue_unique": "P--A", "try_enqueue": "P--A", "try_enqueue_unique": "P--A", "enqueue_many": "P--A", "enqueue_arrays": "P--A",
 	"pending_holder": "P-RA", "unique_key": "P-RA", "fingerprint": "P-RA", "next_tick": "P-RA", "cron_warning": "P-RA", "declare_schedule": "P--A", "declare_schedules": "P--A", "end_schedule": "P--A", "schedule_warning": "P-RA", "schema_version": "PWRA",
@@ -68,7 +68,8 @@ var roleKinds = []struct {
 	{gen.RoleKindProducer, "P"}, {gen.RoleKindWorker, "W"}, {gen.RoleKindReader, "R"}, {gen.RoleKindAdmin, "A"}, {"", "-"},
 }
 
-// R1: every function is called as every kind of role, which logs in or was set, under an owner that is a superuser or an ordinary role.
+// R1: each kind of role can call exactly the functions that rolesMatrix allows, whether the session logged in as the role or used SET ROLE.
+// The test runs once with a superuser as the schema's owner, and once with an ordinary role.
 func TestR1_FunctionsByRole(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -83,7 +84,7 @@ func TestR1_FunctionsByRole(t *testing.T) {
 	})
 }
 
-// ownedByRole is a database of an ordinary role, which has installed the schema and grants its rights.
+// ownedByRole returns an env whose pgqueue schema was installed, and is owned, by a role that is not a superuser.
 func ownedByRole(t *testing.T) *env {
 	t.Helper()
 	empty := pgtest.Empty(t)
@@ -123,14 +124,15 @@ func checkRoles(t *testing.T, e *env) {
 					t.Errorf("a role of kind %q, %s: may call %s: %t, want %t", k.kind, how, f.Name, got, want)
 				}
 			}
-			if os.Getenv(pgtest.CitusURLEnv) == "" { // there the views are for the owner
+			if os.Getenv(pgtest.CitusURLEnv) == "" { // on Citus, reading the views also requires SELECT on the tables, which these roles lack
 				checkRelations(t, conn, k.kind)
 			}
 		}
 	}
 }
 
-// mayCall calls a function and takes back what it did. Only the server's own word counts as a no.
+// mayCall reports whether conn's role may call f. Only SQLSTATE 42501 (insufficient_privilege) counts as a denial. The call is rolled back
+// unless f is a procedure.
 func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) bool {
 	t.Helper()
 	if !f.Procedure {
@@ -145,7 +147,8 @@ func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) 
 	return failed == nil || failed.Code != "42501"
 }
 
-// Nobody reads or writes a table, and only a reader of all namespaces reads the views.
+// checkRelations checks that conn's role can neither read nor write any table, and that it can read the public views only if it is a reader
+// or an admin.
 func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	t.Helper()
 	relations := value[[]string](t, conn, `select pg_catalog.array_agg(c.relkind::text || c.relname::text order by c.relname)
@@ -161,7 +164,7 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 		}
 		for _, sql := range []string{"delete from pgqueue.%s", "insert into pgqueue.%s default values", "truncate pgqueue.%s"} {
 			if view {
-				break // nobody could, whatever his rights; those are looked at below
+				break // writing to a view fails regardless of privileges, so the catalog query below checks them instead
 			}
 			if _, err := conn.Exec(t.Context(), fmt.Sprintf(sql, name)); err == nil || !strings.Contains(err.Error(), "permission denied") {
 				t.Errorf("a role of kind %q: %s: %v", kind, fmt.Sprintf(sql, name), err)

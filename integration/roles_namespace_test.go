@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// R1: a role that was granted one namespace can call nothing in another, or in all of them at once.
+// R1: a role that was granted one namespace cannot call any function for another namespace, or for all namespaces.
 func TestR1_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -75,7 +75,7 @@ func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
 	wantCreated(t, enqueue(t, conn, e.active("k")))
 }
 
-// R1: which role counts as the caller, and which of its grants apply.
+// R1: pgqueue checks the grants of the role chosen with SET ROLE, or else those of the login role. Inherited grants count too.
 func TestR1_Caller(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -120,8 +120,8 @@ func TestR1_Caller(t *testing.T) {
 	may(set, e, true, "a superuser who has set the role, in its namespace")
 	may(set, other, false, "a superuser who has set the role, elsewhere")
 
-	// Another role's SECURITY DEFINER function confers no access, because it cannot be distinguished from one whose owner was granted a
-	// different namespace.
+	// Calling through another role's SECURITY DEFINER function grants no access. pgqueue cannot see which role owns that function, so it
+	// checks the session's role.
 	exec(t, e.pool, fmt.Sprintf(`create function public.send(namespace text) returns void language sql security definer
 		as $$ select pgqueue.enqueue('send', namespace => namespace) $$;
 		alter function public.send(text) owner to %s`, quoted(full)))
@@ -131,7 +131,7 @@ func TestR1_Caller(t *testing.T) {
 	e.grant(t, gen.RoleKindProducer, stranger, other.ns)
 	exec(t, e.as(t, stranger), "select public.send($1)", other.ns)
 
-	// Nor does EXECUTE that was given by hand.
+	// A manual GRANT EXECUTE gives no access without a pgqueue grant.
 	byHand := e.role(t, "hand")
 	exec(t, e.pool, fmt.Sprintf("grant usage on schema pgqueue to %[1]s; grant execute on function pgqueue.enqueue to %[1]s", quoted(byHand)))
 	may(e.as(t, byHand), e, false, "a role with EXECUTE and without a grant")
@@ -162,7 +162,7 @@ func TestR1_Revoke(t *testing.T) {
 			t.Errorf("revoke_grants of %s: %d, %v, want %d", namespace, n, err, want)
 		}
 	}
-	// A name that must be quoted wherever it goes.
+	// This role name breaks any statement that fails to quote it.
 	name := e.role(t, `o'dd "role"; drop schema pgqueue cascade; --`)
 	if marked() {
 		t.Fatal("the marker is set before any grant")
@@ -190,7 +190,7 @@ func TestR1_Revoke(t *testing.T) {
 	_, err := gen.Enqueue(t.Context(), conn, gen.EnqueueParams{TaskName: "send", Namespace: &other.ns})
 	wantError(t, err, "42501")
 
-	// What an upgrade does at its end.
+	// Simulate an upgrade that adds a function: the role lacks EXECUTE on the function until the grants are applied again.
 	exec(t, e.pool, fmt.Sprintf("revoke execute on function pgqueue.list_attempts from %s", quoted(name)))
 	exec(t, e.pool, "select pgqueue._apply_grants($1)", name)
 	if n := rights(name); n != all {

@@ -28,7 +28,8 @@ func (e *env) routed(t *testing.T, config pgqueue.RouterConfig) (*pgqueue.Client
 	return client, router
 }
 
-// N3: a router follows namespace_node, and uses the pool when there is no reachable node. Here a node is a database of its own, which shows where a task went.
+// N3: a Router sends tasks to the node that namespace_node returns, and falls back to the client's pool if there is no such node or it is
+// unreachable. The test simulates each node with a separate database, so it can see which node received a task.
 func TestN3_Router(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it replaces namespace_node")

@@ -19,7 +19,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cronParsers is a database that has schema 4's next_tick in the schema "released".
+// cronParsers is a test database with two cron parsers: the current pgqueue.next_tick, and released.next_tick, which is a copy of the one
+// released in schema version 4.
 type cronParsers struct{ *env }
 
 func newCronParsers(t testing.TB) cronParsers {
@@ -38,7 +39,9 @@ func (p cronParsers) next(t *testing.T, schema, cron, zone string, after time.Ti
 	return at, err
 }
 
-// compare checks that the input is cleanly rejected or gives a later time, which must be the released one if there is one.
+// compare checks that the current parser either rejects the input with SQLSTATE 22023 or returns a time later than after. If the released
+// parser accepts the input, both must return the same time. compare returns the current parser's result, and whether the released parser
+// accepted the input.
 func (p cronParsers) compare(t *testing.T, cron, zone string, after time.Time) (at time.Time, released bool) {
 	t.Helper()
 	got, err := p.next(t, "pgqueue", cron, zone, after)
@@ -53,7 +56,8 @@ func (p cronParsers) compare(t *testing.T, cron, zone string, after time.Time) (
 	return got, releasedErr == nil
 }
 
-// randomCronField returns a field in schema 4's syntax, and an equivalent in the newer spellings.
+// randomCronField returns a random cron field in the syntax of schema version 4, and an equivalent field that uses syntax added later, such
+// as "?" for "*".
 func randomCronField(r *rand.Rand, least, most int, name func(int) string) (old, respelled string) {
 	from := least + r.IntN(most-least+1)
 	to, step := from+r.IntN(most-from+1), 1+r.IntN([]int{4, 99}[r.IntN(2)])
@@ -74,7 +78,7 @@ func randomCronField(r *rand.Rand, least, most int, name func(int) string) (old,
 	return "*", "?"
 }
 
-// T8: expressions that schema 4 accepts keep their times, and newer spellings of them give the same times.
+// T8: a cron expression that schema version 4 accepts still gives the same times, and so does an equivalent expression in the newer syntax.
 func TestT8_CronKeepsReleasedTimes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -121,7 +125,7 @@ func FuzzCron(f *testing.F) {
 	})
 }
 
-// T8: SQL clients get a WARNING and Go clients a log record, and the schedule is stored.
+// T8: a schedule that is valid but probably mistaken is stored with a warning. SQL clients receive a WARNING, and the Go client logs it.
 func TestT8_CronWarnings(t *testing.T) {
 	t.Parallel()
 	var notices, log syncBuffer

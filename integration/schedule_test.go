@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// schedule declares one and returns its next time.
+// schedule declares a schedule and returns its next run time.
 func (e *env) schedule(t testing.TB, p gen.DeclareScheduleParams) time.Time {
 	t.Helper()
 	p.Namespace = &e.ns
@@ -68,7 +68,8 @@ func wantTimes(t testing.TB, got []time.Time, want ...time.Time) {
 	}
 }
 
-// T1, T6, O2, O8: declaring a schedule again changes nothing, and changing only its task keeps the next run time. New times count from now.
+// T1, T6, O2, O8: declaring a schedule again changes nothing, and changing only its task keeps the next run time. Changing its interval or
+// cron expression computes the next run time from the current time.
 func TestT1_DeclareAgain(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -87,7 +88,7 @@ func TestT1_DeclareAgain(t *testing.T) {
 	if again := e.schedule(t, hourly); !again.Equal(next) {
 		t.Errorf("with another task the next time is %s, want %s", again, next)
 	}
-	clock.forward(t, 2*time.Minute) // one is due, and not enqueued yet
+	clock.forward(t, 2*time.Minute) // a run is now due, but has not been enqueued
 	next = e.schedule(t, gen.DeclareScheduleParams{Name: "s", Cron: ptr("0 * * * *"), Task: hourly.Task})
 	if !next.Equal(noon.Add(2 * time.Hour)) {
 		t.Errorf("with other times the next one is %s", next)
@@ -99,8 +100,8 @@ func TestT1_DeclareAgain(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "other"), next)
 }
 
-// T2, T3, O1, O5: sessions that run schedules concurrently divide them, and each run creates one task. If a session is lost, the others do
-// its work.
+// T2, T3, O1, O5: sessions that call run_schedules concurrently process different schedules, and each scheduled run creates one task. If a
+// session disconnects before it commits, another session enqueues its runs.
 func TestT2_ManySessions(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -123,7 +124,7 @@ func TestT2_ManySessions(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "work"), noon.Add(time.Minute), noon.Add(time.Minute))
 }
 
-// T4: the task's key decides what a pending holder means for the next run.
+// T4: a scheduled run is skipped if its task has an active key that a pending task holds. Without a key, every run creates a task.
 func TestT4_Keys(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -142,8 +143,8 @@ func TestT4_Keys(t *testing.T) {
 	}
 }
 
-// T5, O3, O13: after a period in which no worker ran schedules, the latest missed run is enqueued once. With catch_up, every missed run
-// within that period is.
+// T5, O3, O13: after a period in which no worker ran schedules, only the latest missed run is enqueued. With catch_up, every missed run
+// that is no older than the catch_up interval is enqueued.
 func TestT5_CatchUp(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -158,7 +159,7 @@ func TestT5_CatchUp(t *testing.T) {
 		if _, err := gen.RunSchedules(t.Context(), e.pool, gen.RunSchedulesParams{MaxTicks: ptr(1), Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		clock.forward(t, time.Millisecond) // ids, which tell the order, count milliseconds
+		clock.forward(t, time.Millisecond) // scheduledFor sorts by ID, and the timestamp in an ID has millisecond precision
 	}
 	back := noon.Add(away)
 	wantTimes(t, e.scheduledFor(t, "latest"), back.Add(-2*time.Second))
@@ -201,7 +202,7 @@ func TestT6_Pause(t *testing.T) {
 	}
 }
 
-// T7, O7: a failed enqueue keeps its run time and its error, and is retried. Other schedules continue.
+// T7, O7: if a schedule's enqueue fails, the schedule records the error and later retries the same run. Other schedules are not affected.
 func TestT7_Errors(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -243,8 +244,8 @@ func TestT7_BusyKey(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "send"), noon.Add(time.Minute))
 }
 
-// T11, O15, O16: an application declares all its schedules at startup, possibly from many processes concurrently. Those that it no longer
-// lists end, and other schedules stay.
+// T11, O15, O16: an application declares all its schedules in one call, possibly from many processes concurrently. The call removes that
+// owner's schedules that are missing from the list, and leaves all other schedules unchanged.
 func TestT11_Owner(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -326,7 +327,7 @@ func TestT1_Refused(t *testing.T) {
 	}
 }
 
-// T3: run_schedules asks to be called again at the next tick, and after a second at the latest.
+// T3: run_schedules returns how long to wait before the next call, which is the time until the next scheduled run, but at most one second.
 func TestT3_PauseEndsAtTheNextTick(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

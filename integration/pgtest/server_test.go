@@ -63,7 +63,8 @@ func (d *fakeDaemon) asked(part string) bool {
 	return slices.ContainsFunc(d.requests, func(path string) bool { return strings.Contains(path, part) })
 }
 
-// tests prepares a run of one test of this package in a new process, which knows only this daemon and these variables.
+// tests returns a command that runs one test of this package in a new process, with d as its Docker daemon. The process's environment
+// contains only PATH, HOME, DOCKER_HOST and the given variables.
 func (d *fakeDaemon) tests(t *testing.T, variables ...string) *exec.Cmd {
 	t.Helper()
 	daemon := httptest.NewServer(d)
@@ -73,7 +74,7 @@ func (d *fakeDaemon) tests(t *testing.T, variables ...string) *exec.Cmd {
 		"PATH=" + localPrograms(t).Dir + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOME=" + t.TempDir(),
 		"DOCKER_HOST=tcp://" + daemon.Listener.Addr().String(),
 	}, variables...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // away from the user's terminal
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // detach from the user's terminal
 	return cmd
 }
 
@@ -126,7 +127,8 @@ func TestVariablesChooseServer(t *testing.T) {
 	}
 }
 
-// Like go test, this captures the test binary's output, which the terminal therefore does not show.
+// The message that names the automatically chosen server appears on the terminal even if stdout and stderr are redirected, as they are
+// under go test.
 func TestAutomaticChoiceReachesTerminal(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -145,7 +147,8 @@ func TestAutomaticChoiceReachesTerminal(t *testing.T) {
 	}
 }
 
-// It runs when this package's own server is a container, as in .ci/containers.
+// Killing a test process also removes its PostgreSQL container. This test is skipped unless the package's tests use a container, as they do
+// in .ci/containers.
 func TestKilledTestsLeaveNoContainer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

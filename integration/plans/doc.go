@@ -1,5 +1,8 @@
-// Package plans tests that the cost of a call does not depend on the planner's statistics. It analyzes small tables, fills them, and
-// counts what every public function reads. The calls are those of package scenario.
+// Package plans tests that the cost of a SQL function call does not depend on the planner's statistics. It runs ANALYZE while the tables
+// are small and then fills them, so that the statistics are stale. It then counts the rows and index pages that each example call in
+// package scenario reads.
+//
+// To log the query plans of a failing call, pass -explain:
 //
 //	go test ./integration/plans -run 'Plans/empty/cached/claim' -explain
 package plans

@@ -43,26 +43,29 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// filled is the number of rows of each kind.
+	// filled is the number of tasks of each kind (running, blocked, archived and so on) that testdata/fill.sql adds.
 	filled = 500
-	// maxRows limits what a call reads from one table or index.
+	// maxRows is the most rows that a call may read from one table or index.
 	maxRows = 250
-	// maxPages limits the index pages that a call passes over, which is how a scan shows that filters on a later column.
+	// maxPages is the most extra pages that a call may read from one index (see session.counters). It catches scans that filter on a
+	// non-leading index column, which read many pages but return few rows.
 	maxPages = 3
-	// rowsPerPage is a low estimate for an index.
+	// rowsPerPage is a low estimate of the number of entries in an index page.
 	rowsPerPage = 20
 )
 
-// namespace has the greatest length, so that its index entries fill many pages.
+// namespace is as long as a namespace name may be, so that its index entries fill many pages.
 var namespace = strings.Repeat("n", 48)
 
-// scan is why a function reads more than maxRows, and how much: passes times the rows of one kind. task_live has four kinds.
+// scan allows a function to read more than maxRows, and records why. The function may read passes*filled rows from each table or index.
+// Reading the table task_live once takes four passes, because it holds four kinds of tasks.
 type scan struct {
 	passes int64
 	reason string
 }
 
-// scans has the functions whose job is to read a whole namespace, or a batch that is larger than the fill. They must still be linear.
+// scans lists the functions that are meant to read a whole namespace, or a batch of more than filled rows. Their reads must still be linear
+// in the number of rows.
 var scans = map[string]scan{
 	"check_invariants":        {60, "checks every row against each rule"},
 	"diagnose":                {40, "counts pending tasks, and samples up to 5,000 rows for each check"},
@@ -102,7 +105,8 @@ var scans = map[string]scan{
 	"maintain":                {24, "runs every maintenance step"},
 }
 
-// states prepare what ANALYZE sees. The fixture and the fill come after it.
+// states maps each test case to the statement that populates the tables before ANALYZE. The rows of scenario.fixture and scenario.fill are
+// added after ANALYZE, so the statistics do not include them.
 var states = map[string]string{
 	"empty": `select`,
 	"one task": `select pgqueue.complete(
@@ -148,7 +152,7 @@ func TestPlans(t *testing.T) {
 type session struct {
 	*pgx.Conn
 
-	plans []string // of the last call, with -explain
+	plans []string // the query plans of the last call, if -explain is set
 }
 
 func connect(t *testing.T, db *pgtest.DB, options ...pgtest.ConnOption) *session {
@@ -218,8 +222,10 @@ func (s *session) measure(t *testing.T, c scenario.Scenario, names scenario.Name
 	return after
 }
 
-// counters returns what the session has read and not yet reported. Rows are the live ones, because how soon dead index entries are
-// skipped depends on other databases. Pages count beyond three for each descent of an index.
+// counters returns the session's read counts for each table and index, from the pg_stat_get_xact functions.
+// The row count includes only live rows, because transactions in other databases affect how soon scans can skip dead index entries.
+// The page count is for indexes only. It excludes three pages per scan, insert and update, which is the allowance for descending the
+// B-tree.
 func (s *session) counters(t *testing.T) map[string]reads {
 	t.Helper()
 	rows, err := s.Query(t.Context(), `

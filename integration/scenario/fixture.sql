@@ -1,11 +1,11 @@
 create schema scenario;
 
--- A session can move its own clock.
+-- Overrides the clock, so that a session can shift its own time by setting scenario.ahead to an interval.
 create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 	select clock_timestamp() + coalesce(nullif(current_setting('scenario.ahead', true), ''), '0')::interval
 $$;
 
--- Enqueues an item of enqueue_many, which may also have a group_id.
+-- Enqueues one task and returns its ID. item has the format of an enqueue_many item, plus an optional group_id field.
 create function scenario.add(ns text, item jsonb) returns uuid language sql as $$
 	select r.task_id
 	from pgqueue.enqueue_many(jsonb_build_array('{"task_name": "t", "queue": "shared"}' || (item - 'group_id')),
@@ -22,15 +22,17 @@ begin
 end
 $$;
 
--- Turns on fairness weights and a retention of 0.
+-- Sets a weight for the fairness key "a" and a retention of 0 for the task type "t". See Scenario.Tuned in scenario.go.
 create function scenario.tune(ns text) returns void language plpgsql as $$
 begin
 	perform pgqueue.set_fairness_weight('a', 2, ns), pgqueue.set_retention('0', task_name => 't', namespace => ns);
 end
 $$;
 
--- Fills a namespace with work of every kind, as of ten minutes ago, and returns the names that scenarios use.
--- The calling session owns "lease". A healthy worker owns "healthy", and "late" has expired but its worker is alive.
+-- Fills a namespace with tasks and leases in many different states, with the clock set back ten minutes. Returns a JSON object that maps
+-- the scenarios' placeholders to their values (see Names in scenario.go).
+-- Three of the placeholders are leases. "lease" belongs to the worker that the calling session represents, and "healthy" to another worker.
+-- "late" has expired, but its worker is still alive.
 create function scenario.fixture(ns text, tuned boolean) returns jsonb language plpgsql as $$
 declare
 	lease uuid;
@@ -56,7 +58,8 @@ begin
 	perform pgqueue.prune_step(ns), pgqueue.wake_step(ns);
 	perform scenario.start(ns, late, '{}'), scenario.start(ns, dead, '{}'), scenario.start(ns, lease, '{"metadata": "spare"}');
 
-	-- Running tasks of both workers, each with a follower, a task that needs its resource key, and a group.
+	-- A running task under "lease" (keys "mine") and one under "healthy" (keys "theirs"), both members of one group. Each has a follower,
+	-- which is a LATEST task with the same active key, and another task that waits for its resource key.
 	parent := (pgqueue.open_group('{"task_name": "t", "queue": "shared", "active_key": "parent"}', ns)).task_id;
 	running := scenario.start(ns, lease, jsonb_build_object('active_key', 'mine', 'resource_keys', '["mine"]'::jsonb, 'group_id', parent));
 	running2 := scenario.start(ns, lease, '{"sequence_key": "mine"}');
@@ -72,7 +75,7 @@ begin
 	perform scenario.add(ns, '{"resource_keys": ["rated"], "queue": "blocked"}') from generate_series(1, 2);
 	perform pgqueue.claim(healthy, '{blocked}', 10, namespace => ns);
 
-	-- Sequences with a task behind a running one, with only a running one, and with none left.
+	-- Three sequences: "mine" has a running task and a waiting one, "theirs" has only a running task, and "empty" has no pending task.
 	perform scenario.add(ns, '{"sequence_key": "mine"}'), scenario.start(ns, healthy, '{"sequence_key": "theirs"}');
 	perform pgqueue.complete(scenario.start(ns, healthy, '{"sequence_key": "empty"}'), 1, namespace => ns);
 
@@ -81,7 +84,8 @@ begin
 	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
 	perform scenario.add(ns, jsonb_build_object('active_key', k, 'group_id', open_group)) from unnest('{reused,held}'::text[]) k;
 
-	-- A suspended parent of both workers' running tasks, and a running parent.
+	-- Two parent tasks: spawner is suspended and waits for its children, which are the running tasks "mine" and "theirs". The other parent
+	-- is still running.
 	perform pgqueue.await_children(spawner, 1, 'first', 'children', '1 day', 'FIRST', ns), pgqueue.snooze(spawner, 1, '1 day', ns);
 	perform pgqueue.spawn_children(running, 1, 'children', '[{"task_name": "t", "queue": "shared"}]', namespace => ns);
 
@@ -105,7 +109,8 @@ begin
 	perform pgqueue.declare_task('refund', 'refunds', namespace => ns), pgqueue.declare_task('order', on_failure => 'refund', namespace => ns);
 	compensated := scenario.start(ns, healthy, '{"task_name": "order", "max_attempts": 1}');
 	perform pgqueue.fail(compensated, 1, 'boom', namespace => ns);
-	-- A paused type, with one task that has its reason and one that a claim will meet.
+	-- A paused type with two tasks. pause_tasks sets the wait reason of the first. The second is enqueued after the pause, so a claim still
+	-- encounters it and must skip it.
 	perform scenario.add(ns, '{"task_name": "held"}'), pgqueue.pause_tasks('held', namespace => ns), scenario.add(ns, '{"task_name": "held"}');
 	if tuned then
 		perform scenario.tune(ns);
