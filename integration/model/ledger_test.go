@@ -5,44 +5,45 @@ import (
 	"time"
 )
 
-// ledger is the oracle for overlapping transactions, which need not be equivalent to any serial order. It records what
-// committed calls promised their callers, and checks every committed state against these promises.
+// ledger is the test oracle for concurrent transactions. Their results need not match any serial order, so they cannot be compared with the
+// sequential model. Instead, the ledger records the results of committed calls, and checks that the database is consistent with them after
+// every commit.
 type ledger struct {
 	*history
 	entries  map[string]*entry
 	keys     map[scoped]*keyRecord
-	windows  map[scoped]time.Time // when each ends
+	windows  map[scoped]time.Time // the end time of each window key's validity
 	limits   limits
 	requests int
 	// sequences holds the tasks of each sequence key in commit order.
 	sequences map[string][]*entry
 }
 
-// entry is what is known about one task.
+// entry is the ledger's record of one task.
 type entry struct {
 	id        string
 	payload   payload
-	request   int // position of the payload in commit order
+	request   int // position, in commit order, of the enqueue that set payload
 	notBefore time.Time
 	key       *keyRecord
 
-	continues bool // continue_sequence
+	continues bool // whether the task was enqueued with continue_sequence
 
 	open    bool
 	members []*dependency
 
-	ended                       time.Time // when it was last known to be settled
-	result                      int       // nonzero after a success
+	ended                       time.Time // the last time at which the task was known to be settled
+	result                      int       // the result passed to complete; nonzero once the task has succeeded
 	mayDiscard, wasLost, erased bool
-	followers                   []*entry // that have superseded it
-	next                        *entry   // the follower last seen waiting for it
+	followers                   []*entry // the newer tasks with the same active key that have superseded this one (F2)
+	next                        *entry   // the newer task with the same active key that was last seen waiting for this one
 }
 
 type dependency struct {
 	member               *entry
-	since                time.Time // start of the joining transaction
+	since                time.Time // start time of the transaction that added member to the group
 	sealed, needsSuccess bool
-	waived               bool // by a start or by ignore_members
+	waived               bool // no longer enforced: the dependent task has started, or was retried with ignore_members
 }
 
 type keyRecord struct {
@@ -57,12 +58,12 @@ func newLedger(h *history) *ledger {
 	}
 }
 
-// anyInChain reports whether the task, or a follower that has replaced it (G5), matches.
+// anyInChain reports whether matches is true for e or for any task that has superseded e, directly or indirectly (G5).
 func (e *entry) anyInChain(matches func(*entry) bool) bool {
 	return matches(e) || slices.ContainsFunc(e.followers, func(f *entry) bool { return f.anyInChain(matches) })
 }
 
-// commit records a transaction and checks the state after it.
+// commit records the calls of a committed transaction and checks the resulting state. before is task_view before the commit.
 func (l *ledger) commit(events []event, before view) {
 	var startChecks []func()
 	for _, ev := range events {

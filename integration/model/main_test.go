@@ -1,11 +1,12 @@
-// Package model_test checks random histories of all features together against a reference model of docs/guarantees.md.
+// Package model_test runs random sequences of calls, called histories, that mix all features. It checks the results against a reference
+// model of docs/guarantees.md. Labels such as G5 in the comments refer to that document.
 //
-// The seed is fixed, and PGQUEUE_TEST_LONG=1 plays more histories. With -v the test prints the number of operations and how often each
-// combination was reached. To search further, choose the number of histories and a seed (0 for a random one):
+// The seed is fixed by default. PGQUEUE_TEST_LONG=1 runs more histories. With -v, the test prints the number of operations and how often
+// each scenario of interest occurred. For a longer search, set the number of histories and a seed (0 for a random one):
 //
 //	go test ./integration/model -v -timeout 0 -rapid.checks 10000 -rapid.seed 0
 //
-// To list the differences of another release, pass its installation script:
+// To list where another release differs from the model, pass its installation script:
 //
 //	go test ./integration/model -model.survey -model.schema /path/to/install.sql
 package model_test
@@ -34,7 +35,8 @@ func TestMain(m *testing.M) {
 	pgtest.Main(m, pgtest.Options{})
 }
 
-// seeds are built from bits because rapid's integers favour small values, which would repeat steps.
+// seeds generates random seeds one bit at a time. rapid's integer generators favor small values, so they would often give different steps
+// of a history the same seed.
 var seeds = rapid.Custom(func(t *rapid.T) (seed uint64) {
 	for bit := range 32 {
 		if rapid.Bool().Draw(t, "bit") {
@@ -44,7 +46,8 @@ var seeds = rapid.Custom(func(t *rapid.T) (seed uint64) {
 	return seed
 })
 
-// maxSteps keeps graphs below the size at which an outcome leaves part of a cascade to maintenance (G13).
+// maxSteps limits the length of a history, which keeps dependency graphs small. When a task fails in a large graph, the database discards
+// only some of its dependents and leaves the rest to maintenance (G13). The model does not allow for that.
 const maxSteps = 300
 
 var plans = rapid.Custom(func(t *rapid.T) plan {
@@ -54,9 +57,9 @@ var plans = rapid.Custom(func(t *rapid.T) plan {
 	return p
 })
 
-const progressEvery = 25_000 // operations
+const progressEvery = 25_000 // the number of operations between progress messages
 
-// explore plays generated histories on one variant.
+// explore generates random histories and runs each with the variant (sequential or concurrent) that start creates.
 func explore(t *testing.T, db *database, start func(*history) variant) {
 	reached, differences := counts{}, 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -81,7 +84,8 @@ func explore(t *testing.T, db *database, start func(*history) variant) {
 	}
 }
 
-// shorten removes steps for as long as the same rule breaks. A survey needs it because rapid shrinks only one failure.
+// shorten minimizes a failing history by removing steps for as long as the same rule is still violated. It is used with -model.survey,
+// which reports many failures, because rapid itself shrinks only one.
 func shorten(db *database, p plan, found *difference, start func(*history) variant) *difference {
 	p.steps = p.steps[:found.steps]
 	for size := max(1, len(p.steps)/4); size > 0; size /= 2 {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// addBatchType lets a new lease run plainType in batches.
+// addBatchType sometimes extends a, the arguments of open_lease, to declare a batch handler for plainType.
 func (g *generator) addBatchType(a args) args {
 	if g.with("batch handlers", 50) && g.current {
 		a["task_names"], a["batch_names"] = []string{plainType, declaredType, adoptedType}, []string{plainType}
@@ -13,20 +13,22 @@ func (g *generator) addBatchType(a args) args {
 	return a
 }
 
-// addBatch turns most claims under such a lease into claims of a batch.
+// addBatch usually turns a, the arguments of claim, into a batch claim if the lease has a batch handler (see addBatchType).
 func (g *generator) addBatch(a args) {
 	if g.batchLeases[arg[string](a, "lease_id")] && g.chance(65) {
 		a["batch_of"], a["batch_wait"] = plainType, oneOf(g, 0, time.Second, time.Minute)
 	}
 }
 
-// claims reports whether a claim is for the task's type (Y1).
+// claims reports whether a claim with arguments a accepts tasks of t's type (Y1). If the lease has a batch handler, batch claims accept
+// only plainType, and other claims accept only the lease's other types.
 func (m *model) claims(a args, t *task) bool {
 	names := m.leases[arg[string](a, "lease_id")].batchLeaseNames
 	return names == nil || slices.Contains(names, t.name) && a.has("batch_of") == (t.name == plainType)
 }
 
-// checkBatch checks that a batch waits until it is full or old enough (Y2). It reports whether the claim may have skipped tasks.
+// checkBatch checks that a batch is not claimed until it is full, has waited for batch_wait, or has a task that is about to expire (Y2).
+// wanted holds the runnable tasks that match the claim. checkBatch reports whether the claim was allowed to skip some of them.
 func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool) {
 	if !a.has("batch_of") {
 		return false
@@ -37,17 +39,19 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
 			})
 	}
-	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButHeld())) { // held tasks count until they have their reason
+	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButHeld())) { // the database may count paused tasks too
 		differ("Y2 a partial batch did not wait", "%s", claimed[0].ID)
 	}
 	m.reached.when(len(claimed) > 1, "batch of several tasks")
 	m.reached.when(len(wanted) > 0 && !due(wanted), "batch waits")
-	// Tasks that wait for a resource key do not count, and suspects run without other tasks (Y4).
+	// A task with resource keys may be blocked, so it need not count toward a full batch. A task that was running in a crash (task.suspect)
+	// is not batched with ordinary tasks (Y4).
 	counted := slices.DeleteFunc(slices.Clone(wanted), func(t *task) bool { return len(t.resources) > 0 })
 	return len(claimed) == 0 && !due(counted) || slices.ContainsFunc(wanted, func(t *task) bool { return t.suspect })
 }
 
-// refundsCrash reports whether a task that is being reaped gets its attempt back (Y4). A suspect may have been isolated already.
+// refundsCrash reports whether the attempt of t, whose lease has expired, is refunded because t ran in a batch (Y4). After an earlier crash
+// (t.suspect), the database may have run t alone, in which case the attempt counts. The model then follows task_view.
 func (m *model) refundsCrash(t *task) bool {
 	seen := m.seen[t.id]
 	refunded := t.batched && (!t.suspect || seen != nil && seen.Attempt < t.attempt)

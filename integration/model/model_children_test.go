@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// family is the part of a step that concerns children (E12 to E16).
+// family holds the fields of a savedStep that concern child tasks (E12 to E16).
 type family struct {
-	children []member // of spawn_children, one for each item
+	children []member // the tasks that spawn_children returned, one for each item
 	// The other fields are for await_children.
 	of      *savedStep
 	until   string
@@ -24,7 +24,7 @@ type childRow struct {
 
 var childConditions = []string{"ALL", "ALL", "FIRST", "FIRST_SUCCESS"}
 
-// useChildren acts as a handler that spawns children and usually waits for them.
+// useChildren simulates a handler that spawns children, calls await_children, and usually snoozes if it has to wait.
 func (s *sequential) useChildren(level string) {
 	g := s.generator
 	name := oneOf(g, "children p", "children p", "children q")
@@ -86,7 +86,7 @@ func (m *model) supersedeChild(t, follower *task) {
 	}
 }
 
-// endsWait reports whether a child meets a wait's condition by itself.
+// endsWait reports whether child e alone is enough to end the wait, which is possible with FIRST and FIRST_SUCCESS.
 func (f family) endsWait(e member) bool {
 	return f.until == "FIRST" && !e.pending() || f.until == "FIRST_SUCCESS" && e.status == successful
 }
@@ -112,7 +112,8 @@ func (s *sequential) listChildren(t *task, a args) []childRow {
 	return decode[childRow](s.db.query(newCall("list_children", a).sql()))
 }
 
-// checkOutcome follows await_children. The first check of a decided wait fixes what all later ones must see (E14).
+// checkOutcome checks what list_children returns for an await_children step that has stopped waiting. The first check saves the expected
+// rows in wait.outcome, and all later checks must see the same rows (E14).
 func (s *sequential) checkOutcome(t *task, wait *savedStep) {
 	if wait == nil || wait.of == nil || wait.State == stepWaiting {
 		return
@@ -129,7 +130,9 @@ func (s *sequential) checkOutcome(t *task, wait *savedStep) {
 	same("E14 outcome of a wait for children", t.id, text(got), text(wait.outcome))
 }
 
-// first returns the position of the child that ended a wait, or -1. A deleted task has no exact time, so beside one the database's choice stands.
+// first returns the index of the child that ended the wait, or -1 if there is none. chosen is the index that the database reported. The
+// exact finish time of a deleted child is unknown, so if such a child could have ended the wait, first accepts any chosen child that meets
+// the condition.
 func (f family) first(chosen int) int {
 	first, children := -1, f.of.children
 	for i, e := range children {
@@ -144,7 +147,7 @@ func (f family) first(chosen int) int {
 	return first
 }
 
-// checkChildren checks E15 and E16.
+// checkChildren checks that list_children returns all of t's children and their outcomes, including deleted children (E15, E16).
 func (s *sequential) checkChildren(t *task) {
 	if !t.usedSteps || t.deleted || t.status == successful {
 		return
@@ -160,7 +163,8 @@ func (s *sequential) checkChildren(t *task) {
 	same("E15 E16 list_children", t.id, text(s.listChildren(t, args{})), text(want))
 }
 
-// wakeParents implements E13. Where maintenance may do it instead, task_view decides.
+// wakeParents makes suspended tasks due if their wait for children is over (E13). If the database may leave that to maintenance, the model
+// makes the task due only if task_view shows it as due.
 func (m *model) wakeParents(c *call) {
 	for _, t := range m.where(func(t *task) bool { return t.is(ready) && t.suspended && t.due.After(m.now) }) {
 		for _, wait := range t.openWaits() {

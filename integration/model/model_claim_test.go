@@ -13,7 +13,8 @@ type limits struct {
 	declared map[string]args
 	closed   map[string]time.Time
 	starts   map[string][]time.Time
-	// changed is when a key's rate last changed. The guarantees leave open whether earlier starts count.
+	// changed holds the time at which each key's limits were last declared. The guarantees do not specify whether starts before that time
+	// count toward the new rate.
 	changed map[string]time.Time
 	fences  map[string]int64
 }
@@ -38,7 +39,8 @@ func (l limits) change(c *call, now time.Time) {
 	}
 }
 
-// of returns a key's limits, with those of its class as defaults (S1, S11).
+// of returns the limits of a resource key. Limits that the key does not declare default to those of resourceClass, the pattern that matches
+// it (S1, S11).
 func (l limits) of(key string) (capacity, rate int, per time.Duration) {
 	own, class := l.declared[key], l.declared[resourceClass]
 	rate, per = argOr(own, "rate", arg[int](class, "rate")), argOr(own, "per", arg[time.Duration](class, "per"))
@@ -49,7 +51,8 @@ func (l limits) of(key string) (capacity, rate int, per time.Duration) {
 	return argOr(own, "capacity", argOr(class, "capacity", capacity)), rate, per
 }
 
-// room reports whether another task may start at a key, and whether it must be able to: S14 leaves 5% of a rate unused.
+// room reports whether the limits of key allow another task to start (may), and whether the database is required to allow it (must). inUse
+// is the number of tasks running with the key. The results can differ because S14 lets the database leave up to 5% of a rate limit unused.
 func (l limits) room(key string, inUse int, now time.Time) (may, must bool) {
 	capacity, rate, per := l.of(key)
 	if inUse >= capacity || l.closed[key].After(now) || l.closed[resourceClass].After(now) {
@@ -74,7 +77,7 @@ func (m *model) room(t *task) (may, must bool) {
 	return may, must
 }
 
-// runnable reports whether nothing but resource keys can keep the task from starting.
+// runnable reports whether t can start, ignoring the limits of its resource keys.
 func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] && !m.held(t) }
 
 func (m *model) isDue(t *task) bool {
@@ -85,13 +88,14 @@ func claimOrder(a, b *task) int {
 	return cmp.Or(cmp.Compare(b.priority, a.priority), a.due.Compare(b.due), cmp.Compare(a.id, b.id))
 }
 
-// claim checks that every claimed task may start and that no task without resource keys was skipped (L1).
+// claim applies a claim to the model. It checks that every claimed task was allowed to start, and that no task without resource keys was
+// skipped (L1).
 func (m *model) claim(a args, claimed []row) {
 	from := argOr(a, "queues", queues[:1])
 	wanted := func(t *task) bool {
 		return m.runnable(t) && m.claims(a, t) && (from[0] == "*" || slices.Contains(from, t.queue))
 	}
-	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButHeld()) >= 10 // a claim passes held tasks in ten rounds
+	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButHeld()) >= 10 // a claim may give up after 10 paused tasks
 	m.reached.when(len(claimed) > 0 && len(m.dueButHeld()) > 0, "start beside a pause")
 	m.noteWaitingLanes()
 	for _, r := range claimed {
@@ -115,7 +119,7 @@ func (m *model) claim(a args, claimed []row) {
 		if m.leases[t.lease].batchLeaseNames == nil {
 			m.takeTurn(t)
 		} else {
-			clear(m.turns.passed) // claims for other types have their own cursor
+			clear(m.turns.passed) // this lease has its own rotation of fairness keys (J3), so restart the fairness check
 		}
 		m.reached.add("start")
 	}
@@ -126,7 +130,8 @@ func (m *model) claim(a args, claimed []row) {
 	}
 	for _, t := range m.where(wanted) {
 		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && precedes(t, m.byID[r.ID]) })
-		// A claim isolates tasks before it checks resource keys, so the one that it preferred may not have started.
+		// A claim limits the number of tasks from a crash (task.suspect) before it checks resource keys. It may therefore drop t in favor
+		// of another such task, and then find that task blocked by a resource key, so that neither starts.
 		displaced := t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && wanted(u) && len(u.resources) > 0 })
 		if !maySkip && len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
 			differ("L1 claim skipped a task", "%s", t.id)
@@ -134,13 +139,14 @@ func (m *model) claim(a args, claimed []row) {
 	}
 }
 
-// mayBeIsolated reports whether a claim may skip the task to keep it apart from another one that was in a crash (L18).
+// mayBeIsolated reports whether a claim may skip t because t and a currently running task were both interrupted by a crash. The database
+// limits how many such tasks run together (L18).
 func (m *model) mayBeIsolated(t *task) bool {
 	return t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && u.is(running) })
 }
 
-// checkIdle runs when a claim after maintenance has found nothing. No task may be left that could start (S5), unless a task
-// with several keys has precedence over it (S9).
+// checkIdle checks that no task that could start is left (S5). It must be called after maintenance has run and a claim has returned
+// nothing. A task may be left if a task with several resource keys has precedence over it (S9).
 func (m *model) checkIdle() {
 	for _, t := range m.where(m.runnable) {
 		_, must := m.room(t)

@@ -14,7 +14,8 @@ type window struct {
 	ends    time.Time
 }
 
-// resolve adds the defaults and keys of the request's type (D1), or the derived key (A8).
+// resolve returns a copy of an enqueue request with the values that the database would add: the defaults and keys declared for the task's
+// type (D1), or the active key derived for a unique enqueue (A8).
 func (m *model) resolve(item args) args {
 	r := maps.Clone(item)
 	switch name := r["task_name"]; {
@@ -33,7 +34,7 @@ func (m *model) resolve(item args) args {
 	return r
 }
 
-// fingerprint is equal for requests that W5 calls the same.
+// fingerprint encodes the fields that are compared when a window key is reused (W5). Equal requests have equal fingerprints.
 func fingerprint(r args) string {
 	return text([]any{
 		r["payload"], r["queue"], r["priority"], r["run_after"], r["delay"], r["active_key"], r["resource_keys"], r["metadata"], r["fairness_key"],
@@ -45,7 +46,8 @@ func reportsErrors(c *call) bool {
 	return strings.HasPrefix(c.function, "try_") || arg[bool](c.args, "continue_on_conflict")
 }
 
-// trial returns a model with a copy of the keys.
+// trial returns a scratch model with copies of m's pending tasks, active keys and window keys, so that an enqueue can be simulated without
+// changing m.
 func (m *model) trial() *model {
 	trial := newModel(counts{}, nil)
 	trial.now, trial.windows, trial.sequences.places = m.now, maps.Clone(m.windows), m.sequences.places
@@ -58,7 +60,8 @@ func (m *model) trial() *model {
 	return trial
 }
 
-// enqueueRejections tries the items on a copy of the keys, because a rejected batch writes nothing (B2).
+// enqueueRejections returns the SQLSTATEs with which the enqueue call c may fail, or nil if it must succeed. It simulates the items on a
+// scratch model, because a rejected batch must change nothing (B2).
 func (m *model) enqueueRejections(c *call) (codes []string) {
 	if g := m.byID[arg[string](c.args, "group_id")]; g != nil && !g.joinable() && !strings.HasPrefix(c.function, "try_") {
 		codes = append(codes, "PQ009")
@@ -69,7 +72,7 @@ func (m *model) enqueueRejections(c *call) (codes []string) {
 	trial, rejected := m.trial(), map[int]bool{}
 	for i, item := range c.items {
 		t, want := trial.admit(m.resolve(item), text(i))
-		if t != nil && t.successor().id == c.args["task_id"] { // a child that is its parent
+		if t != nil && t.successor().id == c.args["task_id"] { // the task would become its own child
 			codes = append(codes, "22023")
 		}
 		if rejected[i+1] = want.ErrorCode != ""; rejected[i+1] && !reportsErrors(c) {
@@ -100,7 +103,7 @@ func (m *model) enqueue(c *call, receipts []receipt) []member {
 		same("receipt", c.function, receipts[i], want)
 		m.reached.add("enqueue: " + strings.TrimSpace(want.ErrorCode+want.Disposition+" "+want.Match))
 		for _, earlier := range arg[[]int](item, "after") {
-			members[earlier-1].joined = true // even if this item does not wait
+			members[earlier-1].joined = true // even if this item is REUSED or rejected, and so gains no dependency
 		}
 		if t == nil {
 			continue
@@ -121,7 +124,8 @@ func (m *model) enqueue(c *call, receipts []receipt) []member {
 	return members
 }
 
-// admit decides one request by the table of both keys (C1 to C4). newID is the id for a new task.
+// admit applies one enqueue request according to the rules for window keys and active keys (C1 to C4). It returns the task, or nil if the
+// request is rejected, and the expected receipt. newID is the ID to use if a task is created.
 func (m *model) admit(r args, newID string) (*task, receipt) {
 	name := arg[string](r, "task_name")
 	holder := m.holders[scoped{name, arg[string](r, "active_key")}]
@@ -130,7 +134,8 @@ func (m *model) admit(r args, newID string) (*task, receipt) {
 		switch {
 		case w.request != fingerprint(r) && !r.has("window_key_only"):
 			return nil, receipt{ErrorCode: "PQ001"}
-		case holder == nil || holder.id != w.task.id && (r.has("on_duplicate") || r.has("window_key_only")): // F6, W10
+		// LATEST (F6) and window_key_only (W10) avoid PQ002
+		case holder == nil || holder.id != w.task.id && (r.has("on_duplicate") || r.has("window_key_only")):
 			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "WINDOW"}
 		case holder.id == w.task.id:
 			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "BOTH"}
@@ -174,7 +179,7 @@ func (m *model) create(r args, id string) *task {
 	return t
 }
 
-// take copies what both a new and a REPLACED task get from a request (F2).
+// take copies from request r the fields that are set both when a task is created and when it is REPLACED (F2).
 func (t *task) take(r args) {
 	t.payload, t.metadata, t.resources = arg[payload](r, "payload"), arg[int](r, "metadata"), arg[[]string](r, "resource_keys")
 	t.maxAttempts, t.timeout = t.attempt+arg[int](r, "max_attempts"), arg[time.Duration](r, "timeout")
@@ -183,7 +188,7 @@ func (t *task) take(r args) {
 	t.continues = r.has("continue_sequence")
 }
 
-// replace implements F2 and F4.
+// replace overwrites the READY task t with request r, which has on_duplicate LATEST (F2), and updates t's due time (F4).
 func (m *model) replace(t *task, r args) {
 	t.take(r)
 	m.startOver(t)
@@ -198,7 +203,8 @@ func (m *model) replace(t *task, r args) {
 	t.postpone(earliest, latest)
 }
 
-// passKeys frees the keys of tasks that have ended (A3), or passes them to another pending task of that key (L7).
+// passKeys frees each active key whose holder has settled, expired or been deleted (A3). If another pending task has the same key, as after
+// a manual retry, that task becomes the holder (L7).
 func (m *model) passKeys() {
 	for key, holder := range m.holders {
 		if m.mayHoldKey(holder) {
@@ -219,7 +225,7 @@ func (m *model) passKeys() {
 	}
 }
 
-// adopt implements D6.
+// adopt models adopt_pending, which assigns active keys to the pending tasks that were enqueued without one, oldest first (D6).
 func (m *model) adopt() {
 	keyless := m.where(func(t *task) bool { return t.pending() && t.name == adoptedType && t.key == "" })
 	slices.SortFunc(keyless, func(a, b *task) int { return cmp.Compare(a.id, b.id) })

@@ -5,23 +5,25 @@ import (
 	"time"
 )
 
-// The failure tasks of plainType are of undoType, and theirs of alertType.
+// A failure task is a task that the database enqueues when another task fails (on_failure in declare_task). When a plainType task fails,
+// its failure task has type undoType. When an undoType task fails, its failure task has type alertType.
 const (
 	undoType     = "undo"
 	alertType    = "alert"
 	undoAttempts = 2
 )
 
-// failures is what a task has for H1 to H6 and F8.
+// failures holds the fields of a task that concern failure tasks (H1 to H6) and retry backoff (F8).
 type failures struct {
 	failureTask *task
-	// cause is set on a failure task: how the failed task ended.
+	// cause is set only on a failure task. It holds the ID and final status of the task that failed.
 	cause    *failureCause
 	outdated bool
 	revived  bool
 
 	earlierFailures int
-	// The backoff of the last failure ends between backoff and backoff + backoffSlack. It is zero if the last run did not fail.
+	// Because of jitter, the delay after the last failure ends at some time between backoff and backoff + backoffSlack. backoff is zero if
+	// the last attempt did not fail.
 	backoff      time.Time
 	backoffSlack time.Duration
 }
@@ -43,7 +45,7 @@ func (m *model) declareOnFailure(a args) {
 	}
 }
 
-// enqueueFailureTask implements H1 for a task that has just ended.
+// enqueueFailureTask creates the failure task for t, which has just settled, if the on_failure declaration of t's type requires one (H1).
 func (m *model) enqueueFailureTask(t *task) {
 	rule := m.onFailure[t.name]
 	name := arg[string](rule, "on_failure")
@@ -59,13 +61,15 @@ func (m *model) enqueueFailureTask(t *task) {
 	}, m.newLinks[i].ID)
 	t.failureTask.cause = &failureCause{t.id, t.status}
 	if t.status == lost {
-		t.number = -1 // H5
+		t.number = -1 // H5: match no lease number, so that a late outcome is rejected
 	}
 	m.reached.add("failure task after " + t.status)
 	m.reached.when(t.cause != nil, "failure task of a failure task")
 }
 
-// heldByFailureTask reports whether H4 forbids reviving the task.
+// heldByFailureTask reports whether t cannot be retried because its failure task has started or ended, or because t is itself the failure
+// task of a task that has since been retried (H4). evenStarted corresponds to retry's ignore_failure_task, with which t's failure task
+// prevents the retry only while it is RUNNING.
 func (t *task) heldByFailureTask(evenStarted bool) bool {
 	f := t.failureTask
 	if t.outdated || f == nil {
@@ -75,7 +79,8 @@ func (t *task) heldByFailureTask(evenStarted bool) bool {
 	return f.is(running) || !untouched && !evenStarted || !f.deleted && f.heldByFailureTask(evenStarted)
 }
 
-// withdrawFailureTask implements H4 for a task that is revived.
+// withdrawFailureTask is called when the settled task t becomes READY again. It marks t's failure task as outdated, and discards that task
+// if it is READY (H4).
 func (m *model) withdrawFailureTask(t *task) {
 	t.revived = true
 	if f := t.failureTask; f != nil {
@@ -100,7 +105,8 @@ func (m *model) backOff(t *task, item args) {
 	}
 }
 
-// inheritBackoff implements F8 when a follower is released. maintain may have pruned the task ahead just before.
+// inheritBackoff is called when t stops waiting for ahead, the previous task with its active key. If ahead failed, t takes over its failure
+// count and backoff (F8). Nothing is inherited if maintain pruned ahead earlier in the same call.
 func (m *model) inheritBackoff(t, ahead *task) {
 	known := m.ended[ahead] || m.seen[ahead.id] != nil
 	if n := ahead.earlierFailures + ahead.attempt; known && n > 0 && (ahead.supersededBy != nil || ahead.is(failed, lost)) {
@@ -110,20 +116,22 @@ func (m *model) inheritBackoff(t, ahead *task) {
 	}
 }
 
-// postpone moves the start to a time in the range, unless it is later.
+// postpone delays t's due time to some time between earliest and latest. It never moves the due time earlier.
 func (t *task) postpone(earliest, latest time.Time) {
 	latest = slices.MaxFunc([]time.Time{t.due.Add(t.slack), latest}, time.Time.Compare)
 	t.due = slices.MaxFunc([]time.Time{t.due, earliest}, time.Time.Compare)
 	t.slack = latest.Sub(t.due)
 }
 
-// remainingBackoff is the range of the earliest start that a replacement may set.
+// remainingBackoff returns the time before which replacing t must not make it due: the end of its backoff, or its current due time if that
+// is earlier. Because of jitter, the time is known only as a range.
 func (t *task) remainingBackoff() (earliest, latest time.Time) {
 	return slices.MinFunc([]time.Time{t.backoff, t.due}, time.Time.Compare),
 		slices.MinFunc([]time.Time{t.backoff.Add(t.backoffSlack), t.due.Add(t.slack)}, time.Time.Compare)
 }
 
-// useFailureTasks declares or removes failure tasks, or makes an operator's explicit retry.
+// useFailureTasks either changes the on_failure declaration of plainType, or retries with ignore_failure_task a task for which an ordinary
+// retry would be rejected.
 func (s *sequential) useFailureTasks(level string) {
 	id, ok := s.task(func(r *row) bool { return s.model.byID[r.ID].heldByFailureTask(false) })
 	if s.chance(50) && ok {
@@ -143,7 +151,7 @@ func (s *sequential) useFailureTasks(level string) {
 	s.doAt(level, newCall("declare_task", declaration))
 }
 
-// learnFailureTasks tells the model and the generator the IDs of the failure tasks that a call has enqueued.
+// learnFailureTasks finds the failure tasks that the last call enqueued, and records their IDs in the model and the generator.
 func (s *sequential) learnFailureTasks() {
 	var ids []string
 	for id, r := range s.view {
@@ -157,7 +165,7 @@ func (s *sequential) learnFailureTasks() {
 	}
 	slices.Sort(ids)
 	links := decode[failureLink](s.db.query(newCall("list_failure_links", args{"task_ids": ids}).sql()))
-	for _, outdated := range []bool{true, false} { // a task can end, be revived and end again in one call
+	for _, outdated := range []bool{true, false} { // oldest first: one call can end a task, revive it and end it again
 		for _, link := range links {
 			if link.Outdated == outdated {
 				s.model.newLinks = append(s.model.newLinks, link)
@@ -167,7 +175,7 @@ func (s *sequential) learnFailureTasks() {
 	}
 }
 
-// checkFailure checks H2.
+// checkFailure checks that, if t is a failure task, get_failure returns the ID and status of the task that failed (H2).
 func (s *sequential) checkFailure(t *task) {
 	if t.cause != nil && !t.deleted {
 		got := decode[failureCause](s.db.query(newCall("get_failure", args{"task_id": t.id}).sql()))

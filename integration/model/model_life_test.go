@@ -17,7 +17,8 @@ func (m *model) end(t *task, status string) {
 	}
 }
 
-// handBack ends an execution of a task that has attempts left (L8, F2).
+// handBack ends the current run of t and normally makes t READY again. It discards t instead if t was canceled (L8), expires before it can
+// run again, or is superseded by a newer task with its active key (F2).
 func (m *model) handBack(t *task) {
 	switch holder := m.holders[t.activeKey()]; {
 	case t.cancelled:
@@ -77,7 +78,7 @@ func (m *model) report(c *call, a answer) {
 			same("F2 L4 status that fail reports", t.id, decode[struct{ Status string }](a)[i].Status, t.status)
 		}
 		if late {
-			delete(m.ended, t) // it had ended before
+			delete(m.ended, t) // the task became LOST in an earlier call, so this call did not end it
 		}
 	}
 }
@@ -129,7 +130,7 @@ func (m *model) changeLease(c *call, a answer) {
 	}
 }
 
-// reap implements L5.
+// reap deletes expired leases and reclaims their tasks, which become READY, or LOST on their last attempt (L5).
 func (m *model) reap() {
 	for id, l := range m.leases {
 		if !l.expires.After(m.now) {
@@ -191,7 +192,8 @@ func (m *model) operate(c *call, a answer) {
 	}
 }
 
-// retry implements L7, G8 and G12.
+// retry models a manual retry of t (L7). It also revives the tasks that were discarded because of t (G8). If t's group has not been
+// released, t keeps waiting for its members unless ignoreMembers is set (G12).
 func (m *model) retry(t *task, ignoreMembers bool) {
 	m.reached.when(t.supersededBy != nil, "superseded task retried")
 	m.revive(t)
@@ -202,10 +204,11 @@ func (m *model) retry(t *task, ignoreMembers bool) {
 		m.reached.add("retry ignores members")
 	}
 	if _, culprit := m.verdict(t); culprit == nil {
-		m.advanceGroup(t) // in a cycle, the task may be released before its own members are revived
+		m.advanceGroup(t) // release t first: in a dependency cycle, reviveDependents also revives t's own members
 	}
 	m.reviveDependents(t)
-	// A member's end that awaits maintenance may count as later than the retry.
+	// If a member has failed, t stays READY and waits for it (G12). But if maintenance has not yet processed the member's end, the database
+	// may treat that end as happening after the retry, so the model follows task_view.
 	if m.seen[t.id].reason("member") != "" || !m.awaitsAnnouncement(t) {
 		_, t.blames = m.verdict(t)
 	}

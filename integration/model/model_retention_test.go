@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// retentionOf implements M2. The arguments of a prune call override the stored settings.
+// retentionOf returns how long t is kept after it settles (M2). override holds the arguments of a prune call, which take precedence over
+// the stored settings.
 func (m *model) retentionOf(t *task, override args) time.Duration {
 	name, retention := "failed_retention", 30*day
 	if t.status == successful {
@@ -17,7 +18,8 @@ func (m *model) retentionOf(t *task, override args) time.Duration {
 	return retention
 }
 
-// expired returns the tasks that a call may prune (L10, G9).
+// expired returns the tasks that call c may prune: settled tasks past their retention (L10) that no pending task has as a group member or
+// child (G9).
 func (m *model) expired(c *call) []*task {
 	if !c.prunes() {
 		return nil
@@ -28,9 +30,11 @@ func (m *model) expired(c *call) []*task {
 	})
 }
 
-// prune applies the deletions of a call. Tasks that expired only during the call may be left to the next one.
+// prune marks the tasks that call c has deleted. expiredBefore holds the tasks that could be pruned before the call. Tasks that became
+// prunable only during the call may be left for a later call.
 func (m *model) prune(c *call, expiredBefore []*task) {
-	// maintain prunes first, so it may delete a member of a task that it then revives.
+	// A task in expiredBefore may be deleted even if it is no longer prunable: maintain prunes first, and may then revive a task that has
+	// the deleted task as a group member.
 	for _, t := range expiredBefore {
 		t.deleted = m.seen[t.id] == nil
 		m.reached.when(t.deleted, "pruned")
@@ -43,7 +47,7 @@ func (m *model) prune(c *call, expiredBefore []*task) {
 		return
 	}
 	for _, t := range m.where(func(t *task) bool { return t.is(successful) && t.finished.Equal(m.now) && m.retentionOf(t, nil) == 0 }) {
-		t.deleted = m.seen[t.id] == nil || !t.joined && !m.strict // M3
+		t.deleted = m.seen[t.id] == nil || !t.joined && !m.strict // M3: deletion may be deferred for group members and above READ COMMITTED
 		m.reached.add("completed with retention 0")
 		m.reached.when(t.joined, "member completed with retention 0")
 	}

@@ -15,12 +15,13 @@ const (
 	stepFailed   = "FAILED"
 )
 
-// checkpoint is what a task's current payload has saved and received (E1 to E9).
+// checkpoint holds the steps that a task has saved and the signals that it has received (E1 to E9). It is reset when the task's payload is
+// replaced or the task starts over.
 type checkpoint struct {
 	steps     []*savedStep
 	signals   map[string]int
-	sent      []string // the signals, in order
-	waited    int      // the number of the last execution that had to wait
+	sent      []string // the names of the signals, in the order in which they were sent
+	waited    int      // the lease number of the last run that had to wait
 	suspended bool
 }
 
@@ -29,10 +30,10 @@ type savedStep struct {
 	Result      int
 	failure     string
 	deadline    time.Time
-	number      int       // of the last execution that reached it
-	signals     []string  // that end the wait
-	received    string    // by await_any_signal
-	receipts    []receipt // of a repeated spawn_children
+	number      int       // the lease number of the last run that reached this step
+	signals     []string  // the names of the signals that can end this wait
+	received    string    // the name of the signal that await_any_signal received
+	receipts    []receipt // the receipts that spawn_children must return if it is called again
 	family
 }
 
@@ -47,7 +48,7 @@ func (t *task) openWaits() []*savedStep {
 	return slices.DeleteFunc(slices.Clone(t.steps), func(s *savedStep) bool { return s.State != stepWaiting || s.number != t.number })
 }
 
-// firstSignal returns the earliest signal that a wait can receive, or "".
+// firstSignal returns the name in signals that was sent to t first, or "" if none of them has been sent.
 func (t *task) firstSignal(signals []string) string {
 	if i := slices.IndexFunc(t.sent, func(name string) bool { return slices.Contains(signals, name) }); i >= 0 {
 		return t.sent[i]
@@ -55,12 +56,13 @@ func (t *task) firstSignal(signals []string) string {
 	return ""
 }
 
-// canContinue reports whether a wait would end before its deadline.
+// canContinue reports whether the wait s can end now, regardless of its deadline.
 func (t *task) canContinue(s *savedStep) bool {
 	return t.firstSignal(s.signals) != "" || t.anyClosed(s.signals) || s.met()
 }
 
-// anyClosed reports whether await_signal has timed out for one of the signals, which makes another wait for it an error.
+// anyClosed reports whether await_signal has timed out for any of the named signals. Such a timeout closes the signal, and a later
+// await_any_signal that lists it can fail with an error.
 func (t *task) anyClosed(signals []string) bool {
 	return slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.State == stepTimedOut && slices.Contains(signals, s.Name) })
 }
@@ -71,7 +73,8 @@ func (t *task) dueBy(at time.Time) {
 	}
 }
 
-// useSteps acts as a sender, as an operator who starts over, or as a handler, which usually snoozes if it must wait.
+// useSteps makes one random call that concerns steps: it sends a signal, retries a task with start_over, or calls a step function as a
+// handler would. If the task then has to wait, useSteps usually snoozes it.
 func (s *sequential) useSteps(level string) {
 	g := s.generator
 	name, value, length := oneOf(g, "p", "p", "q"), 1+g.random.IntN(999), oneOf(g, 0, time.Second, time.Minute, day)
@@ -130,7 +133,7 @@ func (m *model) stepRejections(c *call) []string {
 	return nil
 }
 
-// dropErrors deletes stored errors, or all for nil, and returns their number.
+// dropErrors deletes the stored errors of the named steps, or of all steps if names is nil. It returns the number deleted.
 func (t *task) dropErrors(names []string) int {
 	before := len(t.steps)
 	t.steps = slices.DeleteFunc(t.steps, func(s *savedStep) bool {
@@ -139,7 +142,7 @@ func (t *task) dropErrors(names []string) int {
 	return before - len(t.steps)
 }
 
-// saveStepError implements E8.
+// saveStepError models save_step_error, which stores a step's error unless the step has already been saved (E8).
 func (m *model) saveStepError(c *call, a answer) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	t.dropErrors([]string{name})
@@ -168,7 +171,7 @@ func (m *model) deleteStepErrors(c *call, a answer) {
 	same("E8 E14 errors deleted", t.id, decode[int](a)[0], want)
 }
 
-// reachStep applies save_step, sleep and the waits.
+// reachStep applies a call of save_step, sleep, await_signal, await_any_signal or await_children, and checks its result.
 func (m *model) reachStep(c *call, a answer) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	got := decode[struct {
@@ -235,7 +238,7 @@ func (m *model) sendSignal(c *call, a answer) {
 	same("E5 disposition", t.id, decode[receipt](a)[0].Disposition, want)
 }
 
-// suspend follows a snooze.
+// suspend is called when t snoozes. If the run had to wait, it marks t as suspended and makes t due as soon as one of its waits can end.
 func (m *model) suspend(t *task) {
 	t.suspended = t.waited == t.number
 	for _, s := range t.openWaits() {
@@ -250,7 +253,7 @@ func (m *model) suspend(t *task) {
 	}
 }
 
-// moveDeadlines follows a reschedule (E7).
+// moveDeadlines is called after t is rescheduled. If t is suspended, it moves the deadlines of t's waits to the new due time (E7).
 func (m *model) moveDeadlines(t *task) {
 	if !t.suspended {
 		return
@@ -261,7 +264,7 @@ func (m *model) moveDeadlines(t *task) {
 	}
 }
 
-// startOver implements E3.
+// startOver clears t's steps and signals, as a replaced payload or a retry with start_over does (E3).
 func (m *model) startOver(t *task) {
 	m.reached.when(t.steps != nil, "task with steps starts over")
 	if t.suspended {
@@ -295,7 +298,8 @@ func (s *sequential) checkSteps(t *task) {
 	same("E8 list_steps with errors", t.id, fmt.Sprint(s.listSteps(t, true)), fmt.Sprint(want))
 }
 
-// listSteps returns each step's state and value, with 0 for no value and for children.
+// listSteps calls list_steps and returns a map from each step's name to its state followed by its result, such as "DONE42". The result is
+// given as 0 if it is null or if the step spawns or awaits children.
 func (s *sequential) listSteps(t *task, errors bool) map[string]string {
 	type step struct {
 		Name, State, Kind string

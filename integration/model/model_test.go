@@ -13,15 +13,16 @@ type task struct {
 	resources                                                []string
 	timeout                                                  time.Duration
 	created, finished                                        time.Time
-	// The task is due between due and due + slack. The next comparison fixes the exact time.
+	// The task becomes due at some time between due and due + slack. After each call, compare sets due to the exact time from task_view and
+	// resets slack.
 	due   time.Time
 	slack time.Duration
 
 	fairnessKey                string
 	lease                      string
 	cancelled, deleted, joined bool
-	suspect                    bool // it was reaped and has reported no outcome since (L18)
-	batched                    bool // its last claim was that of a batch
+	suspect                    bool // the task was reclaimed from an expired lease and has had no outcome since (L18)
+	batched                    bool // the task was last claimed as part of a batch
 	succeededLate              bool
 	follows, supersededBy      *task
 	usedSteps                  bool
@@ -36,10 +37,10 @@ func (t *task) pending() bool { return t != nil && !t.deleted && isPending(t.sta
 
 func (t *task) is(statuses ...string) bool { return !t.deleted && slices.Contains(statuses, t.status) }
 
-// blocked reports whether the task waits for another task or for a seal.
+// blocked reports whether t waits for an earlier task with its active key, for its group, or for its turn in a sequence.
 func (t *task) blocked() bool { return t.follows != nil || t.unreleased || t.waitsTurn }
 
-// scoped is an active or window key, which belongs to a task name (A9, W7).
+// scoped is an active key or window key together with its task name. Keys of different task names are independent (A9, W7).
 type scoped struct{ name, key string }
 
 func (t *task) activeKey() scoped { return scoped{t.name, t.key} }
@@ -47,7 +48,7 @@ func (t *task) activeKey() scoped { return scoped{t.name, t.key} }
 type lease struct {
 	length  time.Duration
 	expires time.Time
-	// batchLeaseNames are its task types if it runs plainType in batches, and otherwise nil.
+	// batchLeaseNames lists all of the lease's task types if the lease has a batch handler for plainType. Otherwise it is nil.
 	batchLeaseNames []string
 }
 
@@ -60,20 +61,22 @@ type model struct {
 	windows   map[scoped]window
 	leases    map[string]*lease
 	paused    map[string]bool
-	pauses    map[string]bool // of types and fairness keys, see pauseOf
-	retention map[scoped]args // by task name and queue
+	pauses    map[string]bool // the paused task types and fairness keys; see pauseOf for the map key
+	retention map[scoped]args // the arguments of set_retention, by task name and queue
 	limits    limits
 	turns     turns
 	sequences sequences
-	adopting  bool // adoptedType has its selector
-	// unannounced holds the tasks that ended above READ COMMITTED or were deleted by hand since the last maintenance (G2).
+	adopting  bool // whether an active key has been declared for adoptedType
+	// unannounced holds the tasks that, since the last maintenance, have ended above READ COMMITTED or been deleted with a plain DELETE.
+	// The groups that wait for these tasks may not be updated until maintenance runs (G2).
 	unannounced map[*task]bool
 
-	onFailure map[string]args // the declarations, by task name
-	newLinks  []failureLink   // of the failure tasks that the current call has enqueued
+	onFailure map[string]args // the declare_task arguments that set on_failure, by task name
+	newLinks  []failureLink   // the failure tasks that the current call has enqueued
 
 	reached counts
-	// askHolder returns the database's choice among several tasks that may inherit a key.
+	// askHolder returns the ID of the task that holds an active key in the database. The model uses it when the key could have passed to
+	// any of several tasks.
 	askHolder func(scoped) string
 	step
 }
@@ -81,11 +84,11 @@ type model struct {
 // step is the model's state for the current call.
 type step struct {
 	now        time.Time
-	seen       view // after the call
-	strict     bool // above READ COMMITTED
-	maintained bool // no effect may remain deferred
+	seen       view // the rows of task_view after the call
+	strict     bool // the call runs at REPEATABLE READ or SERIALIZABLE
+	maintained bool // the call runs maintenance, so it must complete all deferred work
 	ended      map[*task]bool
-	decides    map[*task]bool // groups that this call has sealed or revived
+	decides    map[*task]bool // the tasks whose group this call has sealed, or that it has revived
 }
 
 func newModel(reached counts, askHolder func(scoped) string) *model {
@@ -97,10 +100,10 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 	}
 }
 
-// apply advances the model by one call and checks the call's answer and task_view against it.
+// apply advances the model by one call. It checks the call's result a, and the rows of task_view in seen, against the model.
 func (m *model) apply(c *call, level string, now time.Time, a answer, seen view) {
 	m.step = step{now: now, seen: seen, strict: level != readCommitted, ended: map[*task]bool{}, decides: map[*task]bool{}}
-	m.passKeys() // time has passed
+	m.passKeys() // a key's holder may have expired since the last call
 	if codes := m.rejections(c); len(codes) > 0 || a.code != "" {
 		if !slices.Contains(codes, a.code) {
 			differ("error of "+c.function, "got %q %s, want %q", a.code, a.message, codes)
@@ -120,7 +123,7 @@ func (m *model) apply(c *call, level string, now time.Time, a answer, seen view)
 	m.compare()
 }
 
-// rejections returns the SQLSTATEs of which the call must raise one.
+// rejections returns the SQLSTATEs with which c may fail. If there are any, c must fail with one of them; otherwise it must succeed.
 func (m *model) rejections(c *call) []string {
 	valid := true
 	switch c.function {

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// group is what a task waits for besides the task that it follows.
+// group holds a task's dependencies on other tasks, which are called its members. A wait for an earlier task with the same active key is
+// recorded separately, in task.follows.
 type group struct {
-	members                        []member // in join order
+	members                        []member // in the order in which they joined the group
 	unreleased, open, needsSuccess bool
-	// blames is the unsuccessful member because of which the task is DISCARDED (G7) or, after a retry, still waits (G12).
+	// blames is the unsuccessful member that caused the task to be DISCARDED (G7), or that the task still waits for after a retry (G12).
 	blames  *task
 	revival *revival
 }
@@ -17,7 +18,8 @@ type group struct {
 type member struct {
 	*task
 	reused bool
-	// resultLost means that the task was deleted before it joined by its window key (G5).
+	// resultLost means that the task had already been deleted when an enqueue with its window key added it to the group. The window key
+	// keeps the task's final status, but not its result (G5).
 	resultLost bool
 }
 
@@ -39,13 +41,15 @@ func (t *task) groupReason() string {
 	return t.id + " end"
 }
 
-// await adds a request's dependencies to those that the task has (F7).
+// await makes t wait for its group. It never clears open or needsSuccess, because replacing a task must not remove dependencies that
+// earlier requests set (F7).
 func (t *task) await(open, needsSuccess bool) {
 	t.unreleased, t.open, t.needsSuccess = true, t.open || open, t.needsSuccess || needsSuccess
 	t.blames = nil
 }
 
-// successor returns the task that joins a group in place of this one (G5).
+// successor returns the task that joins a group in place of t: t itself or, if t was superseded, the last task in the chain of its
+// replacements (G5).
 func (t *task) successor() *task {
 	for t.supersededBy != nil && !t.deleted {
 		t = t.supersededBy
@@ -63,7 +67,8 @@ func (m *model) seal(t *task, needsSuccess bool) {
 	t.open, t.needsSuccess, m.decides[t] = false, t.needsSuccess || needsSuccess, true
 }
 
-// verdict reports whether the group is sealed and all members have ended, and which member then fails it (G6, G7).
+// verdict reports whether t's group is decided, which means that it is sealed and all its members have ended (G6). If so, and t needs its
+// members to succeed, culprit is the first member that did not (G7).
 func (t *task) verdict() (decided bool, culprit *task) {
 	for _, e := range t.members {
 		if e.pending() {
@@ -79,7 +84,8 @@ func (t *task) verdict() (decided bool, culprit *task) {
 	return true, culprit
 }
 
-// verdict also accepts that a member still counts as LOST while its late success awaits maintenance.
+// verdict is like task.verdict, but allows for a LOST member whose late success maintenance has not yet processed. If task_view still names
+// that member as the culprit, so does verdict.
 func (m *model) verdict(t *task) (decided bool, culprit *task) {
 	decided, culprit = t.verdict()
 	named := m.byID[m.seen[t.id].reason("member")]
@@ -89,8 +95,8 @@ func (m *model) verdict(t *task) (decided bool, culprit *task) {
 	return decided, culprit
 }
 
-// propagate applies the consequences of a call until none is left. One that the guarantees allow to be left to maintenance
-// is applied only if task_view shows it.
+// propagate applies the indirect effects of a call, such as releasing groups, until nothing more changes. If the guarantees allow an effect
+// to be deferred to maintenance, propagate applies it only if task_view shows that it has happened.
 func (m *model) propagate() {
 	for {
 		m.passKeys()
@@ -105,7 +111,9 @@ func (m *model) propagate() {
 	}), "call while an effect awaits maintenance")
 }
 
-// An expired follower has lost its key, so the end of its predecessor need not release it.
+// advanceFollower updates t if it is a follower, that is, a task that waits for an earlier task with its active key (F2). t supersedes the
+// earlier task if that task is READY again, and stops waiting if that task has settled. An expired follower no longer holds the key, so the
+// database may leave it waiting until maintenance. advanceFollower reports whether anything changed.
 func (m *model) advanceFollower(t *task) bool {
 	switch ahead := t.follows; {
 	case ahead == nil || !t.pending():
@@ -121,7 +129,8 @@ func (m *model) advanceFollower(t *task) bool {
 	return true
 }
 
-// supersede discards a task in favour of its follower, which replaces it in its groups (F2, G5).
+// supersede discards t in favor of follower, the newer task with the same active key (F2). follower replaces t in every group of which t is
+// a member (G5).
 func (m *model) supersede(t, follower *task) {
 	t.supersededBy = follower
 	m.end(t, discarded)
@@ -145,7 +154,8 @@ func (m *model) advanceGroup(t *task) bool {
 	}
 	decided, culprit := m.verdict(t)
 	if t.blames != nil {
-		// The wait of G12 moves to another member or ends.
+		// t was retried and is waiting for an unsuccessful member (G12). If that member is no longer the culprit, t waits for the new
+		// culprit, if there is one.
 		if culprit == t.blames || !m.maintained && m.seen[t.id].reason("member") == t.blames.id {
 			return false
 		}
@@ -176,7 +186,7 @@ func (m *model) advanceGroup(t *task) bool {
 	return true
 }
 
-// mustDecide reports whether G2 requires this call to release or discard the task.
+// mustDecide reports whether the current call must itself release or discard t, rather than leave that to maintenance (G2).
 func (m *model) mustDecide(t *task) bool {
 	direct, deferred := m.decides[t], m.strict || m.awaitsAnnouncement(t)
 	for _, e := range t.members {
@@ -191,7 +201,7 @@ func (m *model) awaitsAnnouncement(t *task) bool {
 	return slices.ContainsFunc(t.members, func(e member) bool { return m.unannounced[e.task] })
 }
 
-// dependents returns the tasks that were discarded because of a member.
+// dependents returns, in ID order, the tasks that were discarded because the given member did not succeed and that can still be revived.
 func (m *model) dependents(of *task) []*task {
 	tasks := m.where(func(t *task) bool {
 		return t.is(discarded) && t.blames == of && !t.heldByFailureTask(false) && !t.expiredBy(m.now)
@@ -200,7 +210,8 @@ func (m *model) dependents(of *task) []*task {
 	return tasks
 }
 
-// reviveDependents implements G8 for a retry, level by level.
+// reviveDependents revives the tasks that were discarded because of the given retried task, then their dependents, and so on, breadth first
+// (G8).
 func (m *model) reviveDependents(of *task) {
 	for next := m.dependents(of); len(next) > 0; next = append(next[1:], m.dependents(next[0])...) {
 		m.revive(next[0])
@@ -209,10 +220,11 @@ func (m *model) reviveDependents(of *task) {
 	}
 }
 
-// revival is a pending effect of a late success (G8).
+// revival records that a discarded task is due to become READY again, because the LOST member that caused the discard has reported a late
+// success (G8).
 type revival struct {
-	deferred bool // it may be left to maintenance
-	optional bool // another task has held the key in the meantime
+	deferred bool // the database may leave the revival to maintenance
+	optional bool // the database may skip the revival, because another task has held the active key in the meantime
 }
 
 func (m *model) scheduleRevivals(of *task, deferred bool) {
@@ -261,7 +273,8 @@ func (m *model) hasCycle() bool {
 	return cyclic(edges)
 }
 
-// cyclic consumes a graph by removing nodes without successors.
+// cyclic reports whether a directed graph has a cycle. It modifies edges: it repeatedly deletes the nodes that have no edge to a remaining
+// node, and there is a cycle if any node is left.
 func cyclic(edges map[string][]string) bool {
 	for size := -1; size != len(edges); {
 		size = len(edges)
@@ -274,7 +287,7 @@ func cyclic(edges map[string][]string) bool {
 	return len(edges) > 0
 }
 
-// compareResults checks G9.
+// compareResults checks that got, the output of group_results, lists t's members in order with their statuses and results (G9).
 func (m *model) compareResults(t *task, got []memberResult) {
 	want := make([]memberResult, len(t.members))
 	for i, e := range t.members {

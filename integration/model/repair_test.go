@@ -12,7 +12,8 @@ var pauseTargets = []args{
 	{"task_name": plainType}, {"task_name": declaredType}, {"fairness_key": fairnessKeys[0]}, {"fairness_key": fairnessKeys[1]},
 }
 
-// useRepairs acts as an operator. The concurrent variant has no repairs; see integration/repair_races_test.go.
+// useRepairs makes one random operator call, such as pausing tasks, changing them or deleting a step. TestConcurrent does not make these
+// calls; integration/repair_races_test.go tests them under concurrency.
 func (s *sequential) useRepairs(level string) {
 	g := s.generator
 	var c *call
@@ -60,7 +61,8 @@ func (s *sequential) resumeAll() {
 	}
 }
 
-// pauseOf returns a pause as its wait reason names it.
+// pauseOf returns the name of the pause that the pause_tasks arguments a describe, such as "type plain". The same name appears in the wait
+// reason of a paused task.
 func pauseOf(a args) string {
 	if a.has("task_name") {
 		return "type " + arg[string](a, "task_name")
@@ -68,12 +70,12 @@ func pauseOf(a args) string {
 	return "fairness " + arg[string](a, "fairness_key")
 }
 
-// held implements Q15.
+// held reports whether t's type or fairness key is paused (Q15).
 func (m *model) held(t *task) bool {
 	return m.pauses["type "+t.name] || m.pauses["fairness "+t.fairnessKey]
 }
 
-// dueButHeld returns the tasks that a claim may have to pass.
+// dueButHeld returns the tasks that are due but whose type or fairness key is paused. A claim may have to skip over them.
 func (m *model) dueButHeld() []*task {
 	return m.where(func(t *task) bool { return m.isDue(t) && m.held(t) })
 }
@@ -109,7 +111,7 @@ func (m *model) repair(c *call, a answer) {
 		changed, m.pauses[pause] = m.pauses[pause] != paused, paused
 	case "delete_signal":
 		changed = t.deleteSignal(name)
-		if s := t.savedStep(name); s != nil && !s.deadline.After(m.now) { // a timeout that no run has recorded yet
+		if s := t.savedStep(name); s != nil && !s.deadline.After(m.now) { // the wait has timed out, but no run has recorded that yet
 			t.steps, changed = slices.DeleteFunc(t.steps, func(other *savedStep) bool { return other == s }), true
 		}
 	case "replace_signal":
@@ -121,7 +123,8 @@ func (m *model) repair(c *call, a answer) {
 	same("Q15 Q18 result of "+c.function, name, decode[bool](a)[0], changed)
 }
 
-// repairEach compares the results of a bulk repair. apply returns the outcome for a task, or the reason to skip it.
+// repairEach checks the per-task results of change_tasks or time_out_signals. apply changes one task in the model and returns the expected
+// outcome, or the reason why the task is skipped.
 func (m *model) repairEach(c *call, a answer, apply func(*task, args) string) {
 	ids := slices.Compact(slices.Sorted(slices.Values(arg[[]string](c.args, "task_ids"))))
 	results := decode[struct {
@@ -141,7 +144,7 @@ func (m *model) repairEach(c *call, a answer, apply func(*task, args) string) {
 	}
 }
 
-// changeTask implements Q12 and Q13.
+// changeTask applies change_tasks to t, and returns the expected outcome or the reason why t is skipped (Q12, Q13).
 func (m *model) changeTask(t *task, a args) string {
 	queue, priority, attempts := argOr(a, "queue", t.queue), argOr(a, "priority", t.priority), argOr(a, "max_attempts", t.maxAttempts)
 	postpones, due := a.has("delay"), m.now.Add(arg[time.Duration](a, "delay"))
@@ -164,7 +167,8 @@ func (m *model) changeTask(t *task, a args) string {
 	return "CHANGED"
 }
 
-// timeOutSignal implements Q17.
+// timeOutSignal applies time_out_signals to t by moving the deadlines of its signal waits to the current time (Q17). It returns the
+// expected outcome or the reason why t is skipped.
 func (m *model) timeOutSignal(t *task, a args) string {
 	if t.status != ready {
 		return "finished"
@@ -185,7 +189,8 @@ func (m *model) timeOutSignal(t *task, a args) string {
 
 func (s *savedStep) awaitsSignal() bool { return len(s.Name) == 1 || strings.HasPrefix(s.Name, "any ") }
 
-// deleteSignal implements Q18.
+// deleteSignal deletes the named signal and the steps that received it or timed out waiting for it, but no other steps (Q18). It reports
+// whether there was anything to delete.
 func (t *task) deleteSignal(name string) bool {
 	if t.signals[name] == 0 && !t.anyClosed([]string{name}) {
 		return false

@@ -19,34 +19,36 @@ func (g *generator) addSequenceKey(r args) {
 	}
 }
 
-// discardAgain discards a DISCARDED task, which is accepted if it halts its sequence.
+// discardAgain generates a discard of a task that is already DISCARDED, FAILED or LOST. For a DISCARDED task, the database accepts the call
+// only if the task halts its sequence.
 func (g *generator) discardAgain() *call {
 	return g.onTask("discard", "task_id", inStatus(discarded, failed, lost), args{})
 }
 
-// sequenced is a task's part in its sequence.
+// sequenced holds the fields of a task that concern its sequence.
 type sequenced struct {
 	sequenceKey                 string
-	place                       int // 0 if it has none
+	place                       int // orders the tasks of a sequence; 0 if the task is not currently in one
 	continues, halts, waitsTurn bool
 }
 
 type sequences struct {
-	declared bool // declaredType has its template
+	declared bool // whether a sequence key has been declared for declaredType
 	places   int
-	// gaps has the last place of each sequence that a task left from the middle or by a deletion by hand. Until the turn has passed
-	// it, that may be left to maintenance (Z6).
+	// gaps holds, for each sequence key, the highest position (sequenced.place) of a task that left the sequence before its turn or was
+	// removed with a plain DELETE. Until the sequence has advanced beyond that position, the database may leave it to maintenance to
+	// release the next task (Z6).
 	gaps map[string]int
 }
 
-// inSequence returns the tasks that have a place, in order.
+// inSequence returns the tasks that are currently in the sequence with the given key, in order.
 func (m *model) inSequence(key string) []*task {
 	tasks := m.where(func(t *task) bool { return t.sequenceKey == key && t.place != 0 })
 	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.place, b.place) })
 	return tasks
 }
 
-// enterSequence puts a new or revived task at the end, unless it has kept its place (Z1, Z4).
+// enterSequence appends a new or revived task to its sequence (Z1). A revived task that was halting the sequence keeps its position (Z4).
 func (m *model) enterSequence(t *task) {
 	if t.sequenceKey == "" {
 		return
@@ -59,7 +61,8 @@ func (m *model) enterSequence(t *task) {
 	t.halts, t.waitsTurn = false, true
 }
 
-// endInSequence implements Z2 for a task that has ended or was deleted. The caller sets halts for a discard that halts.
+// endInSequence is called when t has settled or been deleted. It either makes t halt its sequence (Z2) or removes t from the sequence. A
+// DISCARDED task halts the sequence only if the caller has set t.halts.
 func (m *model) endInSequence(t *task) {
 	if t.halts = t.place != 0 && !t.continues && (t.is(failed, lost) || t.is(discarded) && t.halts); t.halts {
 		m.reached.add("sequence halted by a " + t.status + " task")
@@ -72,7 +75,8 @@ func (m *model) endInSequence(t *task) {
 	}
 }
 
-// passTurns gives the turn to the first task of each sequence.
+// passTurns unblocks the first task of each sequence. If the database may leave that to maintenance (see sequences.gaps), the model follows
+// task_view.
 func (m *model) passTurns() {
 	for _, t := range m.where(func(t *task) bool { return t.place != 0 && t.waitsTurn }) {
 		shown := t.is(ready) && m.seen[t.id].reason("sequence") == ""
@@ -101,7 +105,8 @@ func (t *task) behind(other *task) bool {
 	return t != nil && other != nil && other.place != 0 && t.sequenceKey == other.sequenceKey && t.place > other.place
 }
 
-// joinsFromBehind reports whether an enqueue would give a task a member or child that is behind it (Z8).
+// joinsFromBehind reports whether the enqueue call c would give a task a group member or child that is later in the task's own sequence.
+// The two tasks would wait for each other, so the call must be rejected (Z8).
 func (m *model) joinsFromBehind(c *call) bool {
 	g, trial := m.byID[argOr(c.args, "group_id", arg[string](c.args, "task_id"))], m.trial()
 	return slices.ContainsFunc(c.items, func(item args) bool {
@@ -124,19 +129,20 @@ func (s *sequential) checkPlace(t *task) {
 		return
 	}
 	got := s.db.explainSequence(t.id)
-	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // a task that was deleted by hand counts until its turn
+	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // tasks_ahead may still count a deleted task
 		same("Z1 tasks ahead", t.id, *got.Ahead, slices.Index(s.model.inSequence(t.sequenceKey), t))
 	}
 	same("Z1 has a place", t.id, got.Ahead != nil, t.place != 0)
 	same("Z2 halts its sequence", t.id, got.Halts, t.halts)
 }
 
-// mayHaveMoved reports whether the task may have left its sequence and joined it again (Z4).
+// mayHaveMoved reports whether the task may have left its sequence and then been revived, which moves it to the end (Z4).
 func (e *entry) mayHaveMoved() bool {
 	return (e.continues || e.mayDiscard || e.key.latest) && (e.key.revived || len(e.members) > 0)
 }
 
-// checkSequences checks a committed state: one task of a sequence runs, and none that committed before it is pending or halts (Z1, Z2).
+// checkSequences checks that at most one task of each sequence is running (Z1). It also checks that no task that was enqueued before the
+// running one is still pending or should have halted the sequence (Z2).
 func (l *ledger) checkSequences() {
 	for key, entries := range l.sequences {
 		started := 0
@@ -157,7 +163,8 @@ func (l *ledger) checkSequences() {
 	}
 }
 
-// checkTurns checks that after maintenance exactly the first task of a sequence has the turn (Z6), and adds the waits to edges.
+// checkTurns checks that a READY task waits for its sequence if and only if another task is ahead of it (Z6). It must be called after
+// maintenance. For cycle detection, it also adds to edges an edge from each READY task to every READY task ahead of it.
 func (l *ledger) checkTurns(edges map[string][]string) {
 	for _, entries := range l.sequences {
 		ahead := map[string]int{}

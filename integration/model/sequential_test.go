@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// TestSequential compares every answer, and all of task_view after every call, with the reference model.
+// TestSequential runs one call at a time. After each call, it compares the call's result and all rows of task_view with the reference
+// model.
 func TestSequential(t *testing.T) {
 	slow.Test(t)
 	explore(t, newDatabase(t, 0), func(h *history) variant {
@@ -16,7 +17,7 @@ func TestSequential(t *testing.T) {
 			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
 			found := decode[receipt](h.db.query(holder.sql()))
 			if len(found) == 0 {
-				return "" // its holder was deleted by hand, so only the next enqueue passes the key on
+				return "" // the holder was removed with a plain DELETE, so the key has no holder until the next enqueue
 			}
 			return found[0].TaskID
 		})}
@@ -57,9 +58,10 @@ func (s *sequential) step() {
 	}
 }
 
-// supported excludes the calls whose result the guarantees leave open.
+// supported reports whether the model can predict the result of c. It is false for calls whose result the guarantees do not specify.
 func (s *sequential) supported(c *call) bool {
-	// A join by window key to a superseded task whose follower is deleted.
+	// Exclude an enqueue that adds a group member or child if its window key refers to a superseded task whose replacement has been
+	// deleted.
 	joins := c.args.has("group_id") || c.function == "spawn_children" ||
 		slices.ContainsFunc(c.items, func(item args) bool { return item.has("after") })
 	for _, item := range c.items {
@@ -68,7 +70,8 @@ func (s *sequential) supported(c *call) bool {
 			return false
 		}
 	}
-	// Deletion by hand, except of a pending task (G6) without members or steps whose rows it would orphan.
+	// Allow a plain DELETE only for a pending task (G6). The task must have no group members or steps, because the DELETE would leave their
+	// rows behind.
 	t := s.model.byID[arg[string](c.args, "task_id")]
 	return c.function != deleteByHand || t.pending() && len(t.members) == 0 && !t.usedSteps
 }
@@ -108,7 +111,7 @@ func (s *sequential) checkResults(t *task) {
 	}
 }
 
-// audit runs the checks that cost too much for every step.
+// audit runs the checks that are too expensive to run after every step.
 func (s *sequential) audit() {
 	cycle := s.model.hasCycle()
 	same("G14 cycle reported", "check_invariants", s.db.checkInvariants(s.model.maintained), cycle)
