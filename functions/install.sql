@@ -452,7 +452,8 @@
 
 -- scaling
 {{ template "scaling/_unpaused_queues.sql" . }}
-{{ template "scaling/_paused_names.sql" . }}
+{{ template "scaling/_current_pauses.sql" . }}
+{{ template "scaling/_is_paused.sql" . }}
 {{ template "scaling/_sample_due.sql" . }}
 {{ template "scaling/_sample_waiting.sql" . }}
 {{ template "scaling/_count_within_limits.sql" . }}

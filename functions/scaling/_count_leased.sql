@@ -1,11 +1,12 @@
 -- Counts the RUNNING tasks of p_queues (null for all) whose lease has expired or, if p_expired is false, whose lease is live. Tasks of an
--- expired lease count only if their queue, type and fairness key are not paused.
+-- expired lease count only if their queue, type and fairness key are not paused. p_pauses: the result of _current_pauses.
 --
 -- task_lease_idx also lists a lease's finished tasks until they are archived, so an exact count can be expensive. The function therefore
 -- falls back on an estimate of one task for each expired (or live) lease that serves these queues. The function reads at most p_limit
 -- tasks, and if it reaches p_limit, returns the larger of its count and the estimate. While an old snapshot defers archiving, it reads no
 -- tasks and returns the estimate.
-create or replace function pgqueue._count_leased(p_namespace text, p_queues text[], p_expired boolean, p_limit integer, p_now timestamptz)
+create or replace function pgqueue._count_leased(
+	p_namespace text, p_queues text[], p_pauses text[], p_expired boolean, p_limit integer, p_now timestamptz)
 returns bigint
 language plpgsql
 stable
@@ -22,8 +23,6 @@ declare
 	v_queues text[];
 	v_read bigint;
 	v_unpaused text[];
-	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
-	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	select array_agg(l.id order by l.id), count(*) filter (where p_queues is null or (l.queues && (p_queues || text '*')) is not false)
 	into v_ids, v_serving
@@ -33,7 +32,7 @@ begin
 		return v_serving;
 	end if;
 	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false
-			and (p_expired and (s.name = any (v_paused_types) or s.fairness_key = any (v_paused_keys))) is not true), count(*)
+			and not (p_expired and pgqueue._is_paused(s.name, s.fairness_key, p_pauses))), count(*)
 	into v_queues, v_read
 	from (
 		select t.*

@@ -1,13 +1,10 @@
 -- Returns the queue that each due schedule will enqueue its task to, with one element per schedule and at most 10,000. It skips schedules
--- whose task type or fairness key is paused.
-create or replace function pgqueue._due_schedule_queues(p_namespace text, p_now timestamptz)
+-- whose task type or fairness key is paused. p_pauses: the result of _current_pauses.
+create or replace function pgqueue._due_schedule_queues(p_namespace text, p_pauses text[], p_now timestamptz)
 returns text[]
 language plpgsql
 stable
 as $$
-declare
-	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
-	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	return array(
 		select coalesce(s.task ->> 'queue',
@@ -15,7 +12,7 @@ begin
 			'default')
 		from pgqueue.schedule s
 		where s.namespace = p_namespace and s.due_at <= p_now
-			and (s.task ->> 'task_name' = any (v_paused_types) or s.task ->> 'fairness_key' = any (v_paused_keys)) is not true
+			and not pgqueue._is_paused(s.task ->> 'task_name', s.task ->> 'fairness_key', p_pauses)
 		order by s.due_at
 		limit 10000);
 end

@@ -1,5 +1,5 @@
 -- For count_startable: samples up to 2 * p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired
--- and paused tasks are left out of the results.
+-- and paused tasks are left out of the results. p_pauses: the result of _current_pauses.
 --
 -- unlimited: the number of sampled tasks that have no resource key.
 -- limited: a JSON array with an element for each sampled task that has resource keys, which is the array of those keys.
@@ -8,7 +8,8 @@
 -- A LIMIT does not bound how many dead index entries a scan reads. So this function loads and saves a position, as a claim for all types on
 -- these queues would, and shares that position with such claims. See "Positions" in README.md.
 create or replace function pgqueue._sample_due(
-	p_namespace text, p_queues text[], p_limit integer, p_now timestamptz, out unlimited bigint, out limited jsonb, out cut_off boolean)
+	p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz,
+	out unlimited bigint, out limited jsonb, out cut_off boolean)
 returns record
 language plpgsql
 volatile
@@ -19,8 +20,6 @@ declare
 	v_ranges pgqueue._claim_range[] := v_position.ranges;
 	v_queues text[] := p_queues;
 	v_share integer;
-	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
-	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if '*' = any (p_queues) then
 		v_queues := array(select r.queue
@@ -36,8 +35,7 @@ begin
 	into unlimited, limited, cut_off
 	from (
 		select t.id, r.priority, t.run_after, nullif(t.resource_keys, '{}') as resource_keys,
-			not pgqueue._past_expiry(t.expires_at, p_now)
-				and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true as startable
+			not pgqueue._past_expiry(t.expires_at, p_now) and not pgqueue._is_paused(t.name, t.fairness_key, p_pauses) as startable
 		from (
 			-- Each range is a part of task_claim_idx within one lane, and each fairness key has its own lane. Read the ranges in two
 			-- passes. The first takes up to v_share tasks from each range, so that the sample is not filled by one fairness key whose tasks

@@ -1,7 +1,7 @@
 -- Finds up to about p_limit tasks of p_queues (null for all) that still wait for a resource key, although the key has free capacity again,
 -- because nothing has woken them yet. Expired and paused tasks are left out. Returns a JSON array in claim order, whose elements are the
--- arrays of each task's resource keys.
-create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_limit integer, p_now timestamptz)
+-- arrays of each task's resource keys. p_pauses: the result of _current_pauses.
+create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz)
 returns jsonb
 language plpgsql
 stable
@@ -12,8 +12,6 @@ declare
 	v_queues text[] := p_queues;
 	v_queue text;
 	v_ids uuid[];
-	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
-	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
 		-- Deferred cleanup indicates an old snapshot, under which a search for keys with waiting tasks would read every dead entry of
@@ -75,7 +73,6 @@ begin
 			select o.resource_keys, o.priority, o.run_after, o.expires_at, o.name, o.fairness_key from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id limit 1
 		) t
-		where not pgqueue._past_expiry(t.expires_at, p_now)
-			and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true);
+		where not pgqueue._past_expiry(t.expires_at, p_now) and not pgqueue._is_paused(t.name, t.fairness_key, p_pauses));
 end
 $$;
