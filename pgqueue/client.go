@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -104,6 +105,20 @@ func (c *Client) ownNamespace(given *string) (*string, error) {
 // call runs one statement on the client's pool.
 func call[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
 	return callFor(ctx, c.db, conn.Statement, f)
+}
+
+// callInPages calls f for consecutive pages of ids, and concatenates the results. It is for SQL functions that take at most 1,000 IDs.
+func callInPages[T any](ctx context.Context, c *Client, ids []TaskID, f func(db gen.DB, page []TaskID) ([]T, error)) ([]T, error) {
+	const pageSize = 1000
+	var all []T
+	for page := range slices.Chunk(ids, pageSize) {
+		found, err := call(ctx, c, func(db gen.DB) ([]T, error) { return f(db, page) })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
 }
 
 // workerCall runs one statement on the worker's own connections.

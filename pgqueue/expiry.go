@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -43,18 +42,10 @@ func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
 
 // PastExpiry returns the subset of ids whose expiry has passed, whatever the tasks' status. Retrying such a task requires
 // [RetryOptions.IgnoreExpiry].
-func (c *Client) PastExpiry(ctx context.Context, ids []TaskID) (past []TaskID, err error) {
-	const pageSize = 1000
-	for page := range slices.Chunk(ids, pageSize) {
-		found, err := call(ctx, c, func(db gen.DB) ([]TaskID, error) {
-			return gen.ListPastExpiry(ctx, db, gen.ListPastExpiryParams{TaskIDs: page, Namespace: &c.namespace})
-		})
-		if err != nil {
-			return nil, err
-		}
-		past = append(past, found...)
-	}
-	return past, nil
+func (c *Client) PastExpiry(ctx context.Context, ids []TaskID) ([]TaskID, error) {
+	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]TaskID, error) {
+		return gen.ListPastExpiry(ctx, db, gen.ListPastExpiryParams{TaskIDs: page, Namespace: &c.namespace})
+	})
 }
 
 // ExpiredCount is the number of tasks of one queue and type that expired.

@@ -102,18 +102,10 @@ func failureFrom(g gen.TaskFailure) (*Failure, error) {
 }
 
 // FailureLinks returns a link for each of the tasks that has a failure task or is one; see pgqueue.list_failure_links.
-func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) (links []FailureLink, err error) {
-	const pageSize = 1000
-	for page := range slices.Chunk(ids, pageSize) {
-		found, err := call(ctx, c, func(db gen.DB) ([]FailureLink, error) {
-			return gen.ListFailureLinks(ctx, db, gen.ListFailureLinksParams{TaskIDs: page, Namespace: &c.namespace})
-		})
-		if err != nil {
-			return nil, err
-		}
-		links = append(links, found...)
-	}
-	return links, nil
+func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) ([]FailureLink, error) {
+	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]FailureLink, error) {
+		return gen.ListFailureLinks(ctx, db, gen.ListFailureLinksParams{TaskIDs: page, Namespace: &c.namespace})
+	})
 }
 
 // failureConflict describes why OnFailure is invalid, or returns "".

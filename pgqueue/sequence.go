@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -41,16 +40,8 @@ func (c *Client) ListHaltedSequences(ctx context.Context, filter HaltedSequenceF
 
 // SequencePositions returns the positions of those tasks that are pending in a sequence or halt it. Sort them by Number for the order in
 // which they run, which can differ from that of their IDs.
-func (c *Client) SequencePositions(ctx context.Context, ids []TaskID) (positions []SequencePosition, err error) {
-	const pageSize = 1000
-	for page := range slices.Chunk(ids, pageSize) {
-		found, err := call(ctx, c, func(db gen.DB) ([]SequencePosition, error) {
-			return gen.ListSequencePositions(ctx, db, gen.ListSequencePositionsParams{TaskIDs: page, Namespace: &c.namespace})
-		})
-		if err != nil {
-			return nil, err
-		}
-		positions = append(positions, found...)
-	}
-	return positions, nil
+func (c *Client) SequencePositions(ctx context.Context, ids []TaskID) ([]SequencePosition, error) {
+	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]SequencePosition, error) {
+		return gen.ListSequencePositions(ctx, db, gen.ListSequencePositionsParams{TaskIDs: page, Namespace: &c.namespace})
+	})
 }
