@@ -29,9 +29,10 @@ func breaches(t *testing.T, db gen.DB, rule, query string) {
 // functionsSQL defines the CTE "function", with a row for each function in the schema pgqueue. The column public is true if the name has no
 // leading underscore, which marks the function as part of the API. The column parameters lists the names of the input parameters.
 const functionsSQL = `
-with function as (
+with function as materialized (
 	select p.oid, p.proname::text as name, p.oid::regprocedure::text as signature, p.proname !~ '^_' as public, p.prokind, l.lanname as language,
-		p.prosecdef, p.provolatile, p.proparallel, p.proconfig, p.prosrc, p.proacl, p.proowner, p.pronargs, p.pronargdefaults, p.proleakproof,
+		p.prosecdef, p.provolatile, p.proparallel, p.proconfig, p.proacl, p.proowner, p.pronargs, p.pronargdefaults, p.proleakproof,
+		regexp_replace(p.prosrc, '(^|\s)-- .*$', '', 'gn') as prosrc, -- without comments, which must neither break nor satisfy a rule
 		p.proargnames[1:p.pronargs] as parameters
 	from pg_proc p
 	join pg_language l on l.oid = p.prolang
