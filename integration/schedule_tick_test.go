@@ -16,18 +16,18 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// tickVector is an entry of testdata/next_tick_vectors.json, which other languages read too: when a cron expression is due, one time after
-// the other.
+// tickVector is an entry of testdata/next_tick_vectors.json. It lists the consecutive times (ticks) at which a cron expression is due after
+// a given time. Tests in other languages read the same file.
 type tickVector struct {
 	Name  string      `json:"name"`
 	Cron  string      `json:"cron"`
 	Zone  string      `json:"zone"`
 	After time.Time   `json:"after"`
 	Ticks []time.Time `json:"ticks"`
-	Error string      `json:"error,omitempty"` // SQLSTATE
+	Error string      `json:"error,omitempty"` // the expected SQLSTATE, if the call must fail
 }
 
-// T8, T9, T10, O10, O11, O12: the published vectors.
+// T8, T9, T10, O10, O11, O12: next_tick returns the times and errors that the published test vectors specify.
 func TestT10_Vectors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -62,13 +62,14 @@ func TestT10_Vectors(t *testing.T) {
 	}
 }
 
-// zones that change their clocks in different ways: by an hour, by half of one and by two, at midnight and before it, or not at all.
+// zones lists time zones with different daylight saving rules. Their clocks change by 30 minutes, one hour or two hours, some at or just
+// before midnight. A few never change.
 var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/New_York America/Chicago America/Los_Angeles America/St_Johns America/Havana
 	America/Santiago Africa/Cairo Asia/Jerusalem Asia/Tokyo Asia/Kathmandu Australia/Sydney Australia/Adelaide Australia/Lord_Howe Pacific/Auckland Pacific/Chatham
 	Antarctica/Troll UTC`)
 
-// T8, T9: next_tick and a second implementation agree around the changes of clocks in ten years. All expressions are tried at all changes
-// with -long 2.
+// T8, T9: next_tick agrees with the reference implementation, ticks, around the daylight saving changes of ten years. By default the test
+// checks a sample. With -long 2 it checks every expression at every change.
 func TestT9_ChangesOfClocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -109,7 +110,8 @@ func inZone(times []time.Time, zone *time.Location) (text []string) {
 	return text
 }
 
-// changes are the moments at which a zone's clocks change, and in a zone without any the beginning of each year.
+// changes returns the times from 2021 through 2030 at which the zone's UTC offset changes. If there are none, it returns the start of each
+// year.
 func changes(zone *time.Location) (all []time.Time) {
 	begin := time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC)
 	for at := begin; at.Year() < 2031; at = at.Add(30 * time.Minute) {
@@ -126,11 +128,12 @@ func changes(zone *time.Location) (all []time.Time) {
 	return all
 }
 
-// ticks is the independent reference implementation. It checks every minute.
+// ticks returns the times between from and to, both exclusive, at which cron is due. It is a reference implementation, independent of
+// next_tick, that simply tests every minute.
 func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Time) {
 	const shown = "2006-01-02 15:04"
 	everyHour := strings.HasPrefix(strings.Fields(cron)[1], "*")
-	last := map[string]time.Time{} // when the clock has shown a time
+	last := map[string]time.Time{} // maps each wall-clock time to its last occurrence
 	for at := from.Add(-24 * time.Hour).Truncate(time.Minute); at.Before(to.Add(24 * time.Hour)); at = at.Add(time.Minute) {
 		if local := at.In(zone); everyHour && due(cron, local) {
 			all = append(all, at)
@@ -140,7 +143,8 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 	}
 	if !everyHour {
 		local := from.Add(-20 * time.Hour).In(zone)
-		clock := time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), 0, 0, time.UTC) // one that never changes
+		// wall-clock time, kept in UTC so that no minute is skipped or repeated
+		clock := time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), 0, 0, time.UTC)
 		for end := clock.Add(to.Sub(from) + 40*time.Hour); clock.Before(end); clock = clock.Add(time.Minute) {
 			if !due(cron, clock) {
 				continue
@@ -184,7 +188,7 @@ func names(field string, least, value int) bool {
 	return false
 }
 
-// T8: days of the month and of the week, over ten years.
+// T8: next_tick agrees with the function due on the day-of-month and day-of-week fields, over ten years.
 func TestT8_Days(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S1: a key runs as many tasks as its capacity, which defaults to 1, and does not limit other tasks.
+// S1: a resource key's capacity, 1 by default, limits how many tasks with that key run concurrently. It does not limit other tasks.
 func TestS1_Capacity(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -39,15 +39,15 @@ func TestS1_Capacity(t *testing.T) {
 	}
 }
 
-// S1, Case79, Case86: while one claim is uncommitted, another does not exceed the capacity, and waits for it only briefly. Once the first
-// commits or loses its connection, the remaining capacity is used.
+// S1, Case79, Case86: while one claim is uncommitted, a second claim on the same resource key waits only briefly and does not exceed the
+// capacity. Once the first transaction ends, the remaining capacity can be used.
 func TestS1_ClaimBesideClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, end := range map[string]struct {
 		end  func(t *testing.T, first *pgx.Conn)
-		left int // free slots, out of two
+		left int // how many of the two slots are free after end
 	}{
 		"commit":   {func(t *testing.T, first *pgx.Conn) { exec(t, first, "commit") }, 1},
 		"rollback": {func(t *testing.T, first *pgx.Conn) { exec(t, first, "rollback") }, 2},
@@ -191,8 +191,8 @@ func (e *env) endAttempt(t *testing.T, conn gen.DB, task gen.ClaimedTask, how in
 	return err
 }
 
-// S11, Case76, Case84, Case89, Case97: limits are stored in the database, for a key or a class, and a change applies immediately to tasks
-// that are already waiting.
+// S11, Case76, Case84, Case89, Case97: limits are stored in the database, for one resource key or for a class of keys such as tenant:*. A
+// change applies immediately to tasks that are already waiting.
 func TestS11_LimitsChangeLive(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -40,7 +40,7 @@ var pauses = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	},
 }
 
-// S3, S5: whatever ends a task or makes it READY again frees its slot, and the same call makes the next waiting task claimable.
+// S3, S5: every call that ends a task or makes it READY again frees the task's slot and makes the next waiting task claimable.
 func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 			if waits := e.waitsFor(t, next); waits != "" {
 				t.Fatalf("the next task waits for %q", waits)
 			}
-			// Where the task is READY, it may be due again, and would come first.
+			// If the task is READY again, it may be due and would be claimed before next, so postpone it.
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, id.String())
 			e.wantStarts(t, e.pool, e.lease(t, time.Hour), next)
 			e.checkNamespace(t)
@@ -65,7 +65,8 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 	}
 }
 
-// S3, S5: deleting a task's row directly also frees its slot. No function saw that, so wake_step wakes the next task.
+// S3, S5: deleting a task's row directly also frees its slot. The DELETE itself wakes no waiting task, so the maintenance function
+// wake_step must wake the next one.
 func TestS3_S5_DeletedByHand(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -81,8 +82,8 @@ func TestS3_S5_DeletedByHand(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S5: a call that ends a task waits neither for a lock on a waiting task nor for a claim that has locked the key. wake_step finds what it
-// skips.
+// S5: a call that ends a task does not block if another transaction has locked the next waiting task or the resource key's row. It skips
+// the locked task, and wake_step wakes that task later.
 func TestS5_EndsWaitForNobody(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -107,7 +108,8 @@ func TestS5_EndsWaitForNobody(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S5: with very many waiting keys, wake_step continues where it left off, twice a second, and misses none.
+// S5: if tasks wait for more resource keys than one call of wake_step checks, the next call is due within a second and continues where the
+// last one stopped. No key is missed.
 func TestS5_ManyKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -166,7 +168,7 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 	}
 }
 
-// S5: a waiting worker is notified when a task in its queue can start, whichever call freed the slot.
+// S5: a waiting worker is notified when a task in its queue can start, regardless of which call freed the slot.
 func TestS5_WorkersAreTold(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -200,7 +202,8 @@ func TestS5_WorkersAreTold(t *testing.T) {
 	e.claim(t, e.pool, lease, next, "q")
 }
 
-// S4, Case72, Case73: a task keeps its slot while its lease is renewed. If its worker is killed, reaping frees the slot.
+// S4, Case72, Case73: a task keeps its slot while its lease is renewed. If its worker is killed, reap_lost reclaims the task and frees the
+// slot.
 func TestS4_KilledWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -229,8 +232,8 @@ func TestS4_KilledWorker(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S10, Case78: an enqueue locks and writes nothing of a resource key. While several of a new key are not committed, others enqueue, claim
-// and end tasks of that key.
+// S10, Case78: an enqueue neither locks nor writes a resource key's row. While several enqueues with a new key are uncommitted, other
+// sessions can still enqueue, claim and complete tasks with that key.
 func TestS10_OpenEnqueues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

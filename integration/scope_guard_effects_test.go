@@ -16,14 +16,15 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// counterWorkload runs handlers that read a counter, wait, and write it back incremented, while the reaper occasionally reclaims their tasks.
+// counterWorkload runs handlers that read a counter, wait, and write it back incremented. It occasionally expires a handler's lease and
+// reclaims its task.
 type counterWorkload struct {
 	*env
 	written, lost atomic.Int64
 }
 
-// S13: two handlers of one resource key never lose each other's writes under guard, also when the reaper gives the task of one to the
-// other. The full size, 10,000 runs, is -long 40.
+// S13: two handlers that share a resource key and call guard never lose each other's updates, even if one handler's task is reclaimed and
+// the other runs it. Use -long 40 for the full 10,000 runs.
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -101,7 +102,7 @@ func (c *counterWorkload) step(ctx context.Context, lease uuid.UUID) error {
 	return err
 }
 
-// expireLeaseRandomly expires the lease with a probability of 1/times, and then runs the reaper.
+// expireLeaseRandomly, with a probability of 1/times, expires the lease and calls reap_lost to reclaim its tasks.
 func (c *counterWorkload) expireLeaseRandomly(ctx context.Context, lease uuid.UUID, times int) error {
 	if rand.IntN(times) > 0 {
 		return nil

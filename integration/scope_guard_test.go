@@ -16,7 +16,8 @@ func (e *env) guard(t testing.TB, db gen.DB, task gen.ClaimedTask) error {
 	return gen.Guard(t.Context(), db, gen.GuardParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns})
 }
 
-// S13: a guarded transaction keeps its task's slot until it ends, even if the lease expires. After that the handler can write nothing more.
+// S13: after a transaction has called guard, the task keeps its slot until the transaction ends, even if the lease expires. Once the task
+// has been reclaimed, further calls of guard fail.
 func TestS13_GuardKeepsThePlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -44,8 +45,8 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S13: a guard waits for a concurrent reaper, and then fails. At a stricter level it fails with 40001 if the task has changed since the
-// snapshot.
+// S13: guard waits for a concurrent reap_lost that is reclaiming the task, and then fails with PQ011 (the task is no longer running under
+// this lease number). Above READ COMMITTED it fails with 40001 instead, because the task has changed since the snapshot.
 func TestS13_GuardBesideTheReaper(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -70,7 +71,8 @@ func TestS13_GuardBesideTheReaper(t *testing.T) {
 	}
 }
 
-// S13: guard holds for the execution that calls it, and for no other task, number or namespace. The same transaction may complete the task.
+// S13: guard succeeds only if the task ID, lease number and namespace all match a running task. The transaction that called guard may also
+// complete the task.
 func TestS13_GuardIsExact(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -95,8 +97,8 @@ func TestS13_GuardIsExact(t *testing.T) {
 	wantError(t, e.guard(t, e.pool, task), "PQ011")
 }
 
-// S13: each key's fence only increases, even if the clock is set back, after the key has been idle for a long time, and among the tasks of
-// one claim.
+// S13: the fencing token (Fence) increases with each start on a resource key. This holds even if the clock is set back, after the key has
+// been idle for a long time, and among the tasks of one claim.
 func TestS13_Fence(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

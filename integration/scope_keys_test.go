@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// S12, K1, K2, K3, K4: resource keys follow the rules for all keys, on every enqueue path. A star denotes a class, so no task can use it.
+// S12, K1, K2, K3, K4: every way of enqueueing validates resource keys by the same rules as other keys. A task also cannot use a key such
+// as tenant:*, because the star denotes a class of keys.
 func TestS12_Rules(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -40,7 +41,8 @@ func TestS12_Rules(t *testing.T) {
 	}
 }
 
-// S12, Case99: a key is shared by all task types and queues of a namespace, byte for byte, and means nothing in another namespace.
+// S12, Case99: a resource key is shared by all task types and queues of a namespace, but not across namespaces. Keys are compared byte for
+// byte.
 func TestS12_SharedInTheNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -55,8 +57,8 @@ func TestS12_SharedInTheNamespace(t *testing.T) {
 	other.wantStarts(t, e.pool, other.lease(t, time.Hour), other.keyed(t, "account:1"))
 }
 
-// S12: on every enqueue path, a declared type derives its keys from the payload, in addition to the caller's. A batch needs no slower path
-// for that.
+// S12: with every way of enqueueing, a task gets the resource keys that its type's templates derive from the payload, in addition to the
+// caller's keys. A batch of such tasks is still inserted as a set, not item by item.
 func TestS12_Declared(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -78,7 +80,7 @@ func TestS12_Declared(t *testing.T) {
 	}
 	receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: r}, {request: e.typed("plain", "1")}})
 	for _, receipt := range receipts[:2] {
-		// The IDs of a batch on the set-based path share a prefix.
+		// Tasks that were inserted as one set share the first 12 bytes of their IDs.
 		if got := keys(*receipt.TaskID); !slices.Equal(got, want) || !bytes.Equal(receipt.TaskID[:12], receipts[2].TaskID[:12]) {
 			t.Errorf("in a batch: %s with keys %q", receipt.TaskID, got)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S14, Case92: with a backlog, at least 95% of the allowed starts are used and no period exceeds the rate, whether workers poll constantly
-// or only when wake_step says so. Tasks without the key start immediately.
+// S14, Case92: with a backlog, tasks start at 95% or more of the rate limit, and never exceed it in any period. This holds whether the
+// worker polls constantly or only after the delay that wake_step returns. A task with a different key starts immediately.
 func TestS14_Rate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -21,7 +21,7 @@ func TestS14_Rate(t *testing.T) {
 	const rate, windows, per = 20, 8, time.Second
 	for _, eager := range []bool{true, false} {
 		e := e.newNamespace()
-		clock.stop(t, noon.Add(7*time.Millisecond)) // no round time
+		clock.stop(t, noon.Add(7*time.Millisecond)) // avoid starting on a whole second
 		e.limit(t, gen.DeclareScopeParams{Key: "api:*", Rate: ptr(rate), Per: ptr(per)})
 		exec(t, e.pool, "select pgqueue.enqueue('work', resource_keys => '{api:acme}', namespace => $1::text) from generate_series(1, $2::integer)", e.ns, rate*(windows+2))
 		lease := e.lease(t, time.Hour)
@@ -33,7 +33,7 @@ func TestS14_Rate(t *testing.T) {
 			}
 			for _, task := range e.claimMany(t, e.pool, lease, 100) {
 				starts = append(starts, task.ClaimedAt)
-				e.complete(t, e.pool, task) // finishing a task does not refund its start
+				e.complete(t, e.pool, task) // a completed task still counts toward the rate
 			}
 			if eager {
 				next = per / 30
@@ -45,7 +45,7 @@ func TestS14_Rate(t *testing.T) {
 			t.Errorf("eager %t: %d starts, want at least %d", eager, len(starts), least)
 		}
 		other := e.add(t, gen.EnqueueParams{ResourceKeys: []string{"api:other"}, Priority: ptr(100)})
-		last := e.claimMany(t, e.pool, lease, 100) // the rate may allow more starts by now
+		last := e.claimMany(t, e.pool, lease, 100) // may also return api:acme tasks, if the rate allows them by now
 		if len(last) == 0 || last[0].ID != other {
 			t.Fatalf("another key of the class waits: claimed %s", show(last))
 		}
@@ -87,7 +87,8 @@ func TestS14_RetriesCount(t *testing.T) {
 	}
 }
 
-// S15, Case90: a closed key or class starts no task until it reopens, and waiting tasks lose no attempt. The later of two end times wins.
+// S15, Case90: after close_scope closes a resource key or a class of keys (api:*), no task with such a key starts until it reopens. The
+// waiting tasks lose no attempt. If the key is closed twice, the later reopening time applies.
 func TestS15_Closed(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -119,7 +120,7 @@ func TestS15_Closed(t *testing.T) {
 		if task := e.wantStarts(t, e.pool, lease, waiting)[0]; task.Attempt != 1 {
 			t.Errorf("started as %s", show(task))
 		}
-		// A time in the past reopens it.
+		// Calling close_scope with a time in the past reopens the key.
 		if err := gen.CloseScope(t.Context(), e.pool, gen.CloseScopeParams{Key: closed, Delay: ptr(time.Hour), Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
@@ -132,8 +133,8 @@ func TestS15_Closed(t *testing.T) {
 	}
 }
 
-// S16: explain_scope reports a key's limits, its running tasks with their start times, and how many wait. The list starts with the keys
-// that block the most tasks.
+// S16: explain_scope reports a resource key's limits, its running tasks with their start times, and the number of waiting tasks.
+// list_scopes returns the keys that block the most tasks first.
 func TestS16_Explain(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

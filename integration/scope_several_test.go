@@ -31,7 +31,8 @@ func TestS9_AllOrNothing(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: a task that was woken for one key and finds another one busy passes its slot to the next task, in the same claim.
+// S9: a task is woken because one of its resource keys has a free slot, but its other key is still busy. The claim that detects this starts
+// the next task that waits for the free slot instead.
 func TestS9_LeavesItsPlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -39,7 +40,7 @@ func TestS9_LeavesItsPlace(t *testing.T) {
 	running := e.wantStarts(t, e.pool, lease, e.keyed(t, "a"), e.keyed(t, "b"))
 	both, next := e.keyed(t, "b", "a"), e.keyed(t, "a")
 	e.wantStarts(t, e.pool, lease)
-	// It waits for one of the two. Free that one.
+	// The task with both keys is recorded as waiting for only one of them. Free that key.
 	free := 0
 	if e.waitsFor(t, both) == "key b" {
 		free = 1
@@ -100,8 +101,8 @@ func TestS9_NoDeadlock(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: once a task with several busy keys has been due for a minute, a freed slot is reserved for it. Otherwise it would find all its keys
-// free only by chance.
+// S9: once a task with several busy resource keys has been due for a minute, a freed slot is reserved for it. Otherwise the task could
+// start only if all its keys happened to be free at the same time.
 func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -118,7 +119,8 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	clock.forward(t, time.Millisecond)
 	both := e.keyed(t, "a", "b")
 	e.wantStarts(t, e.pool, lease)
-	// The keys are never free at once: when one task ends, the other key's still runs.
+	// turn enqueues another task with the key and completes the key's running task. It reports whether the task with both keys started.
+	// Without a reservation, the new task takes the slot, so the two keys are never free at the same time.
 	turn := func(key string) bool {
 		next := single(key)
 		e.complete(t, e.pool, running[key])
@@ -154,8 +156,8 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Errorf("the task still waits: %s", show(e.task(t, both)))
 }
 
-// S8, S9: that precedence applies only within one priority. Otherwise higher-priority tasks, which are woken first, would wait for this
-// task, and both keys would be idle.
+// S8, S9: a slot that is reserved for a long-waiting task with several resource keys can still be taken by a task of higher priority. Such
+// tasks are woken first, so if they had to respect the reservation, no task would start and both keys would be idle.
 func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -174,7 +176,8 @@ func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 	e.wantStarts(t, e.pool, lease, both)
 }
 
-// S2, S9: a task that no worker claims, here because its queue is paused, loses its precedence after a minute.
+// S2, S9: a slot that is reserved for a long-waiting task with several resource keys is released after a minute if no worker claims the
+// task. Here the task's queue is paused.
 func TestS9_NoPrecedenceForThePaused(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

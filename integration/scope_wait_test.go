@@ -29,9 +29,9 @@ func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S6, Case80, Case98: waiting uses no attempt. The task keeps its attempts, lease number, due time and position, is READY in every list,
-// and names the key that it waits for. Its row is written once however often workers poll, and writes under its old lease number are still
-// rejected.
+// S6, Case80, Case98: waiting for a resource key does not use an attempt. The task keeps its lease number, due time and position in the
+// queue, and is listed as READY with the key that it waits for. Its row is written only once, however often workers poll. An outcome
+// reported under its old lease number is still rejected.
 func TestS6_WaitingIsNoAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -71,8 +71,8 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S7, Case81, Case82, Case96: very many tasks of one busy key are at the head of the queue. The claims that reach them do bounded work, and
-// later claims do not scan them.
+// S7, Case81, Case82, Case96: the front of the queue has 10,000 tasks with one busy resource key. Each claim marks only a bounded number of
+// them as blocked, and later claims do not scan the blocked ones.
 func TestS7_ManyWaitingTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -99,7 +99,8 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 		}
 	}
 	exec(t, e.pool, "vacuum pgqueue.task")
-	// Blocking so many tasks can leave a position. Until it expires, a claim now and then rereads the newest tasks, whatever their state.
+	// The claims above may have saved a position (see "Positions" in functions/README.md). Delete it, because a claim that uses a position
+	// sometimes rereads the newest tasks, even blocked ones, which would inflate the count below.
 	exec(t, e.pool, "delete from pgqueue.claim_position where namespace = $1", e.ns)
 	exec(t, conn, "begin")
 	const walked = `select sum(pg_stat_get_xact_tuples_returned(i.indexrelid) + pg_stat_get_xact_numscans(i.indexrelid))::bigint + pg_stat_get_xact_tuples_returned(i.indrelid)
@@ -115,8 +116,8 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S8, Case77: of the waiting tasks of a key, the higher priority goes first, then the earlier due time, then the id; and each queue has its
-// turn.
+// S8, Case77: the tasks that wait for a resource key start in order of priority, due time and ID. That order applies per queue: a freed
+// slot wakes the first waiting task of each queue.
 func TestS8_Order(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

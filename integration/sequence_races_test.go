@@ -17,11 +17,12 @@ func (e *env) beginAt(t testing.TB, level string) *pgx.Conn {
 	t.Helper()
 	conn := e.session(t, level)
 	exec(t, conn, "begin")
-	exec(t, conn, "select from pgqueue.task where namespace = $1::text", e.ns) // on Citus, it must reach the namespace's node
+	exec(t, conn, "select from pgqueue.task where namespace = $1::text", e.ns) // on Citus, this takes the snapshot on the node that stores the namespace
 	return conn
 }
 
-// Z6, A21: outcomes and producers do not wait for each other, and what one misses of the other is not lost.
+// Z6, A21: a transaction that ends a task and one that enqueues into the same sequence do not wait for each other. The next task still
+// runs, even though neither transaction sees the other's changes.
 func TestZ6_OpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -68,7 +69,7 @@ func TestZ6_OpenTransactions(t *testing.T) {
 	})
 }
 
-// Z1, Z9: producers of one key take turns, so their commits decide the order.
+// Z1, Z9: an enqueue waits for an uncommitted enqueue with the same sequence key, so the tasks run in commit order.
 func TestZ9_Producers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -116,7 +117,8 @@ func TestZ9_Producers(t *testing.T) {
 	scenarios(t, cases)
 }
 
-// Z9: a snapshot that does not show the end of a sequence gives the race error, never a wrong order.
+// Z9: if a sequence has changed so that the producer's snapshot no longer shows where to append, the enqueue is rejected with SQLSTATE
+// 40001. It never puts the task in the wrong order.
 func TestZ9_Snapshots(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

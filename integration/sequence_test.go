@@ -13,12 +13,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// inSequence is a request with one attempt that is never a duplicate.
+// inSequence returns a request for a task with the given sequence key and an attempt limit of 1. Its payload is random, so it never
+// duplicates another request.
 func (e *env) inSequence(key string) request {
 	return request{TaskName: "send", Payload: json.RawMessage(show(uuid.New())), SequenceKey: &key, MaxAttempts: ptr(1), Namespace: &e.ns}
 }
 
-// sequence enqueues n tasks with the sequence key s.
+// sequence enqueues n tasks with the sequence key "s".
 func (e *env) sequence(t testing.TB, n int) []uuid.UUID {
 	t.Helper()
 	return e.enqueueItems(t, "["+strings.Repeat(`,{"task_name": "send", "sequence_key": "s", "max_attempts": 1}`, n)[1:]+"]")
@@ -173,7 +174,7 @@ func TestZ2_Halting(t *testing.T) {
 	scenarios(t, cases)
 }
 
-// Z5, Z8: which requests take a place, and what happens when a task gives one up.
+// Z5, Z8: an enqueue adds a position to a sequence only if it creates a task. When a task leaves the sequence, the others keep their order.
 func TestZ5_Places(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -240,7 +241,8 @@ func TestZ5_Places(t *testing.T) {
 	})
 }
 
-// Z7, M7: a task's cost depends neither on the length of its sequence nor on what an old snapshot keeps.
+// Z7, M7: the cost of enqueueing, claiming and completing a task depends neither on the length of its sequence nor on the dead rows that an
+// old snapshot retains.
 func TestZ7_CostPerTask(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Test(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// Z3: an operator finds a halted sequence from doctor or from any of its tasks, and continues it.
+// Z3: an operator can find a halted sequence with `pgqueue doctor` or by inspecting any of its tasks, and can resume it from the CLI or the
+// web UI.
 func TestZ3_SequencesInCLIAndUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -39,7 +40,7 @@ func TestZ3_SequencesInCLIAndUI(t *testing.T) {
 	e.runInOrder(t, ids[2])
 }
 
-// check_invariants reports each rule of sequences that is broken by hand.
+// The test corrupts a sequence with direct SQL in several ways. Each time, check_invariants must report the violated rule.
 func TestZ1_InvariantsOfSequences(t *testing.T) {
 	t.Parallel()
 	db := newEnv(t)

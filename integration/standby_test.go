@@ -20,8 +20,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// requireLocalBinaries skips a test that starts its own server from the local binaries when the run targets another server or a pooler.
-// It would only repeat what other runs show.
+// requireLocalBinaries skips the test if this run targets a container image or a pooler. It is for tests that start their own server from
+// the local PostgreSQL binaries, and so would only repeat the result of a default run.
 func requireLocalBinaries(t *testing.T) {
 	t.Helper()
 	if os.Getenv(pgtest.ImageEnv) != "" || os.Getenv(pgtest.PoolerURLEnv) != "" {

@@ -21,7 +21,8 @@ func (q fairnessEnv) startable(t *testing.T, db gen.DB, arguments ...string) int
 	return value[int](t, db, "select pgqueue.count_startable("+strings.Join(append(arguments, "namespace => $1::text"), ", ")+")", q.ns)
 }
 
-// wantStartable checks the count, and that it is what a new worker would start. That worker's work is rolled back.
+// wantStartable checks that count_startable returns want, and that a new worker could claim exactly that many tasks. It rolls back the
+// trial claim.
 func (q fairnessEnv) wantStartable(t *testing.T, want int) {
 	t.Helper()
 	if got := q.startable(t, q.pool); got != want {
@@ -41,13 +42,14 @@ func (q fairnessEnv) wantStartable(t *testing.T, want int) {
 	}
 }
 
-// perform calls a function in the namespace. call lacks the schema and the closing parenthesis.
+// perform calls a pgqueue function and appends the namespace argument. Write call without the schema and the closing parenthesis, as in
+// "pause_queue('default'".
 func (q fairnessEnv) perform(t *testing.T, call string) {
 	t.Helper()
 	exec(t, q.pool, "select pgqueue."+call+", namespace => $1::text)", q.ns)
 }
 
-// take claims up to n tasks of any queue under the namespace's lease.
+// take claims up to n tasks of any queue under the lease q.worker.
 func (q fairnessEnv) take(t *testing.T, n int) {
 	t.Helper()
 	q.perform(t, fmt.Sprintf("claim('%s', '{*}', %d", q.worker, n))
@@ -137,7 +139,8 @@ func TestQ4_Startable(t *testing.T) {
 			q.take(t, 2)
 			q.perform(t, "pause_tasks(fairness_key => 'a'")
 			q.perform(t, "pause_tasks(task_name => 'report'")
-			// No claim or maintenance has seen these tasks yet, so they are still in the claim index.
+			// These tasks are enqueued after the pauses. No claim or maintenance has marked the paused ones as blocked yet, so
+			// count_startable must exclude them itself.
 			q.load(t, "ab-", 2)
 			q.perform(t, "enqueue('report'")
 			q.perform(t, `declare_schedule('nightly', '{"task_name": "report"}', every => '1 hour'`)
@@ -189,17 +192,17 @@ func TestQ4_Startable(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) { test(t, base.inNewNamespace(t)) }) // not in parallel, because they share the clock
+		t.Run(name, func(t *testing.T) { test(t, base.inNewNamespace(t)) }) // not in parallel, because the subtests share the clock
 	}
 }
 
 func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := oldSnapshotEnv{newFairnessEnv(t).inNewNamespace(t)} // only for its method reads
+	q := oldSnapshotEnv{newFairnessEnv(t).inNewNamespace(t)} // this type is used only for q.reads
 	q.perform(t, "close_scope('closed', delay => '1 hour'")
 	q.load(t, "a", 5000, `"resource_keys": ["closed"]`)
-	if os.Getenv(pgtest.CitusURLEnv) != "" { // a function's planner settings do not reach other nodes, so they need statistics
+	if os.Getenv(pgtest.CitusURLEnv) != "" { // a function's planner settings do not apply on other Citus nodes, so a good plan needs statistics
 		exec(t, q.pool, "analyze pgqueue.task_live")
 	}
 	count := func() (n int) {
@@ -239,12 +242,12 @@ func TestQ4_StartableBesideAnOldSnapshot(t *testing.T) {
 	if first, second := count(2, "'{default}'"), count(2, "'{default}'"); first < deadTasks || second > 100 {
 		t.Errorf("without a worker's position, the first call read %d entries and the second %d", first, second)
 	}
-	q.load(t, "-", 1, `"run_after": "2000-01-01Z"`) // it sorts before the saved position
+	q.load(t, "-", 1, `"run_after": "2000-01-01Z"`) // this task sorts before the index position that count_startable has saved
 	q.load(t, "-", 1, `"queue": "new"`)
 	if reads := count(4); reads > 100 {
 		t.Errorf("after new tasks, it read %d entries", reads)
 	}
-	if os.Getenv(pgtest.CitusURLEnv) == "" { // on Citus, every volatile function starts with a write
+	if os.Getenv(pgtest.CitusURLEnv) == "" { // on Citus, count_startable always writes; see _pin_shard
 		conn := q.session(t, readCommitted)
 		exec(t, conn, "begin read only")
 		if got := q.startable(t, conn); got != 4 {
@@ -253,7 +256,8 @@ func TestQ4_StartableBesideAnOldSnapshot(t *testing.T) {
 	}
 }
 
-// While cleanup waits for an old snapshot, the count reads neither the tasks of leases nor the front of the waiting tasks.
+// While maintenance defers cleanup because of an old snapshot (see _defer_cleanup), indexes accumulate obsolete entries. count_startable
+// must then avoid scanning those in task_lease_idx and at the front of task_wait_idx.
 func TestQ4_StartableWhileCleanupWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the index statistics are on the other nodes")

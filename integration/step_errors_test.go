@@ -38,7 +38,7 @@ func TestE8_StepErrorsInSQL(t *testing.T) {
 	s.want(all, "b FAILED 1, c FAILED 2, d FAILED 3, a FAILED 4")
 	s.want("select steps -> 'a' ->> 'state' from pgqueue.get_checkpoint(@, $1, errors => true)", "FAILED")
 
-	// A client that does not ask for errors sees steps that have not run.
+	// Without errors => true, failed steps are omitted, as if they had not run.
 	s.wantSteps("")
 	s.want("select steps::text from pgqueue.get_checkpoint(@, $1)", "{}")
 	s.want("select created::text from pgqueue.save_step(@, 'b', '1', $1)", "true")
@@ -68,7 +68,7 @@ func TestE9_WaitAgainForAnySignal(t *testing.T) {
 		t.Helper()
 		s.want("select concat_ws(' ', state, signal, value) from pgqueue.await_any_signal(@, '"+name+"', '{cancelled,paid}', '1 hour', $1)", want)
 	}
-	await("paid", "WAITING") // even under the signal's name, the timeout does not close it
+	await("paid", "WAITING") // this wait is named after a signal, but its timeout must not prevent sending that signal later
 	s.suspend(s.pool)
 	s.want("select waits_for from pgqueue.list_tasks(array[#::uuid], $1)", "signal cancelled or paid")
 	clock.forward(t, time.Hour)
@@ -97,7 +97,7 @@ func TestE9_WaitAgainForAnySignal(t *testing.T) {
 	}
 }
 
-// A signal that commits while the handler runs, or after its snooze, resumes a wait for any signal.
+// A signal resumes a task that waits in await_any_signal, whether the signal commits before or after the task is suspended.
 func TestE9_AnySignalRacesWithTheSuspension(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -177,7 +177,8 @@ func TestE8_StoredErrorKeepsItsType(t *testing.T) {
 	}
 }
 
-// Only the database knows the total size. A commit that it rejects is the step's own failure, which a handler may handle.
+// The test covers two errors that only the database can detect. If a StepTx commit violates a deferred constraint, the step returns an
+// error and the handler may continue. If a result exceeds the limit on the total size of a task's steps, the task is discarded.
 func TestE11_RejectedByTheDatabase(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

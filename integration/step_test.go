@@ -65,7 +65,7 @@ func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
 		s.wantNoStepRows()
 		s.sendPaid(s.pool, "NOT_FOUND")
 
-		// An early signal that is never read.
+		// A signal that is sent before the task runs, and never read, is deleted with the task.
 		s.claimed.ID = s.create(t, s.active("k"))
 		s.sendPaid(s.pool, "SENT")
 		s.sweepSteps()
@@ -74,7 +74,7 @@ func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
 		s.prune(t, s.pool)
 		s.wantNoStepRows()
 
-		// A completion whose snapshot is older than a step.
+		// A step is deleted even if the transaction that completes the task took its snapshot before the step was saved.
 		s.claimed = s.claim(t, s.pool, s.leaseID, value[[16]byte](t, s.pool, "select task_id from pgqueue.enqueue('send', namespace => $1)", s.ns))
 		exec(t, conn, "begin; select 1")
 		s.must(s.pool, "select pgqueue.save_step(@, 'a', '1', $1)")
@@ -111,7 +111,9 @@ func TestE1_StepLimits(t *testing.T) {
 	rejects("send_signal('b', null, null, 'send', 'k', $1)", "at most 1000 signals")
 }
 
-// The producer's snapshot, send and commit fall into every gap between the worker's calls. All calls come from one goroutine, so none may block.
+// The test interleaves a producer's three actions (take a snapshot, send a signal, commit) with a worker's calls. Each triple in the loop
+// gives, for each action, the index of the worker call that it precedes. Everything runs in one goroutine, so a call that blocks makes the
+// test fail.
 func TestE5_E6_SignalAtEveryPoint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -127,7 +129,7 @@ func TestE5_E6_SignalAtEveryPoint(t *testing.T) {
 				func() { exec(t, worker, "commit") },
 				func() {},
 			}
-			if at[2] == 0 { // an early signal needs no wait
+			if at[2] == 0 { // the signal commits first, so the worker does not need to wait or suspend the task
 				calls = calls[4:]
 			}
 			for gap, call := range calls {
@@ -171,7 +173,7 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 			if !suspended {
 				s.awaitPaid(s.pool, "WAITING")
 			}
-			s.suspend(s.pool) // a repeated outcome must not block either
+			s.suspend(s.pool) // must not block, even if the task is already suspended
 			s.wantNotDue()
 			exec(t, producer, end)
 			clock.forward(t, time.Second)

@@ -48,7 +48,7 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 		defer cancel()
 		charge := func(_ context.Context, key string) (int, error) {
 			keys = append(keys, key)
-			cancel() // the result is saved regardless
+			cancel() // the step's result must be saved even though its context is cancelled
 			return task.Attempt, failAt(2)
 		}
 		charged, err := pgqueue.Step(charging, task, "charge", charge)
@@ -71,7 +71,8 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 	}
 }
 
-// N2: StepTx repeats its transaction after a serialization failure, also in the form that Citus gives it, without spending an attempt.
+// N2: StepTx retries its transaction after a serialization failure, without using up an attempt. It also recognizes the XX000 error with
+// which Citus reports such a failure at commit.
 func TestStepTxRepeatsAfterRaces(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -122,7 +123,8 @@ func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 	}
 }
 
-// signalRace is a task whose handler releases its sender just before it waits.
+// signalRace is the state of one race between a handler that waits for a signal and the goroutine that sends it. The handler closes waiting
+// just before it calls AwaitSignal, which unblocks the sender.
 type signalRace struct {
 	waiting chan struct{}
 	started sync.Once
@@ -132,7 +134,8 @@ type signalRace struct {
 	sent    bool
 }
 
-// Half of the senders aim at the start of a wait that only their signal can end, and half at the deadline.
+// Half of the tasks have a one-hour timeout, so their signal races with the start of the wait. The other half have a timeout of at most 4
+// ms, so their signal races with the deadline.
 func TestE5_SignalRaces(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -145,7 +148,8 @@ func TestE5_SignalRaces(t *testing.T) {
 	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		race := &races[task.Args.N]
-		race.started.Do(func() { close(race.waiting) }) // not by lease number: a prefetched task can be handed back
+		// the first run may not have lease number 1, because the worker can claim a task and release it unstarted
+		race.started.Do(func() { close(race.waiting) })
 		received, err := pgqueue.AwaitSignal[bool](ctx, task, "go", race.timeout)
 		if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {
 			return err

@@ -89,7 +89,7 @@ func TestL23_SearchIsBounded(t *testing.T) {
 			from generate_series(1, $3::integer)`, e.ns, lease.String(), finished)
 		exec(t, conn, "analyze pgqueue.task, pgqueue.lease")
 		query := "select from pgqueue.list_stuck_handlers(namespace => '" + e.ns + "')"
-		exec(t, conn, query) // loads the catalog
+		exec(t, conn, query) // warms the catalog caches, so that catalog reads are not counted below
 		var plans []struct {
 			Plan struct {
 				Hit  int `json:"Shared Hit Blocks"`

@@ -16,7 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// L29: wherever a Go worker freezes, other workers' tasks run once, and it holds nothing once its lease has expired.
+// L29: at whichever protocol message a Go worker freezes, other workers still run their tasks exactly once. After its lease has expired,
+// the frozen worker holds no tasks or locks.
 func TestL29_FrozenWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -27,14 +28,16 @@ func TestL29_FrozenWorker(t *testing.T) {
 			for name, bytes := range map[string]int{"small": 10, "large": 1_000_000} {
 				t.Run(name, func(t *testing.T) {
 					points := (&frozenCase{pool: pool, bytes: bytes}).run(t, "")
-					// Payloads matter only to statements with a large message, and neither they nor the level matter to preparing one.
+					// Drop redundant freeze points (see proxy). With large payloads, keep only the statements that send or receive a large
+					// message. Preparing a statement depends on neither the payload nor the isolation level, so test it only with small
+					// payloads at READ COMMITTED.
 					seen := slices.Clone(points)
 					points = slices.DeleteFunc(points, func(point string) bool {
 						return bytes > largeMessage && !hasLargeMessage(seen, point) ||
 							strings.HasPrefix(point, "prepare ") && (bytes > largeMessage || level != readCommitted)
 					})
 					slices.Sort(points)
-					var missed atomic.Int64 // which messages a worker sends depends on timing, but only a little
+					var missed atomic.Int64 // points that a rerun did not reach, because a worker's messages vary slightly with timing
 					t.Cleanup(func() {
 						if int(missed.Load()) > len(points)/2 {
 							t.Errorf("the worker did not reach %d of %d points", missed.Load(), len(points))
@@ -55,7 +58,7 @@ func TestL29_FrozenWorker(t *testing.T) {
 	}
 }
 
-// hasLargeMessage reports whether the statement of a point has one.
+// hasLargeMessage reports whether points contains a large message of the same SQL statement as point. See proxy for the format of a point.
 func hasLargeMessage(points []string, point string) bool {
 	statement := point[:strings.IndexAny(point, "<>")]
 	return slices.ContainsFunc(points, func(other string) bool {
@@ -65,12 +68,13 @@ func hasLargeMessage(points []string, point string) bool {
 
 type frozenCase struct {
 	pool  *pgxpool.Pool // bypasses the proxy
-	bytes int           // of each payload and result
+	bytes int           // the size of each payload and result
 
 	namespace string
 }
 
-// run lets a worker do one task of each kind and shut down, unless it freezes at the point first. It returns the points that it passed.
+// run starts a worker behind a proxy, has it run one task of each kind, and shuts it down. If the worker reaches the given freeze point
+// (see proxy), the proxy freezes it and run calls check. It returns the points that the worker reached.
 func (c *frozenCase) run(t *testing.T, point string) []string {
 	t.Helper()
 	c.namespace = newNamespace()
@@ -111,12 +115,13 @@ func (c *frozenCase) run(t *testing.T, point string) []string {
 	return p.seen()
 }
 
-// startVictim starts the worker behind the proxy, where even creating its client can freeze. The channel gets nil in that case.
+// startVictim starts the worker that p will freeze, and sends it on the returned channel. It does so in a goroutine, because p may freeze
+// while the client is still being created. In that case the channel receives nil.
 func (c *frozenCase) startVictim(t *testing.T, p *proxy) chan *worker {
 	t.Helper()
 	poolConfig := c.pool.Config()
 	conn := poolConfig.ConnConfig
-	conn.RuntimeParams = map[string]string{"application_name": c.namespace} // and the database's isolation level
+	conn.RuntimeParams = map[string]string{"application_name": c.namespace} // drops the pool's isolation level, so the database's default applies
 	conn.TLSConfig, conn.Fallbacks, conn.DialFunc = nil, nil, p.wrap(conn.DialFunc)
 	pool, err := pgxpool.NewWithConfig(t.Context(), poolConfig)
 	if err != nil {
@@ -135,7 +140,8 @@ func (c *frozenCase) startVictim(t *testing.T, p *proxy) chan *worker {
 	return started
 }
 
-// handler makes each kind of call that a handler can cause.
+// handler returns a handler whose behavior depends on the task's name. Together, the names cover each kind of database call that a handler
+// can cause.
 func handler(pool *pgxpool.Pool) pgqueue.HandlerFunc {
 	var snoozed atomic.Bool
 	return func(ctx context.Context, task *task) error {
@@ -170,7 +176,8 @@ func handler(pool *pgxpool.Pool) pgqueue.HandlerFunc {
 	}
 }
 
-// check starts a healthy worker, with tasks that need claims, outcomes and maintenance. It must also take over the frozen worker's.
+// check verifies that the frozen worker does not block a healthy one. The healthy worker must run new tasks, some of which need maintenance
+// to wake them, and must also take over the frozen worker's tasks.
 func (c *frozenCase) check(t *testing.T) {
 	t.Helper()
 	exec(t, c.pool, `select pgqueue.declare_scope('rated', rate => 1, per => '100 ms', namespace => $1::text)`, c.namespace)
@@ -187,7 +194,7 @@ func (c *frozenCase) check(t *testing.T) {
 	defer healthy.shutDown(t)
 	healthy.wantOnce(t, c.pool, c.namespace, ids)
 	eventually(t, "what the frozen worker holds", func() []string {
-		// A lease that is long enough for a busy machine would make the test slow, so it ends early.
+		// The frozen worker's lease is long, so that it does not expire by accident on a busy machine. Shorten it now instead of waiting.
 		exec(t, c.pool, `update pgqueue.lease set length = '100 ms', expires_at = renewed_at + '100 ms' where ctid = any (array(
 			select ctid from pgqueue.lease where namespace = $1::text and worker = 'victim' and expires_at > now()
 			for no key update skip locked))`, c.namespace)

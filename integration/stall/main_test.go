@@ -35,7 +35,7 @@ const (
 var pauseSQL string
 
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "6"); err != nil { // most cases wait for a lease to expire
+	if err := flag.Set("test.parallel", "6"); err != nil { // most cases are idle while a lease expires, so several can run in parallel
 		panic(err)
 	}
 	pgtest.Main(m, pgtest.Options{Migrate: func(ctx context.Context, conn *pgx.Conn) error {
@@ -94,7 +94,7 @@ func values[T any](t *testing.T, db gen.DB, query string, args ...any) []T {
 	return found
 }
 
-// eventually polls until nothing is pending, and otherwise fails the test with what is left.
+// eventually polls pending until it returns an empty list. After the -patience timeout, it fails the test and reports the remaining items.
 func eventually(t *testing.T, what string, pending func() []string) {
 	t.Helper()
 	deadline, ticker := time.Now().Add(*patience), time.NewTicker(50*time.Millisecond)

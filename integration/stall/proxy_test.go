@@ -15,15 +15,18 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// largeMessage is the size from which a message may not fit the socket buffers.
+// largeMessage is the size in bytes at which a message might no longer fit in the socket buffers.
 const largeMessage = 64 << 10
 
-// proxy relays the connections of one worker, and freezes them all at a point: it stops forwarding and reading, and closes nothing.
-// To the server, that is a process that got SIGSTOP.
+// proxy relays the database connections of one worker, and freezes them all at a chosen protocol message. It then stops reading and
+// forwarding, but closes nothing. To the server, the worker looks like a process that received SIGSTOP.
 //
-// A point is a message, named by the statement that it belongs to and its type: "claim>E" is the client's Execute of a claim, and
-// "claim<" the start of the response. Later messages of a response are points only if they are large, because the server cannot tell
-// whether the others were read. Nor are Parse and Describe: without the first the session is idle, and the second changes nothing.
+// A message at which the proxy can freeze is called a point. Its name consists of the statement, the direction and, for client messages,
+// the type: "claim>E" is the client's Execute message for a claim, and "claim<" is the first message of the response.
+//
+// Later messages of a response are points only if they are large, because the server cannot detect that a small message was not read. Parse
+// is not a point, because freezing before it just leaves the session idle. Describe is not a point, because it does not change the
+// session's state.
 type proxy struct {
 	freezeAt string
 	frozen   chan struct{}
@@ -47,7 +50,8 @@ func (p *proxy) isFrozen() bool {
 	}
 }
 
-// pass records a point, and reports whether its message may be forwarded.
+// pass records that a message has reached the proxy, and freezes the proxy if point is p.freezeAt. It reports whether the message may be
+// forwarded.
 func (p *proxy) pass(point string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,7 +103,8 @@ func (p *proxy) wrap(dial pgconn.DialFunc) pgconn.DialFunc {
 	}
 }
 
-// relay copies messages until the connection ends or the proxy freezes. A client's first message has no type byte.
+// relay copies messages until the connection ends or the proxy freezes. If untyped is true, the first message has no type byte, as is the
+// case for a client's startup message.
 func (p *proxy) relay(from, to net.Conn, untyped bool, name func(kind byte, size int, start []byte) string) {
 	defer func() {
 		if !p.isFrozen() {
@@ -129,11 +134,11 @@ func (p *proxy) relay(from, to net.Conn, untyped bool, name func(kind byte, size
 	}
 }
 
-// session names the messages of one connection.
+// session tracks the protocol state of one connection, in order to derive a point name (see proxy) for each message.
 type session struct {
 	mu        sync.Mutex
 	statement string
-	function  string            // the last one called, which tells one commit from another
+	function  string            // the last pgqueue function called; distinguishes commits, as in "commit guard"
 	prepared  map[string]string // SQL by statement name
 	answered  bool
 }

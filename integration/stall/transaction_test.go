@@ -50,13 +50,13 @@ func TestA21_OpenTransaction(t *testing.T) {
 	}
 }
 
-// rig is a database with the sessions that all cases share. Each case has a namespace of its own.
+// rig holds the database and the sessions that all test cases share. Each case has its own namespace.
 type rig struct {
 	db      *pgtest.DB
 	stalled *pgx.Conn
-	other   *pgx.Conn // waiting for any row lock fails with a timeout
+	other   *pgx.Conn // has a lock_timeout, so it gets an error if the stalled session blocks it
 	pool    *pgxpool.Pool
-	sites   []string // the race sites that the stalled session has reported
+	sites   []string // the row-locking statements that the stalled session has run; see testdata/pause.sql
 }
 
 func newRig(t *testing.T) *rig {
@@ -64,7 +64,8 @@ func newRig(t *testing.T) *rig {
 	r := &rig{db: newDatabase(t, readCommitted)}
 	exec(t, r.db.Conn(t), scenario.Fixture+pauseSQL)
 	r.pool = r.db.DirectPool(t)
-	// A paused call waits for the rival, which may briefly wait for that call. That must not be detected as a deadlock.
+	// In raceAt, the stalled session waits for an advisory lock of the other session, which may in turn wait briefly for a row that the
+	// stalled session has locked. A long deadlock_timeout keeps PostgreSQL from reporting that as a deadlock.
 	patient := pgtest.RuntimeParam("deadlock_timeout", "1h")
 	r.other = r.db.Conn(t, patient, pgtest.RuntimeParam("lock_timeout", "2s"))
 	r.stalled = r.db.Conn(t, patient, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout), pgtest.Configure(func(config *pgxpool.Config) {
@@ -77,7 +78,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// openCase is a scenario in its namespace, with the stalled session's transaction begun.
+// openCase is one run of a scenario, in its own namespace and with an open transaction in the stalled session.
 type openCase struct {
 	*rig
 	scenario.Scenario
@@ -100,7 +101,7 @@ func (r *rig) begin(t *testing.T, s scenario.Scenario, level string) *openCase {
 	return c
 }
 
-// end is the statement that ends the scenario's transaction. A grant would change the database for later cases.
+// end returns the statement that ends the scenario's transaction. Grants are rolled back, because they would affect later cases.
 func (c *openCase) end() string {
 	if strings.HasPrefix(c.Name, "grant_") {
 		return "rollback"
@@ -113,7 +114,9 @@ func hasCode(err error, codes ...string) bool {
 	return errors.As(err, &failed) && slices.Contains(codes, failed.Code)
 }
 
-// raceAt makes the call, and lets the rival commit after a statement has taken its snapshot and before it locks a row.
+// raceAt runs the scenario's call and pauses it at site, a statement that locks rows (see testdata/pause.sql). The pause is after the
+// statement has taken its snapshot and before it locks a row. Meanwhile, c.rival commits changes in the other session. raceAt then resumes
+// the call and returns its error.
 func (c *openCase) raceAt(t *testing.T, site string) error {
 	t.Helper()
 	exec(t, c.other, "select pg_advisory_lock(1)")
@@ -131,7 +134,8 @@ func (c *openCase) raceAt(t *testing.T, site string) error {
 	return <-done
 }
 
-// rival advances every task that healthy sessions can advance, and leaves every claimable task running under the healthy lease.
+// rival competes with the stalled call: in the other session, it changes as many tasks as it can by completing, retrying, waking and
+// claiming them. Afterwards, the tasks that were claimable are running under the fixture's lease {healthy}.
 func (c *openCase) rival(t *testing.T) {
 	t.Helper()
 	for _, step := range []string{
@@ -144,7 +148,7 @@ func (c *openCase) rival(t *testing.T) {
 		`select pgqueue.wake_step('{ns}', 1)`,
 		`select pgqueue.claim('{healthy}', '{*}', 100, namespace => '{ns}')`,
 	} {
-		// The stalled call may already hold what a step needs, or have made it pointless.
+		// A step may fail because the stalled call has already locked a row that it needs, or has changed the task or lease that it uses.
 		_, err := c.other.Exec(t.Context(), "set local lock_timeout = '20ms'; "+c.Fill(step))
 		if err != nil && !hasCode(err, "55P03", "PQ008", "PQ009") {
 			t.Fatalf("%s: %v", step, err)
@@ -152,11 +156,12 @@ func (c *openCase) rival(t *testing.T) {
 	}
 }
 
-// check runs while the stalled transaction is open, and then ends it. A call that lost a race may have failed.
+// check verifies that other work proceeds while the stalled transaction is open, and then ends that transaction. The optional argument
+// raced is the error of a call that raced with c.rival, which is allowed to fail because of the race.
 func (c *openCase) check(t *testing.T, raced ...error) {
 	t.Helper()
 	if err := errors.Join(raced...); hasCode(err, "40001", "PQ008", "PQ009") {
-		return // the failure has released its locks
+		return // the error aborted the transaction and released its locks
 	} else if err != nil {
 		t.Fatalf("%s: %v", c.Call, err)
 	}
@@ -179,7 +184,8 @@ func (c *openCase) want(t *testing.T, what, query string) {
 	}
 }
 
-// checkHealthyWorker writes the outcome of each task of the healthy lease, except for one that the call names and has changed.
+// checkHealthyWorker verifies that the lease {healthy} can be renewed and its tasks completed. It skips a task if the stalled call both
+// received the task's ID as an argument and updated its row.
 func (c *openCase) checkHealthyWorker(t *testing.T) {
 	t.Helper()
 	c.want(t, "heartbeat", `select (pgqueue.renew_lease('{healthy}', '{ns}')).renewed`)
@@ -196,7 +202,7 @@ func (c *openCase) checkHealthyWorker(t *testing.T) {
 	}
 }
 
-// checkNewWork takes unrelated tasks through the queues that the stalled call may have used.
+// checkNewWork verifies that unrelated tasks can be enqueued, claimed and completed in the queues that the stalled call may have used.
 func (c *openCase) checkNewWork(t *testing.T) {
 	t.Helper()
 	c.want(t, "idle claim", `select count(*) = 0
@@ -212,7 +218,8 @@ func (c *openCase) checkNewWork(t *testing.T) {
 		from pgqueue.task_view where namespace = '{ns}' and name = 'other'`)
 }
 
-// checkMaintenance creates work for each kind of maintenance, and moves the clock past the stalled session's lease.
+// checkMaintenance verifies that each kind of maintenance still makes progress. It creates work for each kind, and advances the clock until
+// the stalled session's lease has expired.
 func (c *openCase) checkMaintenance(t *testing.T) {
 	t.Helper()
 	for _, step := range []string{

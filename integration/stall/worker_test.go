@@ -17,7 +17,7 @@ import (
 
 type task = pgqueue.Task[json.RawMessage]
 
-// worker is a running Go worker that counts its executions.
+// worker is a running Go worker that counts how often it runs each task.
 type worker struct {
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -62,7 +62,7 @@ func (w *worker) shutDown(t *testing.T) {
 	}
 }
 
-// wantOnce waits until the tasks have succeeded, each in one execution of this worker.
+// wantOnce waits until the tasks have succeeded, and checks that this worker ran each of them exactly once.
 func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []string) {
 	t.Helper()
 	eventually(t, "tasks of a healthy worker", func() []string {
@@ -78,7 +78,8 @@ func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []strin
 	}
 }
 
-// besideWorker makes the call while a Go worker runs a batch of tasks. If the call is about running tasks, they are that worker's.
+// besideWorker leaves the scenario's call uncommitted while a Go worker runs several tasks, and checks that the worker still completes the
+// unrelated ones. If the call takes running tasks as arguments, it gets that worker's tasks.
 func (c *openCase) besideWorker(t *testing.T) {
 	t.Helper()
 	const batch = 6
@@ -110,7 +111,7 @@ func (c *openCase) besideWorker(t *testing.T) {
 		return nil
 	})
 	c.Names["running"], c.Names["running2"] = ids[0], ids[1]
-	if c.Function == "await_children" { // the step that the fixture's task has
+	if c.Function == "await_children" { // it needs the step "children", which only the fixture's own task has so far
 		exec(t, c.other, c.Fill(`select pgqueue.spawn_children('{running}', 1, 'children', '[{"task_name": "t"}]', namespace => '{ns}')`))
 	}
 	exec(t, c.stalled, c.Fill(c.Call))

@@ -50,7 +50,8 @@ func value[T any](t *testing.T, pool *pgxpool.Pool, query string, args ...any) (
 	return v
 }
 
-// install returns a cluster of two worker nodes and its superuser's pool. The role app may produce and work.
+// install starts a Citus cluster with two worker nodes and installs pgqueue. It returns the cluster and a superuser pool. It also creates
+// the role app, with producer and worker privileges.
 func install(t *testing.T) (*cluster.Cluster, *pgxpool.Pool) {
 	t.Helper()
 	if !cluster.Available() {
@@ -69,7 +70,8 @@ func install(t *testing.T) (*cluster.Cluster, *pgxpool.Pool) {
 	return c, admin
 }
 
-// N3: a new node rejects calls without a grant, and diagnose reports it until distribute has closed it.
+// N3: a new Citus node rejects calls from roles without a grant, although Citus gives PUBLIC the EXECUTE privilege there. diagnose warns
+// about that privilege until pgqueue.distribute revokes it.
 func TestN3_NewNode(t *testing.T) {
 	c, admin := install(t)
 	exec(t, admin, "create role tenant login; create role stranger login; grant usage on schema pgqueue to stranger")
@@ -121,7 +123,7 @@ func TestN3_NewNode(t *testing.T) {
 	denied(tenant, "enqueue('t', namespace => 'a')")
 }
 
-// N3: an exporter with the privileges that docs/citus.md names reads the views on every node.
+// N3: a metrics exporter that has the privileges listed in docs/citus.md can read the views on every node.
 func TestN3_Views(t *testing.T) {
 	c, admin := install(t)
 	exec(t, admin, "select pgqueue.grant_reader('app'); grant pg_read_all_data to app")
@@ -136,7 +138,7 @@ func TestN3_Views(t *testing.T) {
 	}
 }
 
-// N4: a rebalance under traffic loses no task and duplicates no key.
+// N4: rebalancing shards under load loses no task and never lets two tasks hold the same key.
 func TestN4_Rebalance(t *testing.T) {
 	for _, mode := range []string{"block_writes", "auto"} {
 		t.Run(mode, func(t *testing.T) {
@@ -155,7 +157,7 @@ func TestN4_Rebalance(t *testing.T) {
 	}
 }
 
-// N4: while a node is down the others keep working, and its crash loses no task and duplicates no key.
+// N4: while one node is down, the others keep working. The crash loses no task and never lets two tasks hold the same key.
 func TestN4_NodeCrash(t *testing.T) {
 	c, admin := install(t)
 	load := startTraffic(t, c)
@@ -176,7 +178,8 @@ func TestN4_NodeCrash(t *testing.T) {
 	load.verify(t, admin)
 }
 
-// N4: routed clients and workers keep working while the coordinator is down.
+// N4: clients and workers that use a pgqueue.Router connect directly to their namespace's node, so they keep working while the coordinator
+// is down.
 func TestN4_CoordinatorCrash(t *testing.T) {
 	c, admin := install(t)
 	load := startTraffic(t, c)
