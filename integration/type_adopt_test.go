@@ -41,8 +41,8 @@ func (e *env) enqueuePlain(t testing.TB, name, payload string) uuid.UUID {
 	return wantCreated(t, got)
 }
 
-// D6: adopt_pending takes keys for pending tasks without one, oldest first; reports what could not be adopted and why; leaves
-// settled tasks and those of other types alone; and can be run again.
+// D6: adopt_pending assigns active keys to the pending tasks that have none, oldest first. It reports which tasks could not get a key, and
+// why. It does not change settled tasks or tasks of other types, and it can be run again.
 func TestD6_AdoptPending(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -60,7 +60,8 @@ func TestD6_AdoptPending(t *testing.T) {
 	keyless, twoKeys, badKey := next(`{}`), next(`[{"id": 1}, {"id": 2}]`), next(`{"id": ""}`)
 	other := e.enqueuePlain(t, "other", `{"id": "a"}`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
-	// A task that came after the declaration may hold a key already.
+	// A task enqueued after the declaration already holds its key. The test inserts an older task with the same payload and no key, which
+	// adopt_pending must report as a conflict.
 	late := next(`{"id": "late"}`)
 	early := value[string](t, e.pool, "select pgqueue._new_id($1::timestamptz)::text", noon)
 	exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
@@ -119,7 +120,8 @@ func TestD6_AdoptPending(t *testing.T) {
 	}
 }
 
-// D6: a type whose whole payload is the key gets the derived key. A type without a selector is rejected.
+// D6: if a type's selector is "$", adopt_pending derives each key from the whole payload, as an enqueue does. It rejects a type that has no
+// active_key_selector.
 func TestD6_DerivedKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -175,7 +177,8 @@ func TestD6_TwoAdoptions(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a"}`)), id, gen.DuplicateMatchActive)
 }
 
-// D6, B4: an adoption locks keys from the oldest task on, and a batch locks them in its own order. They must not deadlock.
+// D6, B4: adopt_pending processes tasks oldest first, while a batch enqueue locks the same keys in a different order. The two calls must
+// not deadlock.
 func TestD6_AdoptionAndBatch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -201,7 +204,7 @@ func TestD6_AdoptionAndBatch(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// D6: adoptions while producers enqueue and workers finish the tasks.
+// D6: adopt_pending succeeds and preserves the invariants while producers enqueue and workers finish tasks concurrently.
 func TestD6_AmongTraffic(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

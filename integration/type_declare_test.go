@@ -82,7 +82,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 	}
 }
 
-// D1: spawn_children needs a running parent, so it is not one of the ways above. It applies the declaration too.
+// D1: spawn_children also applies a type's declaration. It is not in enqueueMethods, because it needs a running parent task.
 func TestD1_ChildrenPassTheGate(t *testing.T) {
 	t.Parallel()
 	p := newEnv(t).newParentEnv(t)
@@ -102,7 +102,7 @@ func TestD1_NoWayAround(t *testing.T) {
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~* 'insert\s+into\s+pgqueue\.task(_live)?\M'`)
-	if want := []string{"_create_tasks", "_enqueue", "_reopen"}; !slices.Equal(got, want) { // _reopen only moves a task
+	if want := []string{"_create_tasks", "_enqueue", "_reopen"}; !slices.Equal(got, want) { // _reopen only moves an archived task back to task_live
 		t.Errorf("tasks are inserted by %v, want %v", got, want)
 	}
 	got = value[[]string](t, e.pool, `
@@ -154,7 +154,8 @@ func TestD1_Defaults(t *testing.T) {
 		}
 	}
 
-	// The type's policy takes effect: its lease holds the task, and its backoff sets the time of the second attempt.
+	// The type's policy takes effect. Its minimum lease of an hour keeps the task from being reclaimed when the worker's 30-minute lease
+	// expires, and its backoff sets the time of the second attempt.
 	lease := e.lease(t, 30*time.Minute)
 	claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"typed"}, Namespace: &e.ns})
 	if err != nil || len(claimed) != 1 || claimed[0].Timeout == nil || *claimed[0].Timeout != 1500*time.Millisecond {
@@ -248,7 +249,7 @@ func TestD5_WithoutDeclaredKeys(t *testing.T) {
 	}
 }
 
-// D7: declaring a schedule for a unique type returns a warning.
+// D7: schedule_warning returns a warning for a task type that declares an active key or a window key.
 func TestD7_ScheduleWarning(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

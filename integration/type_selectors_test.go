@@ -46,7 +46,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 	for name, c := range map[string]struct {
 		task   string
 		change func(r *request)
-		what   string // the field that differs, or ""
+		what   string // the field that the PQ003 error must name, or "" if the request is accepted
 	}{
 		"same active":          {"active", func(r *request) { r.ActiveKey = ptr("a") }, ""},
 		"other active":         {"active", func(r *request) { r.ActiveKey = ptr("b") }, "active_key"},
@@ -120,8 +120,9 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 	}
 }
 
-// D1: a selected string is the key itself, a number or boolean gives its JSON text, and an object or array gives the SHA-256 of its
-// canonical JSON. Case31: 1 and 1.0 are different keys. K1, K2, K4 apply to selected keys too.
+// D1: if the selector finds a string, that string is the key. For a number or boolean, the key is its JSON text. For an object or array,
+// the key is the SHA-256 of its canonical JSON.
+// Case31: 1 and 1.0 are different keys. The rules for explicit keys (K1, K2, K4) also apply to selected keys.
 func TestD1_K4_SelectedValues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -174,7 +175,7 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 	}
 }
 
-// text reads a single text of the namespace.
+// text runs a query with the namespace as $1, and returns its single text value.
 func (e *env) text(t *testing.T, sql string) string {
 	t.Helper()
 	return value[string](t, e.pool, sql, e.ns)
@@ -222,14 +223,14 @@ func TestD1_CheckedWhenDeclared(t *testing.T) {
 	}
 }
 
-// D1: a new declaration applies from the next enqueue and changes no task. Held keys stay held, and match again when the same key is
-// selected.
+// D1: a new declaration applies from the next enqueue and does not change existing tasks. A pending task keeps its active key, so a later
+// request with the same key still reuses that task.
 func TestD1_Redeclare(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	plain := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`))
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
-	byID := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`)) // A20: the plain one has no key
+	byID := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`)) // A20: not a duplicate, because the first task has no key
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
 	// C1: the new window key is recorded for the existing holder.
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchActive)
@@ -253,8 +254,8 @@ func TestD1_Redeclare(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// D1: with another selector the same key text could mean something else, so a change is rejected while tasks hold keys from the old
-// selector.
+// D1: declare_task rejects a change of active_key_selector while pending tasks hold keys from the old selector. The new selector could
+// produce the same key from another field, and unrelated tasks would then count as duplicates.
 func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -264,8 +265,8 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	e.declare(t, by("$.id"))
 	id := wantCreated(t, e.enqueue(t, e.typed("send", `{"id": 5}`)))
 	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
-	e.declare(t, by("$.id")) // the same one changes nothing
-	e.declare(t, by("$"))    // a selected key never equals a whole-payload key
+	e.declare(t, by("$.id")) // repeating the current selector is allowed
+	e.declare(t, by("$"))    // "$" is allowed too: a hash of the whole payload cannot collide with the old keys
 	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
 	e.discard(t, e.pool, id)
 	e.declare(t, by("$.doc"))

@@ -37,11 +37,12 @@ func uiRoutes(t *testing.T) (routes []string) {
 	if !slices.Contains(routes, "GET /tasks/{id}") {
 		t.Fatalf("found only the routes %q", routes)
 	}
-	slices.Sort(routes) // reads before writes
+	slices.Sort(routes) // GET sorts before POST, so callers read pages before they change data
 	return routes
 }
 
-// populate gives the namespace one of everything that the web UI shows, all named word. It returns a retrying task.
+// populate creates one of each kind of object that the web UI shows in the namespace. It uses word for names and keys, and marker for
+// contents such as payloads and errors. It returns the ID of a task that is waiting to be retried.
 func (e *env) populate(t *testing.T, word, marker string) string {
 	t.Helper()
 	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace
@@ -120,7 +121,8 @@ func TestUI_OneNamespace(t *testing.T) {
 	}
 }
 
-// visit requests a route with no parameters, with names and with each task ID, and follows redirects.
+// visit requests a route several times: without a name or ID, with every name parameter set to "shared", and with each of ids. It follows
+// redirects and returns the responses.
 func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiResponse) {
 	t.Helper()
 	method, pattern, _ := strings.Cut(route, " ")

@@ -67,7 +67,7 @@ func TestUI_Limits(t *testing.T) {
 	change(site, "resource=api:*&do=save&capacity=9", "The limits were saved.</p>")
 	change(site, "do=save&rate=5&per=1+minute", "saved.</p>", "5 in 1m", "9 <small>inherited", `max="1000" value=""`)
 	change(site, "do=save&capacity=0&rate=&per=1m", "This removed the rate of 5 in 1m.", `max="1000" value="0"`)
-	site.get(t, task, http.StatusOK, "Waits for resource key api:acme") // although no claim has reached it
+	site.get(t, task, http.StatusOK, "Waits for resource key api:acme") // shown even before a claim has tried the task
 	for fields, words := range map[string]string{
 		"do=save&capacity=many": "Invalid value", "do=save&capacity=1001": "from 0 to 1000", "do=save&rate=5": "needs a period",
 		"do=close&duration=0s": "positive duration", "do=sing": "There is no action",
@@ -93,7 +93,7 @@ func TestUI_Graph(t *testing.T) {
 		}
 	}
 
-	// Of a large group, the member that failed is shown even if it is the last.
+	// Dependencies returns only 12 members of a large group, but it includes an unsuccessful member even if that one was enqueued last.
 	after := value[string](t, e.pool, "select json_agg(i)::text from generate_series(1, 60) i")
 	ids = e.enqueueItems(t, "["+strings.Repeat(`{"task_name": "part"},`, 60)+`{"task_name": "report", "after": `+after+"}]")
 	e.discard(t, e.pool, ids[59])

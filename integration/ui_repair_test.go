@@ -23,7 +23,7 @@ func withHeaders(pairs ...string) func(*http.Request) {
 	}
 }
 
-// The callback decides who may read and write, and names the actor in the audit log.
+// The Options.Identify callback decides who may read and write, and supplies the user name for the audit log.
 func TestUI_Identify(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -58,7 +58,8 @@ func TestUI_Identify(t *testing.T) {
 	}
 }
 
-// Pause and Resume follow the database even while the counts cannot be refreshed, and every cached count shows its age.
+// The Pause and Resume buttons reflect the current state of the database, even while the cached task counts cannot be refreshed. Every
+// cached count shows its age.
 func TestUI_StaleCounts(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -79,7 +80,7 @@ func TestUI_StaleCounts(t *testing.T) {
 	}
 }
 
-// An action that changes nothing says so, and an invalid one is rejected before it starts.
+// The web UI reports when an action had no effect, and rejects an invalid action before running it.
 func TestUI_NoEffect(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -122,7 +123,7 @@ func TestUI_NoEffect(t *testing.T) {
 	}
 }
 
-// cliUIBehindProxy checks that pgqueue ui trusts a proxy's headers only on request.
+// cliUIBehindProxy checks that "pgqueue ui" trusts a proxy's user and group headers only if its flags name those headers.
 func cliUIBehindProxy(t *testing.T, s cliEnv) {
 	const user, groups = "X-Forwarded-User", "X-Forwarded-Groups"
 	serve := func(flags ...string) (uiEnv, func()) {
@@ -159,7 +160,8 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 	s.fails(t, 2, "", "must be a header and one value", "ui", "--allow-write", "--user-header", user, "--write-header", "")
 }
 
-// A finding offers only the actions that apply to its task now, even if the finding itself is outdated.
+// The overview shows cached findings, which are problems reported by Client.Diagnose. Even if a finding is outdated, the page offers only
+// the actions that apply to the task's current status.
 func TestUI_StaleFindings(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -176,7 +178,7 @@ func TestUI_StaleFindings(t *testing.T) {
 	}
 }
 
-// Closing or reopening a resource key says so if it changes nothing.
+// The web UI reports when closing or reopening a resource key had no effect.
 func TestUI_CloseKeyWithoutEffect(t *testing.T) {
 	t.Parallel()
 	site := newEnv(t).ui(t, pgqueueui.Options{AllowWrite: true})

@@ -30,7 +30,7 @@ func asMultipart(t *testing.T, fields map[string]string) func(*http.Request) {
 	}
 }
 
-// Scripts that were written for the routes of schema 13 may post multipart forms.
+// The POST routes that were released with schema version 13 must keep accepting multipart forms, because users' scripts may send them.
 func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -54,7 +54,7 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 	}
 }
 
-// POST /operate keeps the status codes of schema 13.
+// For compatibility, POST /operate returns the same HTTP status codes as in the release with schema version 13.
 func TestUI_ReleasedOperateStatuses(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -60,7 +60,8 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 	}
 }
 
-// Without a token, the web UI accepts only local host names. Any other name could belong to a site that points it here (DNS rebinding).
+// Without a token, the web UI accepts only loopback names in the Host header. Any other name could belong to an attacker who has made it
+// resolve to this server (DNS rebinding).
 func TestUI_Host(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -170,7 +171,8 @@ func TestUI_Sessions(t *testing.T) {
 	wantStatus("after the sign-out", site, first, http.StatusUnauthorized)
 	wantStatus("another session", site, second, http.StatusOK)
 
-	// A browser omits a strict cookie when it follows a link from another site. It sends the cookie on a reload, so the page reloads once.
+	// A browser omits a SameSite=Strict cookie when it follows a link from another site, but sends it on a reload. So the 401 response to a
+	// cross-site request has a Refresh header, which reloads the page once.
 	for from, want := range map[string]string{"cross-site": "0", "same-origin": ""} {
 		got := site.send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
 		if refresh := got.Header.Get("Refresh"); got.StatusCode != http.StatusUnauthorized || refresh != want {

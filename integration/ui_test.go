@@ -211,7 +211,8 @@ func TestUI_Search(t *testing.T) {
 	site.get(t, "/tasks?created=yesterday", http.StatusBadRequest, "Invalid value")
 }
 
-// Counting reads every task, so no page waits for it. A lock that only the counts need simulates a slow count.
+// Pages do not wait for the task counts, which are slow because they read every task. The test simulates a slow count by locking a table
+// that only the counting needs.
 func TestUI_CountsBeside(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -220,7 +221,7 @@ func TestUI_CountsBeside(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	slow := e.session(t, readCommitted)
 	exec(t, slow, "begin")
-	exec(t, slow, "lock table pgqueue.schedule") // of these pages, only the counts read it, for their findings
+	exec(t, slow, "lock table pgqueue.schedule") // blocks Client.Diagnose, which runs as part of the counting
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
 		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}
@@ -285,7 +286,7 @@ func TestUI_Rates(t *testing.T) {
 	e := newEnv(t)
 	minute := func() time.Time { return value[time.Time](t, e.pool, "select date_trunc('minute', now())") }
 	body := ""
-	for begun := minute(); body == "" || !minute().Equal(begun); { // all in one minute
+	for begun := minute(); body == "" || !minute().Equal(begun); { // start over if the clock's minute changed, because the expected rates would be wrong
 		e, begun = e.newNamespace(), minute()
 		exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, started_at, finished_at, payload)
 			select $1::text, pgqueue._new_id(at), 'send', 'mail', 'SUCCESSFUL', false, 0, 1, at, at, at + interval '2 seconds', at + interval '5 seconds', '1'
@@ -295,7 +296,7 @@ func TestUI_Rates(t *testing.T) {
 		body = site.get(t, "/?queue=mail", http.StatusOK)
 	}
 	for words, times := range map[string]int{
-		"<dd>120<small>/min":                2, // created and finished
+		"<dd>120<small>/min":                2, // the rates of created and of finished tasks
 		`<data value="120">120</data>`:      10,
 		`">1.9s</data>`:                     15,
 		`">2.8s</data>`:                     15,
@@ -359,7 +360,7 @@ func TestUI_Errors(t *testing.T) {
 		t.Errorf("%d tasks are in a wrong state", n)
 	}
 
-	// The same for any search.
+	// A bulk action on search results affects only the matching tasks.
 	body = site.get(t, "/tasks?payload=%22order%22%3A+7", http.StatusOK, "All matching tasks:")
 	discard := regexp.MustCompile(`href="(sweeps\?do=discard[^"]*)"`).FindStringSubmatch(body)
 	if n := strings.Count(body, `class="what"`); n != 1 || len(discard) == 0 {
@@ -378,7 +379,7 @@ func TestUI_Errors(t *testing.T) {
 	}
 }
 
-// The overview shows the doctor's findings, and can pause a queue.
+// The overview shows the problems that Client.Diagnose reports, and has a button to pause a queue.
 func TestUI_Queues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

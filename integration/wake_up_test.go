@@ -29,8 +29,8 @@ func (e *env) notifications(t *testing.T, listener *pgx.Conn) (payloads []string
 	}
 }
 
-// Enqueues notify while a worker waits, but not while one is polling. When the polling worker has no free slots, notifications resume so
-// that others get the remaining tasks.
+// An enqueue sends a notification while a worker is waiting for one, but not while a worker is actively polling the queue. When the polling
+// worker has no free slots, notifications resume, so that other workers claim the remaining tasks.
 func TestNotificationsFollowWorkers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -90,8 +90,9 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 	expect("it is gone, others may wait", 1)
 }
 
-// I9: while a worker waits for a notification, a transaction that enqueues cannot be prepared, unless notifications are off. The worker
-// then finds the task by polling. Neither a listening session nor grants for single namespaces change this.
+// I9: while a worker waits for a notification, an enqueue sends NOTIFY, which makes PREPARE TRANSACTION fail. With pgqueue.notify off, the
+// transaction can be prepared, and the worker finds the task by polling. This holds even if the session has run LISTEN, and even if a role
+// has been granted access to a single namespace.
 func TestI9_PreparedEnqueue(t *testing.T) {
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()

@@ -18,13 +18,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// L12: while handlers hold every connection of the client's pool, the worker still claims, writes outcomes, renews its lease and reaps.
+// L12: while handlers hold every connection of the client's pool, the worker still claims tasks, writes outcomes, renews its lease and
+// reclaims tasks from expired leases.
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	log := &syncBuffer{}
-	// Bypass the pooler: one with few connections would still starve the worker.
+	// Bypass the connection pooler. The handlers could occupy all of its few server sessions, which would block the worker's own
+	// connections too.
 	pool := h.db.DirectPool(t, pgtest.MaxConns(2))
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil)),
@@ -94,7 +96,8 @@ func (s *claimSessions) TraceQueryStart(ctx context.Context, conn *pgx.Conn, que
 
 func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// A session's first claim is slow, so other calls must not take the session whose plans are cached.
+// A worker uses the sessions that run its claims for nothing else. A session's first claim is slow because it must compile and plan, so the
+// session with the cached plans has to stay available for claims.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

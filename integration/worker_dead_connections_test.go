@@ -19,13 +19,14 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// lossyNetwork are connections that can die silently, as behind a firewall that has dropped their state: data is lost without an error.
+// lossyNetwork dials and tracks connections that can die silently, as they do when a firewall drops their state. A dead connection loses
+// data without returning an error.
 type lossyNetwork struct {
 	mu      sync.Mutex
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	all     []*lossyConn
 	fatal   string // the first connection that sends this text dies
-	heard   bool   // the server still receives it, and only the response is lost
+	heard   bool   // if true, the server still receives the fatal text, and only the response is lost
 	cut     bool   // new connections fail
 	refused int    // connections refused while cut
 }
@@ -79,7 +80,7 @@ func (w *lossyNetwork) connect(ctx context.Context, network, address string) (ne
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.cut { // cut while dialing
+	if w.cut { // cut was set during the dial
 		w.refused++
 		return nil, errors.Join(errCut, conn.Close())
 	}
@@ -108,7 +109,7 @@ func (w *lossyNetwork) each(do func(w *lossyConn)) {
 	}
 }
 
-// withLossyNetwork is a client of the same database whose connections are wires.
+// withLossyNetwork returns a clientEnv for the same database whose client dials its connections through w.
 func (h *clientEnv) withLossyNetwork(t *testing.T, w *lossyNetwork) *clientEnv {
 	t.Helper()
 	pool := h.db.Pool(t, pgtest.MaxConns(10), pgtest.Configure(func(c *pgxpool.Config) {
@@ -141,8 +142,8 @@ func TestWorkerDeadConnections(t *testing.T) {
 		w.dead = true
 	})
 	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)
-	// The server would eventually notice too. Until then, a transaction on a dead connection may lock the lease, which the worker must
-	// close when it stops.
+	// Close the dead connections, which the server would otherwise detect only much later. A transaction on one of them may still lock the
+	// lease's row, and would block the worker from closing the lease when it stops.
 	w.each(func(w *lossyConn) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -171,7 +172,7 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	}
 }
 
-// A reaper that hits a dead connection soon retries, and reclaims other workers' tasks.
+// If reap_lost is sent on a dead connection, the worker soon retries it and reclaims the tasks of another worker's expired lease.
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

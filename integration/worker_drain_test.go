@@ -19,7 +19,8 @@ func drainWith(t *testing.T, w *pgqueue.Worker) {
 	}
 }
 
-// noopWorker completes jobs. It reclaims only when it drains.
+// noopWorker returns a worker whose plainJob handler does nothing and succeeds. Its ReapInterval is so long that it reclaims tasks only as
+// part of RunUntilEmpty.
 func (h *clientEnv) noopWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
 	w := h.newWorker(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
@@ -63,13 +64,15 @@ func TestL30_DrainArchivesAndPrunes(t *testing.T) {
 	h.enqueue(t, 1)
 	drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
 	h.wantCount(t, "pgqueue.task_history", 1)
-	h.exec(t, "select pgqueue.prune_step()") // so the next periodic step is not due
+	h.exec(t, "select pgqueue.prune_step()") // postpones periodic pruning, so the test shows that RunUntilEmpty prunes by itself
 	h.enqueue(t, 2)
 	drainWith(t, h.noopWorker())
 	h.wantCount(t, "pgqueue.task", 0)
 }
 
-// While an old snapshot is open, claims skip the front of the queue, where released tasks reappear.
+// While an old snapshot is open, claims use a saved position to skip the dead index entries at the front of the queue (see "Positions" in
+// functions/README.md). The last three tasks here each wait for the previous one, and become claimable in that skipped range. RunUntilEmpty
+// must still run them.
 func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -20,8 +20,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// freezer stops all traffic of a pool in the first request that contains trigger, as if its process had been stopped. The server gets that
-// request without its last omit messages, and no connection is closed.
+// freezer stops all traffic on a pool's connections without closing them, as if the client process had been suspended. The freeze begins
+// during the first write that contains trigger. The server receives only part of that write: omit is the number of protocol messages
+// withheld from its end.
 type freezer struct {
 	trigger string
 	omit    int
@@ -72,7 +73,8 @@ func (c frozenConn) Write(p []byte) (sent int, err error) {
 	return sent + rest, errors.Join(err, restErr)
 }
 
-// runUntilFrozen runs a worker with a short lease until it has frozen. It thaws at the end of the test.
+// runUntilFrozen starts a worker with a short lease, and returns once f has frozen its connections. The connections resume when the test
+// ends.
 func (h *clientEnv) runUntilFrozen(t *testing.T, f *freezer, handler func(context.Context, *pgxpool.Pool, *pgqueue.Task[job]) error, options ...pgtest.ConnOption) {
 	t.Helper()
 	f.frozen, f.thawed = make(chan struct{}), make(chan struct{})
@@ -106,7 +108,8 @@ func (h *clientEnv) runUntilFrozen(t *testing.T, f *freezer, handler func(contex
 	receive(t, f.frozen, "the freeze")
 }
 
-// The frozen worker's sessions are never ended here, so whatever they held would stay held.
+// A worker that freezes in the middle of a database call holds no locks, so another worker can finish all tasks. Nothing terminates the
+// frozen sessions here, so a lock that they held would make the test time out.
 func TestL29_FrozenCallHoldsNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -139,7 +142,7 @@ func TestL29_FrozenCallHoldsNothing(t *testing.T) {
 	}
 }
 
-// directClient bypasses the pooler, whose few sessions a frozen client can occupy.
+// directClient returns a client that bypasses the connection pooler, because a frozen client can occupy all of the pooler's few sessions.
 func (h *clientEnv) directClient(t *testing.T, options ...pgtest.ConnOption) *pgqueue.Client {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), h.db.DirectPool(t, options...), pgqueue.Config{Logger: testLog(t)})
@@ -203,7 +206,8 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	owner := quoted((&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "owner"))
-	// Only a superuser may terminate a superuser's sessions.
+	// Give reap_lost an owner that is not a superuser. It then cannot terminate the frozen worker's superuser session, so the healthy
+	// worker has to do that with its own role.
 	h.exec(t, "create table public.counter as select 0 as n; grant pg_read_all_data, pg_write_all_data to "+owner+
 		"; grant execute on all functions in schema pgqueue to "+owner+"; alter function pgqueue.reap_lost owner to "+owner)
 	h.exec(t, "select pgqueue.grant_admin($1::text)", owner[1:len(owner)-1])
@@ -221,7 +225,8 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	}
 }
 
-// The worker keeps its lease, and only the connection of a StepTx goes silent before the COMMIT.
+// The connection of a StepTx dies silently at COMMIT, while the worker keeps its lease. The open transaction must still end, so that a
+// later attempt can succeed.
 func TestL29_CutOffStepTxEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -229,7 +234,7 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 	lines := &lossyNetwork{}
 	w := h.withLossyNetwork(t, lines).newWorker(withShortLease)
 	lines.mu.Lock()
-	lines.fatal = "commit\x00" // only now, because NewClient commits too at stricter isolation levels
+	lines.fatal = "commit\x00" // set after NewClient, which also sends COMMIT if the default isolation level is stricter
 	lines.mu.Unlock()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(context.Context, pgx.Tx) (int, error) { return 1, nil })
@@ -258,8 +263,8 @@ func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 	h.wantStatus(t, id, pgqueue.Successful)
 }
 
-// L29: a transaction can end between the reads of pg_locks and pg_stat_activity. Its session is then idle and must not be terminated.
-// A session-level lock keeps it in that state.
+// L29: list_abandoned_sessions must not list an idle session. A transaction can end after the function has seen its advisory lock in
+// pg_locks, but before it reads pg_stat_activity. The test simulates this with an idle session that holds a session-level advisory lock.
 func TestL29_IdleSessionIsNotAbandoned(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// G5, G9: Go enqueues a batch with its completion task, and one member already exists. The completion handler reads the members' results.
+// G5, G9: the Go client enqueues a group's members, one of which already exists, together with the task that waits for them. That task's
+// handler reads the members' results.
 func TestG9_FromGo(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

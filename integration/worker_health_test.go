@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The server replies throughout, so none of these is an outage.
+// A worker that cannot claim tasks reports itself unhealthy. The server keeps responding during each of these faults, so the worker must
+// not treat them as a database outage.
 func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it changes functions and limits on one node")
@@ -31,7 +32,8 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 		},
 		"connection limit": func(t *testing.T, h *clientEnv, role string, log *syncBuffer) func() {
 			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
-			// The pool for claims can have a spare connection, which shows only once a claim has used it.
+			// Terminate the claim sessions repeatedly. The worker's pool for claims can have a spare connection, which matches this query
+			// only after it has run a claim.
 			admin := h.conn(t)
 			eventually(t, func() bool {
 				exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
@@ -95,7 +97,7 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	stop()
 	pool := h.db.Pool(t)
-	for range 2 { // all of the pooler's sessions, because each transaction keeps one
+	for range 2 { // the pooler has two server sessions, and each open transaction occupies one
 		tx, err := pool.Begin(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -107,7 +109,8 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 	}
 }
 
-// A worker that loses a claim's reply keeps its old lease for the task that is running.
+// A worker that loses the response to a claim opens a new lease, and keeps the old one for the task that is still running. Client.Workers
+// must list that worker only once.
 func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

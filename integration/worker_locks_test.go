@@ -91,7 +91,8 @@ func TestL28_LockedRowDelaysOnlyItsOutcome(t *testing.T) {
 	}
 }
 
-// A handler returns with its guarded transaction open.
+// The handler calls Guard and returns with that transaction still open, so the task's row stays locked. The worker must write the outcome
+// once the lock is released, without running the task again.
 func TestL28_OutcomeOutwaitsItsLock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -173,7 +174,7 @@ func TestL28_OutcomesThatDoNotWait(t *testing.T) {
 		t.Errorf("locked: %v, %v", locked, err)
 	}
 	due := e.task(t, ids[1]).RunAfter
-	// On another session, so this also shows that list_locked keeps no lock.
+	// Call hand_back on another session, which also shows that list_locked has left no lock behind in tx.
 	lost, err := gen.HandBack(ctx, e.session(t, readCommitted), gen.HandBackParams{TaskIDs: ids, LeaseNumbers: []int{7, 1}, Wait: no, Namespace: &e.ns})
 	if task := e.task(t, ids[1]); err != nil || len(lost) != 1 || lost[0] != ids[0] || task.Status != gen.TaskStatusReady || task.Attempt != 0 || !task.RunAfter.Equal(due) {
 		t.Errorf("lost %v, %v; task %s", lost, err, show(task))

@@ -44,7 +44,8 @@ func TestL16_OutageInLog(t *testing.T) {
 	cut(true)
 	wires.each(func(w *lossyConn) { w.Close() })
 	close(finish) // so that an outcome waits to be written
-	// The line appears immediately, or after ten seconds if a slow server was mistaken for an outage in the last minute.
+	// The worker normally logs the outage immediately. If it has already logged one in the last minute, which a slow server can cause, this
+	// line can be delayed by ten seconds.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
 	eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)

@@ -47,7 +47,7 @@ func TestManyNamespaces(t *testing.T) {
 			t.Fatalf("the task of %s ran in %s", want, got)
 		}
 	}
-	// The extra connections from the concurrent start are closed after a few seconds.
+	// Starting all workers concurrently opens extra connections, which are closed after a few seconds.
 	var sessions int
 	h.awaitRow(t, fmt.Sprintf("select count(*) from pg_stat_activity where datname = current_database() and backend_type = 'client backend' having count(*) < %d",
 		namespaces), &sessions)

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 )
 
-// faulty calls fault from one of its methods.
+// faulty is an error and a json.Marshaler. It calls fault from the method whose name is in its method field.
 type faulty struct {
 	method string
 	fault  func()

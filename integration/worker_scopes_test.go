@@ -40,7 +40,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	receipts = append(receipts, receipt)
 	var together sync.WaitGroup
 	var mu sync.Mutex
-	for range 50 { // enough that most are batched
+	for range 50 { // enough concurrent calls that the client combines most of them into batches
 		together.Go(func() {
 			receipt, err := keyedJob.Enqueue(t.Context(), h.Client, job{37}, with)
 			if err != nil {
@@ -114,7 +114,8 @@ func TestS11_S16_ScopesFromGo(t *testing.T) {
 	}
 }
 
-// S5: workers find waiting tasks that were never woken, because the holder was deleted manually or the key was reopened.
+// S5: workers find and run blocked tasks that missed their wake-up. Here, the task that held one resource key is deleted manually, and
+// another resource key is closed and then reopened.
 func TestS5_WorkersWake(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -168,7 +169,8 @@ func TestS5_DrainLeavesNothing(t *testing.T) {
 	}
 }
 
-// S15: a handler that is told "try again later" closes a key for all tasks, and decides whether its own attempt counts.
+// S15: a handler that hits an external rate limit can close a resource key, so that no task with that key starts for a while. With
+// RetryAfter the handler's own attempt counts, and with Snooze it does not.
 func TestS15_HandlerClosesKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -221,7 +223,7 @@ func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	t.Helper()
 	tx, err := h.conn(t).Begin(t.Context())
 	if err == nil {
-		// The lock blocks claims, which would prevent the lease from being reaped.
+		// Lock the leases to block claims, because a claim in progress would prevent its lease from being reaped.
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
 	}
 	if err == nil {
@@ -236,8 +238,9 @@ func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	return tx, reaped
 }
 
-// S13: after Guard, a task cannot be reclaimed until the transaction ends, and a reclaimed task can no longer write. A LOST task cannot
-// complete in that transaction either, because other tasks may hold its slots. Each start has a higher fence.
+// S13: after Guard succeeds, the task cannot be reclaimed until the transaction ends. If the task was already reclaimed, Guard fails, so
+// the handler's writes roll back. CompleteTx also fails for a LOST task with resource keys, because other tasks may have taken its slots.
+// Each start of a task with the same resource key gets a higher Task.Fence.
 func TestS13_Guard(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it locks a row without naming its namespace")

@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A heartbeat that is overdue keeps its connection while the next one is tried, and its late result counts.
+// When a heartbeat is slow, the worker leaves it running and sends the next one on another connection. If the slow heartbeat succeeds
+// later, the worker accepts it as a renewal.
 func TestSlowHeartbeatStillCounts(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
@@ -36,7 +37,8 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 	eventually(t, func() bool { return w.Health().LastHeartbeat.After(opened) }, func() string { return "the late heartbeat was dropped" })
 }
 
-// A shutdown whose tasks ended in time gives the rest of its time limit to closing the lease.
+// If a shutdown does not have to wait for handlers, it can spend the unused time on closing the lease. Here, closing takes 4.1 seconds,
+// which exceeds the worker's closeTimeout of 4 seconds.
 func TestSlowCloseSucceeds(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")

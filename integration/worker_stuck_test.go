@@ -102,7 +102,7 @@ func TestL24_ForceRespectsGuard(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h, log, guarded, release := newClientEnv(t), &syncBuffer{}, make(chan struct{}), make(chan struct{})
-	// Holds the watchdog until the guard is in place.
+	// Block in the Stuck callback until the test has called pgqueue.guard, so that the worker cannot end the stuck attempt before then.
 	h.use(t, pgqueue.Middleware{Stuck: func(context.Context, pgqueue.TaskID, string, string, error) { ignoreContext(t, guarded) }})
 	w := h.newWorker(logTo(t, log), withForceAfter)
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
@@ -163,7 +163,7 @@ func TestL25_Health(t *testing.T) {
 	if err := w.RunUntilEmpty(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	h.enqueue(t, 1, pgqueue.WithDelay(time.Second)) // Run waits for it, although RunUntilEmpty came first
+	h.enqueue(t, 1, pgqueue.WithDelay(time.Second)) // Run must wait for this task: the earlier RunUntilEmpty must not make it exit early
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)

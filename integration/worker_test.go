@@ -79,7 +79,7 @@ func TestWorkerSpendsAttempts(t *testing.T) {
 	}
 }
 
-// L9: snooze and discard from inside a handler.
+// L9: a handler can snooze or discard its own task by returning Snooze or Discard.
 func TestWorkerSnoozesAndDiscards(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -135,7 +135,7 @@ func TestWorkerTimeout(t *testing.T) {
 	}
 }
 
-// L8: a cancel reaches the handler's context at the next renewal, and the attempt ends as DISCARDED.
+// L8: after Client.Cancel, the worker cancels the handler's context at its next lease renewal, and the task becomes DISCARDED.
 func TestWorkerCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -280,7 +280,7 @@ func TestWorkerListensAgain(t *testing.T) {
 	}
 }
 
-// awaitWaiting blocks until the worker has registered as waiting and is listening.
+// awaitWaiting blocks until the worker has run LISTEN and has set queue.waiting_until, which makes enqueues send notifications.
 func (h *clientEnv) awaitWaiting(t *testing.T) {
 	t.Helper()
 	conn := h.conn(t)

@@ -22,7 +22,7 @@ import (
 
 const (
 	allTenants    = 10
-	routedTenants = 7 // the others use the coordinator
+	routedTenants = 7 // tenants that use a pgqueue.Router; the others send their calls to the Citus coordinator
 	patience      = 2 * time.Minute
 )
 
@@ -103,7 +103,8 @@ func eventually(t *testing.T, what string, done func() bool) {
 	}
 }
 
-// progress waits until each of the tenants has run more tasks than it had pending.
+// progress waits until each of the tenants has run 30 more tasks. A tenant has only 5 active keys, and so at most 5 pending tasks. Reaching
+// 30 therefore shows that both its producers and its worker are working.
 func (*traffic) progress(t *testing.T, tenants []*tenant) {
 	t.Helper()
 	for _, n := range tenants {
