@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// must returns a function that unwraps a script's text, or fails the test.
+// must returns a function that takes the results of a call such as Script(). That function returns the text, or fails the test if err is
+// not nil.
 func must(t testing.TB) func(text string, err error) string {
 	t.Helper()
 	return func(text string, err error) string {
@@ -22,7 +23,7 @@ func must(t testing.TB) func(text string, err error) string {
 	}
 }
 
-// differ reports the lines that only one of two dumps has.
+// differ fails the test if two database dumps differ, and reports the lines that occur in only one of them.
 func differ(t testing.TB, what, got, want string) {
 	t.Helper()
 	if got == want {
@@ -115,7 +116,7 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 	}
 }
 
-// A script that cannot run reports the problem and the fix, once.
+// If a script's preconditions are not met, it raises a single error that states the problem and how to fix it.
 func TestScriptsRefuse(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if _, err := devserver.FindPrograms(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, err) // once, not in each test
+		fmt.Fprintln(os.Stderr, err) // Report missing PostgreSQL programs once, not in each test.
 		os.Exit(1)
 	}
 	code := m.Run()
@@ -33,7 +33,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// local is a server that runs from the local binaries. It serves tests that need a matching pg_dump, or a writable extension directory.
+// local is a PostgreSQL server that the tests share. It runs from the binaries installed on this machine, because the tests need a pg_dump
+// of the same version as the server, or a writable extension directory.
 var local localServer
 
 type localServer struct {
@@ -41,7 +42,7 @@ type localServer struct {
 	err       error
 	dir       string
 	programs  devserver.Programs
-	extension string // the extension directory
+	extension string // the directory from which the server loads extensions
 	server    *devserver.Server
 	databases atomic.Int64
 }
@@ -71,7 +72,7 @@ func (l *localServer) start(ctx context.Context) error {
 	if l.dir, err = os.MkdirTemp("", "pgqueue-sql-"); err != nil {
 		return err
 	}
-	if err := os.Chmod(l.dir, 0o755); err != nil { // for the account that runs the server
+	if err := os.Chmod(l.dir, 0o755); err != nil { // The server may run as another OS user, who needs access.
 		return err
 	}
 	if err := l.relocate(ctx, installed); err != nil {
@@ -79,15 +80,15 @@ func (l *localServer) start(ctx context.Context) error {
 	}
 	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Dir: memdir.Path(), Settings: map[string]string{
 		"max_prepared_transactions": "5",
-		// For logical replication between its databases.
+		// The remaining settings let tests use logical replication between databases of this server.
 		"wal_level": "logical", "max_wal_senders": "40", "max_replication_slots": "40", "max_worker_processes": "40",
 		"max_logical_replication_workers": "32", "wal_retrieve_retry_interval": "50ms", "wal_writer_delay": "10ms",
 	}})
 	return err
 }
 
-// relocate mirrors the installation with symlinks. It copies the server binary, which finds all other files relative to its own path, and
-// creates a real extension directory.
+// relocate mirrors the PostgreSQL installation under l.dir, so that tests get an extension directory that they can write to. Most files are
+// symlinks. The server binary is a real copy, because it resolves symlinks to itself and then finds all other files relative to that path.
 func (l *localServer) relocate(ctx context.Context, installed devserver.Programs) error {
 	place := map[string]string{}
 	for _, name := range []string{"bindir", "sharedir", "pkglibdir"} {
@@ -113,7 +114,8 @@ func (l *localServer) relocate(ctx context.Context, installed devserver.Programs
 	)
 }
 
-// linkAll creates a directory with a symlink to each entry of another, with one exception.
+// linkAll creates the directory to, and fills it with a symlink to each entry of the directory from. It skips the entry whose name is
+// except.
 func linkAll(from, to, except string) error {
 	entries, err := os.ReadDir(from)
 	if err := errors.Join(err, os.MkdirAll(to, 0o755)); err != nil {
@@ -150,7 +152,8 @@ type site struct {
 	name, role string
 }
 
-// newDatabase creates an empty database that an ordinary role owns, and connects as that role.
+// newDatabase creates an empty database that is owned by "owner", a role without superuser privileges. The returned site connects as that
+// role.
 func newDatabase(t testing.TB) site {
 	t.Helper()
 	l := local.use(t)
@@ -189,7 +192,7 @@ func (s site) connect(t testing.TB) *pgx.Conn {
 	return conn
 }
 
-// run runs a client program on the database.
+// run runs a PostgreSQL client program, such as psql or pg_dump, against the database.
 func (s site) run(t testing.TB, stdin, program string, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), s.programs.Path(program), append(args, "-d", s.url(t))...)

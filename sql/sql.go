@@ -82,17 +82,18 @@ func Version() (int, error) {
 	return len(loaded), err
 }
 
-// Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A
-// newer schema is left unchanged, and ErrSchemaTooNew is returned if it is incompatible. It requires PostgreSQL
-// 14 or newer and UTF8 encoding. The settings of conn are left unchanged. Behind a connection pooler, it opens a
-// second connection with the configuration of conn while it changes the schema.
+// Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A newer schema is left unchanged,
+// and ErrSchemaTooNew is returned if that schema is incompatible.
 //
-// The queue can stay in use. If a long transaction blocks it, Migrate backs off so that enqueues and workers are
-// not held up, logs the blocking session with slog and retries until ctx is done.
+// Migrate requires PostgreSQL 14 or newer and UTF8 encoding. The settings of conn are left unchanged. If conn goes through a connection
+// pooler, Migrate opens a second connection with the same configuration while it changes the schema.
+//
+// The queue can stay in use. If a long transaction blocks the migration, Migrate backs off so that enqueues and workers are not held up. It
+// logs the blocking session with slog and retries until ctx is done.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
-// MigrateNotify is like Migrate, but sends its messages to a callback. They report blocking sessions, settings that the upgrade
-// has changed, your own database objects that it affects, and problems with logical replication.
+// MigrateNotify is like Migrate, but passes its messages to notify. The messages report blocking sessions, settings that the upgrade has
+// changed, your own database objects that the upgrade affects, and problems with logical replication.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	loaded, err := load()
 	if err != nil {

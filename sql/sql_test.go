@@ -83,7 +83,8 @@ func TestOnlyTheNewestMigrationInstallsFunctions(t *testing.T) {
 	}
 }
 
-// One function per file, under its name, and installed once.
+// Each SQL file other than install.sql creates exactly one function and is named after it. install.sql includes each such file exactly
+// once.
 func TestFunctionFiles(t *testing.T) {
 	install, err := fs.ReadFile(functions.Files, "install.sql")
 	if err != nil {

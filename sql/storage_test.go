@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Truncation takes an ACCESS EXCLUSIVE lock, which would cancel queries on standbys.
+// VACUUM must not truncate the queue's tables. Truncation takes an ACCESS EXCLUSIVE lock, which would cancel queries on standbys.
 func TestVacuumDoesNotTruncate(t *testing.T) {
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
@@ -22,7 +22,7 @@ func TestVacuumDoesNotTruncate(t *testing.T) {
 		where relnamespace = 'pgqueue'::regnamespace and relkind = 'r' and relname not like 'schema\_%'
 			and ('vacuum_truncate=off' = any (reloptions)) is not true`, "none")
 
-	// The command in docs/managed.md still returns the space.
+	// An explicit "vacuum (truncate)", as described in docs/managed.md, still shrinks the table.
 	execute(t, conn, "vacuum (truncate) pgqueue.task_live")
 	wantAnswer(t, conn, size, "0")
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/tern/v2/migrate"
 )
 
-// TernFiles returns, by name, a tern.conf and the migrations for the tern CLI. They install into an empty pgqueue
-// schema or upgrade a released one, in one transaction.
+// TernFiles returns the files that the tern CLI needs, keyed by file name: tern.conf and the migrations. The migrations install pgqueue
+// into an empty pgqueue schema, or upgrade the schema of an earlier release. They run in one transaction.
 func TernFiles() (map[string]string, error) {
 	loaded, err := load()
 	if err != nil {
@@ -34,7 +34,7 @@ func ternFiles(loaded []migration) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		files[m.name] = strings.ReplaceAll(text, "{{", `{{"{{"}}`) // tern reads a migration as a template
+		files[m.name] = strings.ReplaceAll(text, "{{", `{{"{{"}}`) // Escape "{{", because tern evaluates each migration as a Go template.
 	}
 	return files, nil
 }
@@ -115,7 +115,7 @@ func explain(err error) error {
 	if line, lineErr := migrate.ExtractErrorLine(failed.Sql, int(failed.Position)); failed.Position > 0 && lineErr == nil {
 		number = line.LineNum
 	} else if match := blockLine.FindStringSubmatch(failed.Where); match != nil {
-		number, _ = strconv.Atoi(match[1]) // 0 if it is out of range
+		number, _ = strconv.Atoi(match[1]) // If the number is out of range, the check below rejects it.
 	}
 	lines := strings.Split(failed.Sql, "\n")
 	if number < 1 || number > len(lines) {

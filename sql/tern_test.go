@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// runTern does what "tern migrate" does in the directory of TernFiles. docs/migration-tools.md runs the real command.
+// runTern emulates running "tern migrate" in a directory with the files from TernFiles. The real command is tested by the executable
+// examples in docs/migration-tools.md.
 func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 	files, err := ternFiles(loaded)
 	if err != nil {
@@ -60,7 +61,8 @@ func (s site) mustTern(t testing.TB, loaded []migration) (warnings string) {
 	return warnings
 }
 
-// tern commits after each migration, but only the newest schema works.
+// By default tern commits after each migration, but pgqueue works only with the newest schema. The files for tern must therefore commit all
+// pending migrations or none.
 func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

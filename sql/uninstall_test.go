@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Uninstall removes everything that the installation created or that its functions granted.
+// Uninstall removes every object that the installation created, and every privilege that pgqueue's functions granted.
 func TestUninstall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestUninstall(t *testing.T) {
 	}
 }
 
-// Uninstall does not drop other objects that depend on the queue.
+// Uninstall fails, and drops nothing, if a user's object depends on the pgqueue schema.
 func TestUninstallRefuses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestUninstallRefuses(t *testing.T) {
 		if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "depend on pgqueue: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", create, err, want)
 		}
-		execute(t, conn, "select from pgqueue.task_view") // still exists
+		execute(t, conn, "select from pgqueue.task_view") // The schema must still exist.
 		kind, _, _ := strings.Cut(create, " mine")
 		execute(t, conn, "drop "+kind+" public.mine")
 	}

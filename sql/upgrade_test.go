@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// nextRelease adds a table, a column and a function, and changes a function.
+// nextRelease returns loaded plus two migrations that simulate a future release. They add a table, a type, a column and a function, and
+// change the comment on an existing function.
 func nextRelease(t testing.TB, loaded []migration) []migration {
 	t.Helper()
 	next := slices.Clone(loaded)
@@ -31,7 +32,8 @@ alter table pgqueue.task add column made_up integer;`
 		migration{name: fmt.Sprintf("%03d_next_functions.sql", len(loaded)+2), source: functionsPlaceholder, text: migrationPrelude + functions, functions: functions})
 }
 
-// All three ways to upgrade a database in use give the same result, including rows and role privileges (R1).
+// Upgrading a database that has tasks and granted roles gives the same result, including role privileges (R1), with Migrate, with the
+// upgrade script and with "alter extension".
 func TestEveryWayUpgradesTheSame(t *testing.T) {
 	slow.Long(t)
 	loaded, err := load()
@@ -97,7 +99,8 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 	})
 }
 
-// Migrate follows the same rule, because functions with different owners could not call each other.
+// Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise the functions would have
+// different owners, and could not call each other.
 func TestMigrateByAnother(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()

@@ -17,8 +17,9 @@ const firstMarkedVersion = 14
 type state struct {
 	// version is the schema version of the tables, or 0 if there are none.
 	version int
-	// recorded has the rows of the version table, and compatibilityRows counts the rows of schema_compatibility. Both are set only if the
-	// current role may read those tables, which readable reports.
+	// recorded holds the versions in the rows of the version table, in ascending order. compatibilityRows counts the rows of
+	// schema_compatibility. Each is set only if the current role may read its table. readable reports whether the role may read the version
+	// table.
 	recorded          []int
 	compatibilityRows int
 	readable          bool

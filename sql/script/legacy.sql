@@ -23,7 +23,7 @@ begin
 	alter type pgqueue.worker_session add attribute queues text[], add attribute task_names text[], add attribute details jsonb,
 		add attribute tasks jsonb, add attribute lost_at timestamptz;
 
-	-- These gain columns in the middle, so they are recreated.
+	-- These types and views gain columns in the middle, which ALTER cannot add. Rename them here, so that they can be created anew below.
 	alter type pgqueue.claimed_task rename to _upgrade_old_claimed_task;
 	alter type pgqueue.activity rename to _upgrade_old_activity;
 	alter type pgqueue.task_summary rename to _upgrade_old_task_summary;
@@ -35,14 +35,16 @@ begin
 	alter table pgqueue.lease add queues text[], add task_names text[], add closed_at timestamptz, add lost_at timestamptz, add details jsonb,
 		alter expires_at drop not null;
 
-	-- list_attempts returns this table's rows, so error_type must come before error_trace.
+	-- Add error_type before error_trace, because list_attempts returns this table's rows and callers see the column order. A column can
+	-- only be appended, so rename the old column, append a new error_trace and move the values there.
 	alter table pgqueue.attempt rename error_trace to error_type;
 	alter table pgqueue.attempt add error_trace text;
 	update pgqueue.attempt set error_trace = error_type, error_type = null where error_type is not null;
 
 	alter table pgqueue.task_type add backoff interval, add max_backoff interval, add timeout interval, add lease interval,
 		add window_length interval, add resource_keys text[], add on_duplicate text;
-	-- The update comes last: a subscriber could not apply one that has both the old and the new columns.
+	-- Save the old values and drop their columns before updating the rows. Otherwise logical replication would send rows with both the old
+	-- and the new columns, which a subscriber could not apply in either schema version.
 	select jsonb_agg(t) into v_types from pgqueue.task_type t;
 	alter table pgqueue.task_type drop policy, drop window_ms;
 	update pgqueue.task_type t

@@ -1,5 +1,6 @@
--- Prepares a queue that is in use for an upgrade by psql or "alter extension": calls will wait for the upgrade and then run in
--- the new functions. Run it shortly before the upgrade, outside a transaction. "pgqueue migrate" does this itself.
+-- Prepares a database whose queue is in use for an upgrade by psql or "alter extension". Afterwards, a call to a pgqueue function that
+-- arrives during the upgrade waits for the upgrade to finish, and then runs the new version of the function.
+-- Run this script shortly before the upgrade, outside a transaction. "pgqueue migrate" does not need it.
 begin;
 set local search_path = pg_catalog, pg_temp;
 set local lock_timeout = '{{ lockTimeout }}';

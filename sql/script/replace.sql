@@ -17,7 +17,9 @@ begin
 {{- end }}
 		) f (name, arguments, types, defaults, result, is_set, is_procedure) on f.name = p.proname
 		where p.pronamespace = 'pgqueue'::regnamespace and case
-			-- No release removes a public function, so an unknown one is the user's.
+			-- The new version has no function of this name. Drop it only if it is internal (its name starts with _), except for retired
+			-- functions and those that track the steps in sql/after. Any other name belongs to the user, because no release removes a
+			-- public function.
 			when f.name is null then p.proname ~ '^_' and p.proname !~ '^(_retired_.*{{ range .After }}|{{ .Function }}{{ end }})$'
 			else (f.is_set = p.proretset and f.is_procedure = (p.prokind = 'p') and f.defaults >= p.pronargdefaults
 				and (f.result = '' or to_regtype(nullif(f.result, '')) = p.prorettype)

@@ -3,7 +3,8 @@
 --
 -- Only the newest schema works, so all pending migrations share one transaction, which the last one commits.
 
--- If this is the first of them, check the database and make calls wait for the upgrade.
+-- If this is the first pending migration, check that the database can be migrated. For an upgrade, also change the public functions so that
+-- calls wait until it has finished. Later migrations skip this block, because the shared transaction already has an ID by then.
 do $pgqueue$
 declare
 	v_version integer;

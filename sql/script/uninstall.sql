@@ -1,4 +1,4 @@
--- Removes pgqueue and all its tasks from a database, however it was installed. The script is atomic.
+-- Removes pgqueue and all its tasks from a database, regardless of how pgqueue was installed. The script is atomic.
 do $pgqueue$
 declare
 	v_search_path constant text := pg_catalog.current_setting('search_path');

@@ -37,7 +37,7 @@ func TestJudge(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		listed   []difference
-		accepted []string // the versions of the page that the working tree passes
+		accepted []string // the contents of the page for which the fake check passes
 		want     string
 	}{
 		{"same", nil, []string{"a=2 b=2"}, ""},
@@ -67,7 +67,8 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// The working tree has moved an internal package, dropped a module, added a function and rewritten its own checks.
+// assemble combines the working tree's code with the release's checks. In this test, the working tree has removed an internal package,
+// dropped a module dependency, added a SQL function and rewritten its checks since the release.
 func TestAssemble(t *testing.T) {
 	root, combined := tree(t.TempDir()), tree(t.TempDir())
 	git := func(args ...string) {

@@ -2,8 +2,8 @@
 //
 //	behavior [-only CHECK] [-keep DIR] ROOT
 //
-// It takes the release's model test, examples and executable documentation from the git history of ROOT, and runs them against
-// the working tree's SQL, Go packages and CLI. differences.go lists the exceptions.
+// It takes the release's checks from the git history of ROOT: the model-based test in integration/model, the examples and the executable
+// documentation. It runs them against the working tree's SQL, Go packages and CLI. differences.go lists the accepted differences.
 package main
 
 import (

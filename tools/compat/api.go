@@ -13,7 +13,7 @@ import (
 
 const module = "github.com/pgqueue/pgqueue"
 
-// load type-checks the module, except its test harness and examples.
+// load type-checks the packages of the module in dir, except those under integration/ and examples/.
 func load(dir string) ([]*packages.Package, error) {
 	list, err := run(dir, "", "go", "list", "-buildvcs=false", "-find", "./...")
 	if err != nil {

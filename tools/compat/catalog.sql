@@ -1,4 +1,5 @@
--- One line for each property of schema pgqueue that a caller can depend on. Tables and names with a leading underscore are internal.
+-- Returns one line for each property of schema pgqueue that a caller can depend on. Objects whose names start with an underscore are
+-- internal and are left out. So are all tables, except those whose rows a public function returns.
 with routine as (
 	select * from pg_proc where pronamespace = 'pgqueue'::regnamespace and proname !~ '^_'
 ), argument as (
@@ -19,7 +20,7 @@ select format('%s() has the output arguments %s', r.proname, string_agg(a.name |
 from routine r, unnest(r.proallargtypes, r.proargnames, r.proargmodes) with ordinality a(type, name, mode, n)
 where a.mode in ('o', 'b') group by r.oid, r.proname
 union all
--- An overload makes calls that omit optional arguments ambiguous.
+-- Adding an overload is an incompatible change, because it can make calls that omit optional arguments ambiguous.
 select format('%s() is not overloaded', proname) from routine group by proname having count(*) = 1
 union all
 select format('%s() can be called with %s arguments', proname, n) from routine, generate_series(pronargs - pronargdefaults, pronargs::int) n
@@ -30,7 +31,8 @@ select format('%s() argument %s is %s', proname, position, name) from argument
 union all
 select format('%s has the column %s %s', relname, attname, type) from result_column
 union all
--- Even an appended column breaks callers that scan "select *", and their prepared statements.
+-- Record the exact column list, because even an appended column breaks callers that scan the result of "select *" or have prepared that
+-- query.
 select format('%s has exactly the columns %s', relname, string_agg(attname, ', ' order by attnum)) from result_column group by relname
 union all
 select format('%s has the value %s', t.typname, e.enumlabel)

@@ -22,7 +22,7 @@ type surface struct {
 	facts []string
 }
 
-// breaks lists what a user of the released version loses in the current one.
+// breaks returns one message for each part of the released interface that the current version removes or changes incompatibly.
 func breaks(released, current surface) []string {
 	found := apiBreaks(released.packages, current.packages)
 	for _, fact := range without(released.facts, current.facts) {

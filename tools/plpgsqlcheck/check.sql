@@ -1,4 +1,5 @@
--- One line a finding: function:line: level: SQLSTATE: message (detail; hint; query)
+-- Runs plpgsql_check on pgqueue's PL/pgSQL functions, except trigger functions, and returns one line per finding, in this format:
+-- function:line: level: SQLSTATE: message (detail; hint; query)
 select regexp_replace(
   format('%s:%s: %s: %s: %s', p.proname, coalesce(c.lineno, 0), c.level, c.sqlstate, c.message)
     || coalesce(' (' || nullif(concat_ws('; ', c.detail, c.hint, c.query), '') || ')', ''),
