@@ -1,5 +1,6 @@
--- Returns the IDs of up to p_max audit parts in the range [p_first, p_before), newest first. It filters by the actor if one is given, or
--- else by the action, so that each query can use an index. If both are given, the caller must filter the result by the action.
+-- Returns the IDs of up to p_max rows of audit_part, newest first. The IDs are at least p_first and less than p_before.
+-- It filters by p_actor or by p_action, but never by both, so that each query can use an index. If both are given, it filters by p_actor,
+-- and the caller must filter the result by the action.
 create or replace function pgqueue._find_audit_parts(
 	p_namespace text, p_actor text, p_action text, p_first uuid, p_before uuid, p_max integer)
 returns uuid[]

@@ -1,16 +1,18 @@
--- Enqueues a batch with the same results as one request after another, and returns the receipts in order. p_wait: whether to wait for keys
--- that other transactions have locked. p_continue: return rejections in the receipts, instead of raising the first one.
+-- Enqueues a batch of requests and returns their receipts in order. The results are the same as if the requests were enqueued one by one.
+-- p_wait: whether to wait for keys that other transactions have locked.
+-- p_continue: whether to return the errors of rejected requests in their receipts, instead of raising the first error.
 --
--- 1. _batch_duplicates fills in the receipts of the requests that write nothing.
--- 2. _take_batch_keys locks the keys of the remaining requests, in the lock order. This is the only step that waits for keys.
--- 3. _create_tasks inserts a task for each request that got all its keys. A task with a sequence key is appended to its sequence.
--- 4. The requests that are left change an existing task or depend on an earlier request. _batch_replacements and a second call of
---    _batch_duplicates handle what they can in bulk, and _batch_sequential enqueues the rest one by one.
+-- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no new one.
+-- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys.
+-- 3. _create_tasks inserts a task for each request that acquired all its keys. A task with a sequence key is appended to its sequence.
+-- 4. _batch_replacements, _batch_duplicates and _batch_sequential handle the rest, the first two in bulk and the last one by one.
 --
--- If step 2 times out on a key, the batch starts again, skips the locked keys and rejects their requests. With p_wait and without
--- p_continue, it raises a race error instead. A serialization failure or unique violation causes the restart regardless of p_wait and
--- p_continue. If the second try fails too, each request is passed to _enqueue, which does not wait and rejects only the requests that have
--- a conflict.
+-- Step 4 is for the requests that change an existing task or that depend on the result of an earlier request.
+--
+-- If step 2 times out waiting for a key, and p_wait is true and p_continue is false, the function raises an error (see _race_error). After
+-- any other timeout on a key, a serialization failure or a unique violation, it rolls back steps 1 to 3 and tries again. The second try
+-- skips the keys that other transactions have locked, and the requests that need those keys are rejected. If the second try fails too, each
+-- request is passed to _enqueue, which does not wait and rejects only the requests that have a conflict.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
@@ -18,12 +20,13 @@ volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
-	-- Above READ COMMITTED, a duplicate request may get the task that holds its key only if that task has not changed since the snapshot.
-	-- Only _enqueue checks for such changes, so at these isolation levels the batch leaves duplicates to _enqueue.
+	-- True above READ COMMITTED, where reads can be out of date. A duplicate request may then return the holder of its key only if the
+	-- holder has not changed since the transaction's snapshot. _enqueue checks this and the bulk code does not, so at these isolation
+	-- levels all duplicate requests are passed to _enqueue.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- The lock_timeout, in milliseconds, while p_wait is false and during the fast path (v_all_new). At first it is long enough to wait for
-	-- a transaction that is already committing. While p_wait is false, it grows after each timeout on a lock that is not a key's, such as a
-	-- table lock.
+	-- The lock_timeout, in milliseconds, that applies if p_wait is false or v_all_new is true. The initial value is long enough to wait for
+	-- a transaction that is already committing. If p_wait is false and a wait for something other than a key times out, such as a wait for
+	-- a table lock, the batch tries again with a larger value.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
@@ -60,22 +63,26 @@ begin
 		from (select unnest(p_requests)) u (r)
 		offset 0
 	) i;
-	-- Without p_continue, the error of the first rejected request is raised. Raise an invalid request's error now, unless the batch has
-	-- window keys: an earlier request could then still be rejected for a window conflict.
+	-- v_error_receipts has the errors of the requests that failed validation. Unless p_continue is set, the batch must raise the error of
+	-- its first rejected request. Without window keys, raise the first validation error now. With window keys it is too soon, because an
+	-- earlier request may still be rejected for a conflict on its window key.
 	if v_error_receipts is not null and v_windows is null and not p_continue then
 		perform pgqueue._raise_item(v_error_receipts);
 	elsif v_fixed_snapshot then
-		-- With window keys or LATEST, create no tasks in step 3, and leave every request to _enqueue in step 4. Otherwise the checks that
-		-- _enqueue makes for one request could see the task of a later request, or miss a change since the snapshot.
+		-- If any request has a window key or on_duplicate = 'LATEST', create no tasks in bulk, and pass every request to _enqueue (step 4
+		-- in the header). If tasks were created in bulk first, _enqueue could see the task of a later request while it checks an earlier
+		-- one, or could miss a change made since the snapshot.
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
-	-- v_all_new selects a fast path. Most batches have only new keys, and a plain insert of those keys is cheaper than looking them up
-	-- first. The insert is rolled back if a key exists, or if the insert has to wait: a duplicate request must not wait for a transaction
-	-- that is completing the key's holder. The loop then repeats with the four steps in the function's header.
+	-- v_all_new selects a fast path, which assumes that all active keys are new and inserts them without looking them up first. That is
+	-- cheaper, and the assumption holds for most batches. The insert is rolled back if a key exists. It is also rolled back if it waits
+	-- longer than v_timeout_ms, because a duplicate request must not wait for a transaction that is completing the key's holder. After a
+	-- rollback, the loop repeats with the four steps in the function's header.
 	--
 	-- The fast path is not tried with window keys, sequence keys or invalid requests, above READ COMMITTED, or if the first request's key
-	-- already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the error's code.
+	-- already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the SQLSTATE that the exception handler
+	-- needs.
 	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
@@ -84,8 +91,9 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- Take the keys in the subtransaction of the exception block below, not in a nested one. Once a nested subtransaction has ended,
-		-- sessions that wait for its rows wait for the top-level transaction, and would keep waiting even if the block rolls back.
+		-- This block runs as a subtransaction, and rolling it back must unblock the sessions that wait for its keys. So do not lock the
+		-- keys in a further, nested subtransaction. Once that had ended, PostgreSQL would make the sessions that wait for its rows wait for
+		-- the top-level transaction, even if this block is then rolled back.
 		begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
@@ -113,8 +121,8 @@ begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
-			-- Read the clock only after taking the keys. While the batch waited for a key, another task may have held it, and the new
-			-- task's creation time must be later than that task's.
+			-- Read the clock only after locking the keys. While the batch waited for a key, another transaction may have created a task
+			-- with that key. The batch's task must have a later creation time than that task.
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
@@ -159,8 +167,9 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then
-			-- Look for duplicates again, because the tasks of step 3 now hold their keys. A batch for a group skips this and leaves its
-			-- duplicates to _enqueue, which locks the existing tasks against deletion.
+			-- Look for duplicates again, because a request may duplicate a task that this batch has just created. Skip this if the tasks
+			-- join a group (v_grouped). Such duplicates are passed to _enqueue, which locks the existing tasks so that they cannot be
+			-- deleted.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;

@@ -1,11 +1,12 @@
--- Finds the requests of a batch that need no new task: duplicates of a pending task, except LATEST ones, and requests whose window is open.
--- It writes nothing. The OUT parameter receipts is p_receipts with the receipts of these requests filled in. p_receipts has a null for each
--- request without a receipt, or is null if no request has one. p_lock_keys, p_windows: the hashes of each request's active key and window
--- key.
---
--- A request with a new window key and a held active key also gets the holder's receipt, but must still write its window (_needs_write).
--- That write needs the holder's policy hash, and the holder may be deleted before the batch has locked its keys. So the hash is read now.
--- The OUT parameter policies is p_policies, which has one element per request, with these hashes filled in.
+-- Finds the requests of a batch that need no new task, and fills in their receipts. It writes nothing to the database. A request needs no
+-- new task if its window key is still valid, or if a pending task holds its active key and its on_duplicate is not 'LATEST'.
+-- p_lock_keys, p_windows: the hashes of each request's active key and window key.
+-- p_receipts: the receipts so far, with a null for each request that has none. The array itself may be null.
+-- p_policies: the OUT parameter policies of an earlier call, or null.
+-- OUT receipts: p_receipts with the new receipts filled in.
+-- OUT policies: p_policies with the hash of the holder's policy filled in for each request that has a new window key and whose active key
+-- has a holder. The caller must still store such a window key (see _needs_write), and needs the hash to do so. The hash is read here
+-- because the holder may be deleted before then.
 create or replace function pgqueue._batch_duplicates(
 	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	out receipts pgqueue.receipt[], out policies bytea[])
@@ -53,8 +54,8 @@ begin
 		v_found[v_state.ordinal] := true;
 	end loop;
 	if (v_latest or p_windows is not null) and v_found @> '{true,false}' then
-		-- Drop a request's receipt again if an earlier request with the same active key got none. That earlier request still has to write,
-		-- and may change the key's holder.
+		-- Remove a request's receipt if an earlier request with the same active key has no receipt yet. The earlier request may change
+		-- which task holds the key, which would make the later request's receipt wrong.
 		v_receipts := array(
 			select case when i.lock_key is null or bool_and(i.reads) over (partition by i.lock_key order by i.ordinal) then i.receipt end
 			from (select generate_series(1, cardinality(v_found)), unnest(v_lock_keys), unnest(v_found), unnest(v_receipts))

@@ -1,6 +1,7 @@
--- Applies a batch's LATEST requests to the READY tasks that hold their active keys, and returns p_receipts with the REPLACED receipts
--- filled in. Of the requests for one key that still need a write, it takes only the first, and only if that has no window key. The
--- later ones depend on its result. The batch has locked the keys.
+-- Applies a batch's requests with on_duplicate = 'LATEST' to the READY tasks that hold their active keys (see _replace_tasks). Returns
+-- p_receipts with the REPLACED receipts filled in. The caller must have locked the active keys.
+-- For each key, only the first unfinished request (see _needs_write) is considered, because the later ones depend on its result. That
+-- request is skipped if it has a window key.
 create or replace function pgqueue._batch_replacements(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]

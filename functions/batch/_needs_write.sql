@@ -1,5 +1,6 @@
--- Whether a request in a batch still needs a write to the database. True if it has no receipt yet. Also true if it has a window key
--- (p_window is the hash) but matched an existing task by its active key alone, because a window must then be opened for that task.
+-- Returns whether a request in a batch still needs a write to the database. That is the case if it has no receipt yet. It is also the case
+-- if the request has a window key (p_window is its hash) but matched an existing task by its active key alone. The window key must then be
+-- stored for that task.
 create or replace function pgqueue._needs_write(p_window uuid, p_receipt pgqueue.receipt)
 returns boolean
 language sql

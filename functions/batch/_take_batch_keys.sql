@@ -1,9 +1,12 @@
--- For _batch: takes the window keys, active keys and sequence keys of the requests that still need a write, in the lock order. It inserts
--- the rows of new keys and locks the existing rows. If several requests have the same key, the first gets it.
--- p_create: if false, only lock the keys, and let no request create a task. p_sequenced: some requests have a sequence key.
--- p_skip_busy: skip the keys that cannot be locked within lock_timeout, and return their hashes in the OUT parameter "busy".
--- The OUT parameter "creates" says for each request whether the caller must insert its task now. That requires that the request got all its
--- keys. The array is null if no request needs a write.
+-- Acquires the window keys, active keys and sequence keys of a batch's unfinished requests (see _needs_write), in the order given under
+-- "Lock order" in README.md. It inserts the rows of new keys and locks the rows of existing keys. If several requests have the same window
+-- key or active key, only the first can acquire it.
+-- p_create: if false, the keys are only locked, and no element of "creates" is true.
+-- p_skip_busy: whether to skip the keys that cannot be locked within lock_timeout.
+-- p_sequenced: whether any request has a sequence key.
+-- OUT creates: for each request, whether the caller must insert its task now. It is true only if the request acquired all its keys. The
+-- array is null if there are no unfinished requests.
+-- OUT busy: the hashes of the skipped keys.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
 	p_create boolean, p_skip_busy boolean, p_sequenced boolean, out creates boolean[], out busy uuid[])
@@ -53,9 +56,9 @@ begin
 	) i
 	cross join lateral (
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
-	-- If a request got a key but may not create its task yet, delete the key's row again, because the last step of _batch handles that
-	-- request. The keys stay reserved, because another transaction that inserts one of them waits until this transaction ends. Above READ
-	-- COMMITTED an older row of the same key can be visible too, so match only rows with this batch's task IDs.
+	-- If a request acquired a key but cannot create its task yet, delete the key's row. _batch_sequential will enqueue that request and
+	-- insert the row again. The key stays reserved meanwhile, because another transaction that inserts it must wait until this transaction
+	-- ends. Delete only rows with this batch's task IDs, because above READ COMMITTED an older row for the same key can be visible too.
 	if v_unused_windows is not null then
 		delete from pgqueue.unique_window w
 		where w.namespace = p_namespace and w.ctid = any (array(
@@ -72,8 +75,9 @@ begin
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
 			from unnest(v_unused_keys) k (key)));
 	end if;
-	-- If the batch had to wait for a key, restart the windows that it opened, so that the wait does not shorten them. A wait is assumed if
-	-- taking the keys lasted several times longer than it normally does.
+	-- A window key's period of validity starts when its row is written, so a later wait for another key would use up part of that period.
+	-- After such a wait, call _take_windows again to restart the periods. Assume that there was a wait if locking the keys took longer than
+	-- the threshold below, which is several times the normal duration.
 	if pgqueue._now() - v_lock_start > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
 		perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates);
 	end if;

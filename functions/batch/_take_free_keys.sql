@@ -1,10 +1,11 @@
--- Takes a batch's keys of one kind one at a time, and skips those that it cannot lock within lock_timeout. p_kind: 'window', 'active' or
--- 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
--- OUT taken: the task IDs of the requests that got their key. If several requests want the same key, only the first can get it.
+-- Acquires a batch's keys of one kind, one at a time, and skips those that it cannot lock within lock_timeout.
+-- p_kind: 'window', 'active' or 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
+-- OUT taken: the task IDs of the requests that acquired their key. If several requests need the same key, only the first can acquire it.
 -- OUT busy: the hashes of the skipped keys.
 --
--- Although lock_timeout keeps each wait short, the keys must be taken in the lock order. Otherwise a wait could briefly form a cycle with a
--- transaction that waits for this one. If that transaction ran its deadlock check during the cycle, PostgreSQL would abort it.
+-- Although lock_timeout keeps each wait short, the keys must be locked in sorted order (see "Lock order" in README.md). Otherwise this
+-- transaction and another could briefly wait for each other. If the other transaction ran its deadlock check at that moment, PostgreSQL
+-- would abort it.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	out taken uuid[], out busy uuid[])

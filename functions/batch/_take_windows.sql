@@ -1,6 +1,7 @@
--- Takes the window keys of the requests for which p_wanted is true. It opens the windows that are new or expired, locks the rows of the
--- windows that are already open, and returns the task IDs from p_ids for which it opened a window. If several requests have one key, the
--- lowest ID gets it. A second call for the same IDs restarts their windows at the current time.
+-- Acquires the window keys of the requests for which p_wanted is true, and returns the task IDs (from p_ids) of the requests that acquired
+-- theirs. A key that is new or has expired is assigned to the request's task, and is valid from now for the request's window_length. If a
+-- key is still valid for another task, its row is only locked. If several requests have the same key, only the one with the lowest task ID
+-- can acquire it. A second call with the same task IDs restarts their keys' periods of validity.
 create or replace function pgqueue._take_windows(p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql

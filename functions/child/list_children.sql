@@ -39,8 +39,9 @@ begin
 			and (s.group_id = v_group_id) is not false
 		order by s.number, s.name
 	loop
-		-- The argument as_of names an ended wait for children. That wait stored the ID, status and error of each child that had not
-		-- succeeded by then (o.was). Return those values instead of the child's current ones.
+		-- If as_of is given, it names a step in which await_children waited for these children. When the wait ended, that step saved the
+		-- ID, status and error of each child that had not succeeded. o.was has these saved values, which are returned instead of the
+		-- child's current ones.
 		return query
 		select v_step.name, c.ordinal, coalesce((o.was ->> 'task_id')::uuid, c.task_id), c.name,
 			case when o.was is null then c.status else (o.was ->> 'status')::pgqueue.task_status end,

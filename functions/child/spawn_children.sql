@@ -41,9 +41,10 @@ begin
 		perform pgqueue._raise_lease_lost(spawn_children.task_id, spawn_children.lease_number);
 	end if;
 
-	-- The lock order puts keys before task rows, so the parent's row is locked only after the children are enqueued. Until then, the step's
-	-- uncommitted row blocks a second call for the same step. The step's result will be the children's IDs, which are not known yet. So
-	-- pass a placeholder with as many IDs, which lets _add_step check the result against the size limit.
+	-- Insert the step's row first, so that a concurrent call for the same step blocks on it. The parent task's row cannot be locked for
+	-- this purpose yet, because the children's keys must be locked before any task row (see "Lock order" in README.md).
+	-- The step's result will be the children's IDs, which are not known yet. Pass a placeholder with the same number of IDs, so that
+	-- _add_step can check the result's size against its limit.
 	v_ids := to_jsonb(array_fill(v_group_id, array[v_count]));
 	if not pgqueue._add_step(v_namespace, spawn_children.task_id, spawn_children.lease_number, spawn_children.name, 'CHILDREN', 'DONE',
 		v_now, v_ids, p_group_id => v_group_id)

@@ -14,8 +14,9 @@ begin
 	-- copied a function if it was created before the extension was installed, or if it uses the row type of a table that was not yet
 	-- distributed when the function was created.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
-	-- Choose the table whose shard _pin_shard locks. A shard move locks shards in ID order, so locking the shard with the lowest ID cannot
-	-- deadlock with a move. That shard belongs to the table "task" or, after an upgrade from schema 4, to "task_live".
+	-- Choose the table whose shard _pin_shard will lock. When Citus moves shards, it locks them in order of shard ID. _pin_shard must lock
+	-- the shard with the lowest ID, so that it follows the same order and cannot deadlock with a move. That shard belongs to the table
+	-- "task" or, in a database upgraded from schema version 4, to "task_live".
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in
@@ -39,8 +40,8 @@ begin
 			-- EXECUTE privileges replace the check there, because a new node lets PUBLIC execute every function.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
-			-- Declare these functions immutable. In a statement that writes, Citus allows columns as arguments only for immutable
-			-- functions, which it runs on the node that has the row.
+			-- Declare these functions immutable, although they are not. They are called with columns as arguments in statements that modify
+			-- data, and Citus allows that only for immutable functions. Citus then runs them on the node that stores the row.
 			v_text := replace(replace(v_text, E'\n STABLE', ''), 'LANGUAGE sql', 'LANGUAGE sql IMMUTABLE');
 		elsif v_routine.proname = '_claim_reads' then
 			v_text := replace(v_text, v_routine.prosrc, ' select pgqueue._shard_reads(p_namespace) ');
