@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// queueRows returns the rows of all tables except the version tables, in a stable order.
+// queueRows returns the rows of all pgqueue tables except schema_migration and schema_compatibility, as sorted lines of text.
 func queueRows(t testing.TB, conn *pgx.Conn) string {
 	t.Helper()
 	query := value[string](t, conn, `select string_agg(format('select %L || to_jsonb(t)::text from %s t', id, id), ' union all ')
@@ -21,14 +21,15 @@ func queueRows(t testing.TB, conn *pgx.Conn) string {
 	return value[string](t, conn, `select coalesce(string_agg(r, E'\n' order by r), '') from (`+query+") rows (r)")
 }
 
-// problems returns what diagnose finds wrong in one check, with the remedies.
+// problems returns the problems that pgqueue.diagnose reports for the named check, one per line, each with its severity and remedy.
 func problems(t testing.TB, conn *pgx.Conn, check string) string {
 	t.Helper()
 	return value[string](t, conn, fmt.Sprintf(`select coalesce(string_agg(concat_ws(' ', severity, description, remedy), E'\n'), '')
 		from pgqueue.diagnose() where check_name = '%s' and severity <> 'OK'`, check))
 }
 
-// runRemedies expects a problem, and runs the statements that diagnose suggests.
+// runRemedies checks that pgqueue.diagnose reports a problem containing want for the named check. It then runs the SQL statements that the
+// report quotes in backticks.
 func (s site) runRemedies(t testing.TB, check, want string) {
 	t.Helper()
 	conn := s.as("postgres").connect(t)
@@ -41,7 +42,7 @@ func (s site) runRemedies(t testing.TB, check, want string) {
 	}
 }
 
-// applyRemedies also expects the problem to be gone afterwards.
+// applyRemedies calls runRemedies, and then checks that pgqueue.diagnose reports no more problems for the named check.
 func (s site) applyRemedies(t testing.TB, check, want string) {
 	t.Helper()
 	s.runRemedies(t, check, want)
@@ -50,7 +51,8 @@ func (s site) applyRemedies(t testing.TB, check, want string) {
 	}
 }
 
-// wantQueueWorks uses a copy of a database that site.fill has filled.
+// wantQueueWorks checks that the queue is consistent, and that tasks can be enqueued, claimed and completed. s must be a restored or
+// replicated copy of a database that site.fill populated.
 func (s site) wantQueueWorks(t testing.TB) {
 	t.Helper()
 	conn := s.as("postgres").connect(t)
@@ -69,7 +71,8 @@ func (s site) mustRun(t testing.TB, program string, args ...string) {
 	}
 }
 
-// U2: every mode of pg_dump restores without an error, and the queue then works or diagnose has a remedy.
+// U2: a dump made in any mode of pg_dump restores without an error. The queue then works, either immediately or after the remedy that
+// pgqueue.diagnose suggests.
 func TestU2_EveryDumpRestores(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -79,8 +82,8 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 	rows := queueRows(t, source.connect(t))
 	const noPrivileges = "renew_grants"
 	for name, mode := range map[string]struct {
-		migrated bool     // the target has an empty queue
-		dumps    []string // the options of each dump, in the order of their restores
+		migrated bool     // whether pgqueue is installed in the target database before the restore
+		dumps    []string // the pg_dump options of each dump; the dumps are restored in this order
 		remedy   string
 	}{
 		"plain":                   {dumps: []string{"--no-comments --quote-all-identifiers --no-owner"}},
@@ -132,7 +135,8 @@ func wantVersionRows(t testing.TB, conn *pgx.Conn) {
 	wantAnswer(t, conn, "select breaking_version from pgqueue.schema_compatibility", "1")
 }
 
-// U2: a restore or replication can remove, repeat or change the version rows. Upgrades go by the tables.
+// U2: an upgrade determines the installed version from the system catalogs. It cannot rely on the rows of schema_migration and
+// schema_compatibility, because a restore or replication can delete, duplicate or change them.
 func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -156,7 +160,9 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 			conn := s.connect(t)
 			old := mustLoad(t)[:test.version]
 			for i := range old {
-				old[i].after = nil // only the newest migration installs the functions that these steps call
+				// Skip the steps in after/. They call pgqueue functions, which are missing here because only the newest migration installs
+				// them.
+				old[i].after = nil
 			}
 			mustMigrate(t, conn, old)
 			execute(t, conn, test.damage)
@@ -181,7 +187,7 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 	}
 }
 
-// U2: migrate does not call a partly restored schema up to date.
+// U2: Migrate fails on a partly restored schema, and its error names what is missing.
 func TestU2_IncompleteRestoreIsNamed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// offer puts the files of a release where the server looks for extensions.
+// offer writes the extension files for the loaded migrations to the server's extension directory. releases lists the schema versions from
+// which the extension can be updated.
 func (s site) offer(t testing.TB, loaded []migration, releases []int) {
 	t.Helper()
 	files, err := files(loaded, releases)
@@ -35,7 +36,8 @@ func (s site) offer(t testing.TB, loaded []migration, releases []int) {
 	}
 }
 
-// setFree takes everything out of the extension and drops what is left of it, so that a dump shows what it had made.
+// setFree detaches all objects from the pgqueue extension and drops the empty extension. pg_dump omits the definitions of extension
+// members, so this makes the objects appear in a dump.
 func setFree(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
 	execute(t, conn, `do $$
@@ -54,7 +56,7 @@ func setFree(t testing.TB, conn *pgx.Conn) {
 		end $$`)
 }
 
-// fill fills every table, and grants something to roles.
+// fill puts rows into every pgqueue table. It also makes the role "shop" an admin, and the role "tenant" a producer in namespace "b".
 func (s site) fill(t testing.TB) {
 	t.Helper()
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role shop; create role tenant; exception when duplicate_object or unique_violation then null; end $$`)
@@ -96,8 +98,8 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)
 }
 
-// Everything that users put into a database with the extension survives pg_dump and a restore: the rows of all tables, and R1, the
-// rights of each role.
+// When pgqueue is installed as an extension, pg_dump and a restore preserve the rows of all tables.
+// R1: they also preserve the privileges of each role.
 func TestExtensionSurvivesDump(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
@@ -111,7 +113,8 @@ func TestExtensionSurvivesDump(t *testing.T) {
 	wantRestored(t, s)
 }
 
-// wantRestored restores a dump of the database as another one, and works with that.
+// wantRestored dumps s and restores the dump into a new database. It checks that the copy has the same rows and schema, and still enforces
+// active keys and privileges.
 func wantRestored(t *testing.T, s site) {
 	t.Helper()
 	text := s.dump(t)
@@ -139,7 +142,8 @@ func wantRestored(t *testing.T, s site) {
 	differ(t, "the schema after the restore", restored.dump(t, "--schema-only"), s.dump(t, "--schema-only"))
 }
 
-// Where the extension has the schema, nothing else changes it. Dropping it leaves the database as it was.
+// If pgqueue is installed as an extension, Migrate and the install and upgrade scripts fail. Dropping the extension leaves nothing behind.
+// Conversely, the extension cannot be created over a schema that Migrate installed.
 func TestExtensionIsInCharge(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
@@ -179,7 +183,8 @@ func hint(err error) string {
 	return failed.Hint
 }
 
-// An update by another role than the owner would make functions that those of the owner cannot call.
+// Only the schema's owner may update the extension. New functions would otherwise belong to another role, and the owner's existing
+// functions would have no privilege to call them.
 func TestExtensionUpdateByAnother(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()

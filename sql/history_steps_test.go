@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Tasks that a release has suspended resume after the upgrade, and its workers can resume those of the working tree.
+// Tasks that were suspended under an older release, in a sleep or a wait for a signal, resume after the upgrade. Workers of that release
+// can also resume tasks that the current code suspended.
 func TestHistorySuspendedTasks(t *testing.T) {
 	const pkg, firstWithSteps = "./sql/testdata/suspended", 13
 	for _, version := range olderReleases(t) {
@@ -45,7 +46,8 @@ func TestHistorySuspendedTasks(t *testing.T) {
 		execute(t, conn, endSleeps)
 		run(current, "late ship, sleep ship, timeout ship, ")
 
-		// Schema 13 has no stored errors, and must not mistake one for a result.
+		// The current worker stores the error of the failed "card" step. A worker built for schema 13 does not support stored errors, so it
+		// must run that step again and not treat the error as the step's result.
 		execute(t, conn, `select pgqueue.enqueue('order', '"fallback"', active_key => 'fallback')`)
 		run(current, "fallback card, fallback charge, ")
 		execute(t, conn, endSleeps)

@@ -27,11 +27,11 @@ func command(t testing.TB, dir, program string, args ...string) string {
 	return string(out)
 }
 
-// checkout returns a copy of the release with this schema version.
+// checkout extracts the source of the release with the given schema version into a temporary directory, and returns that directory.
 func checkout(t testing.TB, version int) string {
 	t.Helper()
 	commit, known := map[int]string{3: "056ffbd", 4: "c1ebf1b"}[version]
-	if !known { // a later release is the commit that recorded it
+	if !known { // for later releases, use the commit that added the release to released.txt
 		commit = strings.TrimSpace(command(t, ".", "git", "log", "-1", "--format=%H", fmt.Sprintf("-G^%s %d$", releaseMark, version), "--", releasedFile))
 	}
 	dir := t.TempDir()
@@ -47,7 +47,8 @@ func build(t testing.TB, dir, pkg string) string {
 	return program
 }
 
-// olderReleases returns the released versions, from 4 on, that need an upgrade.
+// olderReleases returns the schema versions listed in released.txt (4 and later), except the current version. It skips the test unless the
+// -history flag is set.
 func olderReleases(t testing.TB) []int {
 	t.Helper()
 	if !*history {
@@ -62,7 +63,8 @@ func (s site) cli(t testing.TB, program string, args ...string) string {
 	return command(t, ".", program, append(args, "--database-url", s.url(t))...)
 }
 
-// catalog is the schema dump without the order of table columns, their comments, and grants.
+// catalog returns a dump of the schema in which the columns of some tables, the column comments and the grants are sorted. Their order can
+// differ between an upgraded database and a fresh install.
 func (s site) catalog(t testing.TB) string {
 	t.Helper()
 	unordered := regexp.MustCompile(`(?m)^CREATE TABLE pgqueue\.(task|task_live|task_history|lease|task_type) \(\n(    .*\n)+|(^(COMMENT ON COLUMN|GRANT) .*\n)+`)
@@ -125,7 +127,8 @@ func TestHistoryUpgrade(t *testing.T) {
 				if version == legacyVersion {
 					wantLegacyBehavior(t, conn)
 				}
-				execute(t, conn, "select pgqueue.resume_queue('paused'), pgqueue.revoke_grants('tenant')") // otherwise doctor warns
+				// Remove the causes of warnings from "pgqueue doctor", which runs below.
+				execute(t, conn, "select pgqueue.resume_queue('paused'), pgqueue.revoke_grants('tenant')")
 				failed := value[string](t, conn, "select id::text from pgqueue.task where name = 'failed'")
 				for _, line := range []string{"migrate", "enqueue old", "work --exec true --drain", "stats", "tasks", "task " + failed, "retry " + failed,
 					"workers", "windows", "reap", "prune --failed-retention 30d", "doctor"} {
@@ -199,7 +202,8 @@ func wantDataWorks(t testing.TB, conn *pgx.Conn) {
 	wantAnswer(t, conn, "select pgqueue.complete("+running+")", "OK")
 }
 
-// wantLegacyBehavior checks that nothing is pruned or throttled until the operator runs the statements that the upgrade printed.
+// wantLegacyBehavior checks a database that was upgraded from schema 3. No task may be pruned until the operator calls set_retention, and
+// undeclared resource keys must not limit concurrency until the operator calls declare_scope.
 func wantLegacyBehavior(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
 	execute(t, conn, `begin;

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lockTimeout is how long a schema change waits for a lock, and so how long it can block other calls on the same table. It is longer
-	// than the default deadlock_timeout, after which the server cancels an autovacuum that blocks the change.
+	// lockTimeout is how long a schema change waits for a lock. It also bounds how long other statements on the table queue behind that
+	// wait. It exceeds the default deadlock_timeout (1s), because the server cancels a blocking autovacuum only after that much waiting.
 	lockTimeout = "1500ms"
 
 	initialBackoff, maxBackoff = time.Second, time.Minute

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// altered returns a database in use, a next release that alters the task table, and an open transaction that has read that table.
+// altered sets up an upgrade that will be blocked. It returns a database with the current schema, the migrations of a made-up next release
+// that alters the task table, and a connection whose open transaction has read that table.
 func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
 	t.Helper()
 	loaded, err := load()
@@ -28,7 +29,7 @@ func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
 	return s, nextRelease(t, loaded), reader
 }
 
-// waitBehind blocks until waiter waits for a lock that other holds or is queued for.
+// waitBehind blocks until waiter is waiting for a lock that other holds or is queued for. It polls on the connection look.
 func waitBehind(t *testing.T, look, waiter, other *pgx.Conn) {
 	t.Helper()
 	behind := fmt.Sprintf("select %d = any (pg_blocking_pids(%d)) from pg_sleep(0.005)", other.PgConn().PID(), waiter.PgConn().PID())
@@ -36,7 +37,7 @@ func waitBehind(t *testing.T, look, waiter, other *pgx.Conn) {
 	}
 }
 
-// wantBlamed checks that text identifies the blocking session.
+// wantBlamed checks that text identifies reader, and no other session, as the blocking session.
 func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
 	t.Helper()
 	pid := reader.PgConn().PID()
@@ -88,7 +89,7 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 			waitBehind(t, look, producer, migrator)
 		}
 	}
-	for range 2 { // attempts of the migration
+	for range 2 { // wait until the migration has timed out twice and reported reader each time
 		select {
 		case text := <-notes:
 			wantBlamed(t, text, reader)
@@ -112,15 +113,16 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 	}
 }
 
-// A transaction that locks two tables in a different order than the migration deadlocks with it. If the server aborts the migration, it
-// starts over.
+// A transaction that locks two tables in the opposite order to the migration deadlocks with it. If the server aborts the migration's
+// transaction, the migrator retries it.
 func TestMigrateAfterDeadlock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	execute(t, reader, "commit")
 	other := s.as("postgres").connect(t)
-	execute(t, other, "set deadlock_timeout = '1h'; begin; lock table pgqueue.lease") // so that the server aborts the migration instead
+	// The long deadlock_timeout makes the migrator's session detect the deadlock first, so the server aborts the migration.
+	execute(t, other, "set deadlock_timeout = '1h'; begin; lock table pgqueue.lease")
 	migrator := s.connect(t)
 	var migration errgroup.Group
 	migration.Go(func() error { return migrateTo(t.Context(), migrator, next, func(string) {}) })
@@ -145,7 +147,8 @@ func TestMigrateGivesUp(t *testing.T) {
 	wantBlamed(t, err.Error(), reader)
 }
 
-// The scripts cannot retry, so they report the blocking session. Uninstall reports it too, and continues once it has ended.
+// When an open transaction blocks the upgrade or uninstall script, the script cannot retry, so it fails and names the blocking session. The
+// Go function Uninstall also names the session, but retries until the transaction has ended.
 func TestScriptsGiveWay(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -186,7 +189,7 @@ func TestExtensionUpdateGivesWay(t *testing.T) {
 	}
 }
 
-// A forgotten prepared transaction does not appear in pg_stat_activity.
+// blockingSessions reports a prepared transaction that holds locks, even though it has no row in pg_stat_activity.
 func TestPreparedTransactionInTheWay(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -80,14 +80,14 @@ func (s site) pooler(t *testing.T, size int) func() *pgx.Conn {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), program, ini)
-	if os.Geteuid() == 0 { // it refuses to run as root, and needs access to the server's socket
+	if os.Geteuid() == 0 { // PgBouncer does not run as root. Run it as the owner of the server's socket directory, so that it can connect.
 		cmd.Args = append(cmd.Args, "-u", owner(t, config.Host))
 	}
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills it
+	t.Cleanup(func() { _ = cmd.Wait() }) // canceling t.Context() kills PgBouncer before the cleanup runs
 	return func() (conn *pgx.Conn) {
 		await(t, "pgbouncer", nil, func() bool {
 			conn, err = pgx.Connect(t.Context(), fmt.Sprintf("host=%s port=6432 dbname=%s user=any default_query_exec_mode=exec", dir, s.name))

@@ -33,10 +33,13 @@ func mustMigrate(t testing.TB, conn *pgx.Conn, loaded []migration) (notes string
 	return notes
 }
 
-// pause stops a migration or repair while the test holds advisory lock 1.
+// pause is PL/pgSQL that blocks while the test holds advisory lock 1. Tests insert it into a migration or a data repair to suspend the
+// upgrade there.
 const pause = "set local lock_timeout = 0; perform pg_advisory_xact_lock(1);"
 
-// disruptiveRelease renames an internal function that every public one calls, appends arguments, builds an index and repairs rows.
+// disruptiveRelease returns the migrations of a made-up next release that is hard to apply while the queue is in use. The release renames
+// an internal function that every public function calls, and adds a parameter to several public functions. It also builds an index and
+// repairs rows.
 func disruptiveRelease(t testing.TB) []migration {
 	t.Helper()
 	next := nextRelease(t, mustLoad(t))
@@ -180,7 +183,7 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 			running.Go(func() error { return migrateTo(t.Context(), killed, next, nil) })
 			waitBehind(t, conn, killed, holder)
 			if phase != "tables" {
-				execute(t, conn, enqueue) // these phases must not block it
+				execute(t, conn, enqueue) // an index build or a data repair must not block enqueues
 			}
 			execute(t, conn, fmt.Sprintf("select pg_terminate_backend(%d)", killed.PgConn().PID()))
 			if running.Wait() == nil {
@@ -259,7 +262,8 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 	}
 }
 
-// Every function's signature is parsed correctly, and every public function gets the barrier.
+// Every public function gets the upgrade barrier (see script/barrier.sql). The upgrade also parses every function's signature correctly, so
+// it does not drop and recreate functions whose signature is unchanged.
 func TestUpgradeUnderstandsEveryFunction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -297,7 +301,7 @@ func TestMigrateUnderAPublication(t *testing.T) {
 		s := newDatabase(t)
 		conn := s.connect(t)
 		mustMigrate(t, conn, mustLoad(t)[:from])
-		// As releases up to schema 4 left it.
+		// Releases up to schema 4 left this table without a replica identity, so recreate that state.
 		execute(t, conn, "alter table if exists pgqueue.schema_migration replica identity default")
 		execute(t, s.as("postgres").connect(t), "create publication everything for all tables")
 		if from == 2 {
@@ -314,7 +318,8 @@ func TestMigrateLeavesTheSessionAlone(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
-	execute(t, s.connect(t), "select pg_advisory_lock(9628173550095224)") // an application that runs its own tern migrations
+	// Hold tern's advisory lock, as an application does while it runs its own tern migrations. Migrate must not wait for that lock.
+	execute(t, s.connect(t), "select pg_advisory_lock(9628173550095224)")
 	conn := s.connect(t)
 	execute(t, conn, "set search_path = mine; set statement_timeout = '77s'; set app.tenant = 'a'")
 	const settings = "select string_agg(name || '=' || setting, E'\n') || current_setting('app.tenant') from pg_settings where name !~ '^plpgsql'"
@@ -325,7 +330,8 @@ func TestMigrateLeavesTheSessionAlone(t *testing.T) {
 	}
 }
 
-// The documented recipes work for an administrator who has CREATEROLE but is not a superuser.
+// The SQL in docs/install.md and docs/managed.md that creates the owner role works for an administrator who has CREATEROLE but is not a
+// superuser.
 func TestInstallAsAdministrator(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

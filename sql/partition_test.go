@@ -53,7 +53,9 @@ func TestPartitioningKeepsTasksVisible(t *testing.T) {
 	}
 }
 
-// A setup of schema 4 has old finished tasks, and a worker that calls wake_step but nothing that is meant to archive.
+// A database upgraded from schema 4 has old settled tasks that were never archived to task_history. pgqueue.diagnose must not warn about
+// them right after the upgrade. Workers written for schema 4 never call archive_step, so wake_step, which they do call, must archive the
+// tasks.
 func TestUpgradeFromSchema4LeavesNoArchivingWarning(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

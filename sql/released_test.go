@@ -15,8 +15,8 @@ const releasedFile = "released.txt"
 
 var update = flag.Bool("update", false, "note the migrations as released")
 
-// Databases have already run a released migration, and functions are installed only by migrations, so changing either needs a new migration
-// number.
+// TestReleased fails if a released migration has changed, or if functions/ has changed without a new migration. Existing databases do not
+// run a migration twice, and only a migration installs the functions, so neither change would reach them.
 func TestReleased(t *testing.T) {
 	loaded, err := load()
 	if err != nil {
@@ -71,7 +71,8 @@ func releaseLine(m migration) string {
 	return strings.Join(fields, " ")
 }
 
-// noteReleased appends lines for new migrations, and keeps the existing ones.
+// noteReleased takes the text of released.txt and returns it with a line appended for each migration that it does not list yet, followed by
+// a "release N" line. If no migration is new, it returns text unchanged.
 func noteReleased(text string, loaded []migration) string {
 	noted := len(releasedLines(text))
 	if noted >= len(loaded) {
@@ -103,7 +104,7 @@ func releaseProblems(text string, loaded []migration) []string {
 			problems = append(problems, fmt.Sprintf("released migration %s: its number has %s", line[0], loaded[i].name))
 		case line[1] != digest(loaded[i].source):
 			problems = append(problems, fmt.Sprintf("%s was changed after its release: undo that, and write a new migration", line[0]))
-		// A migration no longer installs functions once a newer one does.
+		// Only the newest migration installs the functions, so only its checksum of the functions is compared.
 		case loaded[i].functions != "" && (len(line) < 3 || line[2] != digest(loaded[i].functions)):
 			problems = append(problems, fmt.Sprintf("functions/ was changed after the release of %s: add a migration %03d_functions.sql with the line %s",
 				line[0], len(loaded)+1, functionsPlaceholder))
@@ -126,7 +127,7 @@ func TestReleaseProblems(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		loaded []migration
-		want   string // part of the only problem, or "" for none
+		want   string // a substring of the single expected problem, or "" if none is expected
 	}{
 		"unchanged":                      {[]migration{tables, functions}, ""},
 		"new table":                      {[]migration{tables, functions, {name: "003_more.sql", source: "x"}}, ""},

@@ -15,14 +15,15 @@ import (
 // replica is a logical subscriber of a database on the same server.
 type replica struct {
 	publisher, subscriber site
-	from, to              *pgx.Conn // as a superuser
+	from, to              *pgx.Conn // superuser connections to the publisher and the subscriber
 }
 
 func subscribe(t testing.TB, publisher, subscriber site, publication string) replica {
 	t.Helper()
 	r := replica{publisher, subscriber, publisher.as("postgres").connect(t), subscriber.as("postgres").connect(t)}
 	execute(t, r.from, "create publication copy "+publication)
-	// Within one server, "create subscription" would wait for itself to create the slot.
+	// Create the replication slot separately. When both databases are on one server, "create subscription" would hang, because creating the
+	// slot waits for all open transactions, including that of the command itself.
 	execute(t, r.from, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput')", subscriber.name))
 	execute(t, r.to, fmt.Sprintf("create subscription %s connection '%s' publication copy with (create_slot = false)",
 		subscriber.name, publisher.as("postgres").url(t)))
@@ -38,7 +39,7 @@ func subscribe(t testing.TB, publisher, subscriber site, publication string) rep
 func (r replica) awaitCopy(t testing.TB) {
 	t.Helper()
 	await(t, "the initial copy", nil, func() bool {
-		// A table becomes ready only when more WAL arrives.
+		// A subscribed table reaches the ready state ('r') only when more WAL arrives from the publisher, so write some.
 		execute(t, r.from, "select pg_logical_emit_message(true, 'test', '')")
 		return value[bool](t, r.to, "select bool_and(srsubstate = 'r') from pg_subscription_rel")
 	})
@@ -60,7 +61,8 @@ func (r replica) awaitChanges(t testing.TB) {
 	})
 }
 
-// churn takes tasks through every kind of change to the two partitions.
+// churn is SQL that inserts, updates and deletes tasks, and moves them in both directions between the partitions task_live and
+// task_history.
 const churn = `
 	select pgqueue.enqueue(n, queue => 'churn', active_key => gen_random_uuid()::text, max_attempts => 1) from unnest('{kept,retried,deleted}'::text[]) n;
 	select pgqueue.set_retention('0', task_name => 'deleted');
@@ -77,7 +79,8 @@ func notBefore15(t testing.TB, conn *pgx.Conn) {
 	}
 }
 
-// U2: a subscriber has every row and can take over, whether its schema came from migrate or from a dump.
+// U2: a logical replication subscriber receives every row and can replace the publisher as a working queue. This holds whether Migrate or a
+// restored dump created its schema.
 func TestU2_LogicalReplica(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -103,7 +106,7 @@ func TestU2_LogicalReplica(t *testing.T) {
 			if found := problems(t, r.from, "replication") + problems(t, r.to, "replication"); found != "" {
 				t.Error(found)
 			}
-			// The costlier identity is set only where it is needed.
+			// Replica identity FULL writes more WAL, so task_live has it only if the publication uses publish_via_partition_root.
 			wantAnswer(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
 				fmt.Sprint(strings.Contains(publication, "root")))
 			execute(t, subscriber.connect(t), "select pgqueue.renew_grants()")
@@ -131,7 +134,8 @@ func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
 	wantAnswer(t, conn, "select count(*) from pgqueue.task_history", "1")
 }
 
-// A consumer that applies changes by ID keeps a task that moves between the partitions.
+// When a task moves between the partitions task_live and task_history, logical decoding emits the delete before the insert. In the opposite
+// order, a consumer that applies changes by task ID would lose the task.
 func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -147,7 +151,8 @@ func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 		where kind in ('I', 'D')`, s.name), "IDIDI")
 }
 
-// U2: migrate and diagnose name a publication that breaks the queue or its copy, and the remedy works.
+// U2: Migrate and pgqueue.diagnose report a publication that makes the queue's updates fail or leaves the replica incomplete. The remedy
+// that they suggest fixes the problem.
 func TestU2_UnfitPublications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -190,8 +195,8 @@ func TestU2_UnfitPublications(t *testing.T) {
 	}
 }
 
-// U2: a replica of each release survives the upgrade by the documented procedure. Where the subscriber cannot go first, or is behind,
-// its upgrade is rejected.
+// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/copies.md. Below schema 9, the
+// subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught up.
 func TestHistoryReplicaUpgrade(t *testing.T) {
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {
@@ -250,7 +255,9 @@ func (r replica) upgrade(t *testing.T, version int, way string) {
 		upgradeEarly()
 		execute(t, r.to, "alter subscription "+r.subscriber.name+" enable")
 	}
-	if version == legacyVersion { // its upgrade also writes to new tables, so the version row cannot arrive
+	// The publisher's upgrade from schema 3 also writes to tables that the subscriber does not have yet. The subscriber therefore cannot
+	// apply that transaction, which includes the new version in schema_migration, so set the version by hand.
+	if version == legacyVersion {
 		execute(t, to, fmt.Sprint("update pgqueue.schema_migration set version = ", len(mustLoad(t))))
 	}
 	await(t, "the version row", nil, func() bool { return value[int](t, r.to, "select max(version) from "+VersionTable) == len(mustLoad(t)) })

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// R1: a restore without ACLs leaves every function executable by any role that can use the schema. However privileges are then restored, no
-// producer can make itself an admin, and renew_grants restores the original privileges.
+// R1: restoring a dump made with --no-acl leaves every function executable by any role that can use the schema. Even so, a producer must
+// not be able to make itself an admin, whichever way the owner then grants it access. renew_grants restores the original privileges.
 func TestR1_RestoreWithoutACLs(t *testing.T) {
 	slow.Long(t)
 	s := newDatabase(t)
@@ -24,7 +24,7 @@ func TestR1_RestoreWithoutACLs(t *testing.T) {
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role clerk; exception when duplicate_object or unique_violation then null; end $$`)
 	execute(t, s.connect(t), "select pgqueue.grant_producer('clerk')")
 	rights := func(s site) string { return strings.Join(slices.Sorted(strings.Lines(s.dump(t, "--schema-only"))), "") }
-	for _, single := range []bool{true, false} { // does a role have a grant for a single namespace?
+	for _, single := range []bool{true, false} { // whether the role "tenant" keeps its grant, which is limited to one namespace
 		if !single {
 			execute(t, s.connect(t), "select pgqueue.revoke_grants('tenant')")
 		}

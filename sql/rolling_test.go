@@ -21,14 +21,15 @@ var (
 	maxWait     = flag.Duration("max-wait", 0, "fail the rolling upgrade if an enqueue takes longer; 0 only reports the time")
 )
 
-// application is a running integration/rolling.
+// application is a running process of the program in integration/rolling, which acts as a producer or a worker.
 type application struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	stderr strings.Builder
 	lines  atomic.Int64
 	exited chan struct{}
-	// These can be read once it has exited.
+	// events holds the process's output lines, grouped by their first word, and err is its exit error. Read them only after exited is
+	// closed.
 	events map[string][]string
 	err    error
 }
@@ -61,14 +62,14 @@ func (a *application) stop(t testing.TB) {
 	t.Helper()
 	err := a.stdin.Close()
 	<-a.exited
-	// A worker retries failed calls, so they show only in its log.
+	// A worker retries failed database calls and does not exit, so search its log for SQL errors too.
 	if err := errors.Join(err, a.err); err != nil || strings.Contains(a.stderr.String(), "SQLSTATE") {
 		log := slices.DeleteFunc(strings.Split(a.stderr.String(), "\n"), func(line string) bool { return strings.Contains(line, "planned failure") })
 		t.Errorf("%s: %v\n%s", a.cmd.Args[1], err, strings.Join(log, "\n"))
 	}
 }
 
-// await polls until done, and fails if one of the applications exits.
+// await polls until done returns true. It fails the test if one of the running applications exits, or after two minutes.
 func await(t testing.TB, what string, running []*application, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(100 * time.Millisecond) {
@@ -93,7 +94,8 @@ func awaitProgress(t testing.TB, running ...*application) {
 	}
 }
 
-// U1: a release's producer and worker keep running while the schema is upgraded, and then share the queue with new ones.
+// U1: a producer and a worker built from an older release keep running while the schema is upgraded. They then share the queue with a
+// producer and a worker built from the current code.
 func TestHistoryRollingUpgrade(t *testing.T) {
 	const pkg = "./integration/rolling"
 	for _, version := range olderReleases(t) {

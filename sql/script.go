@@ -37,8 +37,8 @@ type script struct {
 // Number returns the number of the first pending migration.
 func (s script) Number() int { return s.From + 1 }
 
-// Marked reports whether schema version s.Version also records its number in the system catalogs, as a column default of the version table;
-// see script/version.sql.
+// Marked reports whether schema version s.Version stores its number in the system catalogs, as the default of the column
+// schema_migration.version. See script/version.sql.
 func (s script) Marked() bool { return s.Version >= firstMarkedVersion }
 
 // renderScript puts all migrations of an install or upgrade into the named template.

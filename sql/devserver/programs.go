@@ -19,7 +19,7 @@ const OldestMajor = 14
 // mirror must have the layout (/VERSION/ARCHIVE) and checksums that embedded-postgres expects.
 const MirrorEnv = "PGQUEUE_POSTGRES_MIRROR"
 
-// ErrNoPrograms matches a [NotFoundError] in errors.Is.
+// ErrNoPrograms is wrapped by every [NotFoundError], so callers can test for one with errors.Is.
 var ErrNoPrograms = errors.New("no PostgreSQL server programs found")
 
 // Programs is a directory with the server binaries of one PostgreSQL version.
@@ -36,7 +36,7 @@ func (p Programs) Path(name string) string { return filepath.Join(p.Dir, name) }
 type NotFoundError struct {
 	// Looked lists each location searched, and why any binaries there were unusable.
 	Looked []string
-	// Fetch is the download error. It is nil if the cause is an invalid PGBIN.
+	// Fetch is the error from downloading the binaries. It is nil if $PGBIN is invalid, because no download is attempted then.
 	Fetch error
 }
 
@@ -54,7 +54,7 @@ A server that runs already is used with DATABASE_URL, and by tests with PGQUEUE_
 		OldestMajor, strings.Join(e.Looked, "\n  "))
 }
 
-// Unwrap makes errors.Is(err, ErrNoPrograms) true.
+// Unwrap returns [ErrNoPrograms] and the download error, so that errors.Is matches either.
 func (e *NotFoundError) Unwrap() []error { return []error{ErrNoPrograms, e.Fetch} }
 
 // FindPrograms searches $PGBIN, then PATH, then the usual install directories, newest version first. If

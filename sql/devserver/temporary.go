@@ -24,7 +24,8 @@ const (
 	portTries     = 5
 )
 
-// Server is a temporary PostgreSQL server. It exits with the calling process, on Linux even after SIGKILL.
+// Server is a temporary PostgreSQL server. It stops when the process that started it exits. On Linux, it stops even if that process is
+// killed with SIGKILL.
 type Server struct {
 	// URL connects as a superuser through the private socket. It works with pgx and psql.
 	URL string
@@ -43,8 +44,8 @@ type Server struct {
 	stopped bool
 }
 
-// StartTemporary creates a server in a temporary directory and waits until it accepts connections. ctx applies
-// only to startup. Call Stop to remove it.
+// StartTemporary creates a server in a temporary directory and waits until it accepts connections. ctx applies only to startup. Call
+// [Server.Stop] to shut down the server and remove its directory.
 func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 	programs, err := options.programs(ctx)
 	if err != nil {

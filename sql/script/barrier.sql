@@ -35,7 +35,8 @@ begin
 		return;
 	end if;
 {{- template "sequential" }}
-	-- A concurrent grant would update the same catalog rows.
+	-- Block the functions that grant and revoke privileges, which take this same lock. Granting a privilege on a function updates its
+	-- pg_proc row, which would conflict with replacing the function below.
 	lock table pgqueue.role_grant in share row exclusive mode;
 	create function pgqueue._upgrade_barrier() returns void language plpgsql as 'begin end';
 	revoke all on function pgqueue._upgrade_barrier from public;
@@ -101,7 +102,8 @@ $$;
 {{ end }}
 
 {{- define "close barrier" }}
--- Validation would prolong the locks, and would reject enum values that this transaction adds.
+-- Do not validate function bodies. Validation would make this transaction hold its locks longer, and would reject uses of the enum values
+-- that it adds.
 set local check_function_bodies = off;
 do $$
 declare
@@ -117,9 +119,11 @@ begin
 	if to_regproc('pgqueue._upgrade_barrier') is null then
 		return;
 	end if;
-	-- This mode blocks no call, so there is time for the server to cancel autovacuum.
+	-- First take a lock that conflicts with autovacuum but not with reads or writes. The queue keeps running while this statement waits for
+	-- the server to cancel any autovacuum on these tables.
 	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
-	-- One timeout for all tables, shorter than the default deadlock_timeout, so that a deadlock aborts the upgrade and not the application.
+	-- Then lock the tables exclusively, with one deadline for all of them. The 750 ms are less than the default deadlock_timeout (1s). In a
+	-- deadlock, the upgrade therefore times out before the server would abort the application's transaction.
 	v_until := clock_timestamp() + interval '750 milliseconds';
 	foreach v_table in array v_tables loop
 		perform set_config('lock_timeout', greatest(extract(epoch from v_until - clock_timestamp()) * 1000, 10)::integer::text, true);

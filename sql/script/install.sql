@@ -12,7 +12,8 @@ begin
 {{- template "no extension" }}
 	if to_regnamespace('pgqueue') is null then
 		create schema pgqueue;
-	-- An existing schema must be empty, except for the version table that tern creates before it installs anything.
+	-- An existing schema must be empty, except for the table schema_migration, which the migration tool tern creates before it runs any
+	-- migration.
 	elsif exists (
 		select from pg_depend d
 		where d.refclassid = 'pg_namespace'::regclass and d.refobjid = to_regnamespace('pgqueue')
