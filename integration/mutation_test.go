@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/mutation"
 )
 
-// A change to a function can leave a mutation without its target. This finds that in a moment, where running the mutations takes minutes.
+// This test checks that the text that each mutation replaces still occurs exactly once in its function. Running the mutations would also
+// detect an outdated one, but takes minutes.
 func TestMutationsFitTheFunctions(t *testing.T) {
 	notOnCitus(t, "it rewrites the functions")
 	t.Parallel()

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// delete_namespace leaves no row of the namespace in any table, except grants and the audit log, and touches no other.
+// delete_namespace deletes the namespace's rows from every table, except for its grants and its audit log. It does not affect other
+// namespaces.
 func TestDeleteNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -33,7 +34,7 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
 		exec(t, e.pool, `select pgqueue.pause_tasks('held', namespace => $1), pgqueue.copy_task(r.task_id, namespace => $1)
 			from pgqueue.enqueue('held', namespace => $1) r`, ns)
-		for range 9 { // enough for a row in resource_state
+		for range 9 { // a key gets a row in resource_state on its eighth write; see _save_holders
 			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
 				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)
@@ -80,7 +81,7 @@ func TestDeleteNamespace(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A worker that waits when its namespace is deleted is notified of the next task all the same.
+// A worker that is idle while its namespace is deleted is still notified of the next task.
 func TestDeleteNamespaceOfWorker(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// idleWorker is a SQL worker that waits for one queue with a wait_for of 3 seconds, on a stopped clock.
+// idleWorker simulates, with SQL calls, a worker that listens for notifications on one queue. It claims with a wait_for of 3 seconds, so it
+// is notified of tasks that are due within that time. The database's clock is stopped, and only forward advances it.
 type idleWorker struct {
 	*env
 	queue    string
@@ -33,7 +34,8 @@ func newIdleWorker(t *testing.T, queue string) *idleWorker {
 	return w
 }
 
-// expect runs a statement whose parameter is the namespace, and checks whether it notifies the worker.
+// expect runs sql, with the namespace as $1 followed by args, and checks that the worker receives a notification if and only if notified is
+// true.
 func (w *idleWorker) expect(t *testing.T, notified bool, sql string, args ...any) {
 	t.Helper()
 	exec(t, w.pool, sql, append([]any{w.ns}, args...)...)
@@ -79,7 +81,8 @@ func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
 	w.expect(t, false, "select pgqueue.enqueue('a', run_after => '2000-01-01', namespace => $1)")
 }
 
-// L19: a worker that sets its timer only when it is woken hears of a delayed task before it is due.
+// L19: an idle worker sets its timer only when it is notified. If a task's delay is too long for its enqueue to notify, one of the worker's
+// own polls must therefore send the notification before the task is due.
 func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"default", "*"} {
@@ -89,12 +92,13 @@ func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 			w.expect(t, false, "select pgqueue.enqueue('a', delay => '4500 ms', namespace => $1)")
 			w.poll(t, time.Second, false)
 			w.poll(t, time.Second, true)
-			w.poll(t, time.Millisecond, false) // the claim that the notification causes
+			w.poll(t, time.Millisecond, false) // the worker's claim in response to the notification must not notify again
 		})
 	}
 }
 
-// L19: the enqueue is still uncommitted when a poll extends the wait over its task.
+// L19: a delayed task's enqueue sends no notification, and is still uncommitted at the first poll whose wait_for covers the task's due
+// time. That poll cannot see the task, so a later poll must send the notification.
 func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	t.Parallel()
 	w := newIdleWorker(t, "default")
@@ -106,7 +110,8 @@ func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	w.poll(t, time.Second, true)
 }
 
-// L19: a replaced task notifies if it starts earlier or enters the worker's queue. Debouncing does not.
+// L19: replacing a task (on_duplicate LATEST) notifies the worker if the task becomes due earlier or moves into the worker's queue,
+// provided that it is then due within wait_for. A replacement that only postpones the task does not notify.
 func TestL19_ReplacedTaskNotifies(t *testing.T) {
 	t.Parallel()
 	for name, sql := range map[string]string{
@@ -133,10 +138,10 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	const enqueue = "select pgqueue.enqueue('a', delay => '1 s', namespace => $1)"
 	w.expect(t, false, "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)", w.lease)
 	w.expect(t, false, enqueue)
-	w.poll(t, 0, true) // of the task that it missed
+	w.poll(t, 0, true) // notifies because of the task that was enqueued while notifications were off
 	w.expect(t, true, enqueue)
 
-	// A full worker leaves them off, unless another worker could use them.
+	// A claim that fills the worker's last free slot leaves notifications off, unless another worker serves the same queue.
 	const claim = "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)"
 	w.expect(t, false, claim, w.lease)
 	w.forward(time.Second)
@@ -147,7 +152,8 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	w.expect(t, true, enqueue)
 }
 
-// A Go worker turns notifications off during a stream of tasks that it cannot start, still runs other tasks, and turns them on again.
+// A Go worker turns notifications off while it keeps being notified of tasks that it cannot start. It still runs other tasks, and turns
+// notifications back on when those enqueues stop.
 func TestWorkerTurnsFutileNotificationsOff(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// holdSnapshot opens a transaction that keeps every row version from now on, until the returned function is called.
+// holdSnapshot opens a transaction and holds its snapshot until release is called. Until then, PostgreSQL cannot remove the row versions
+// that later updates and deletes leave behind.
 func (e *env) holdSnapshot(t testing.TB) (release func()) {
 	t.Helper()
 	conn := e.session(t, repeatableRead)
@@ -21,7 +22,8 @@ func (e *env) holdSnapshot(t testing.TB) (release func()) {
 	return func() { exec(t, conn, "commit") }
 }
 
-// entriesRead runs f in a transaction, and returns how many entries it read from the given indexes. Each costs a visit to the table.
+// entriesRead runs f in a transaction on conn, and returns how many index entries f read. indexes is a space-separated list of the indexes
+// to count. The count is a measure of cost, because each entry requires a table lookup.
 func entriesRead(t testing.TB, conn *pgx.Conn, indexes string, f func()) int64 {
 	t.Helper()
 	const read = "select sum(pg_stat_get_xact_tuples_returned(('pgqueue.' || i)::regclass))::bigint from unnest($1::text[]) i"
@@ -33,7 +35,8 @@ func entriesRead(t testing.TB, conn *pgx.Conn, indexes string, f func()) int64 {
 	return after - before
 }
 
-// repeatCommitted runs PL/pgSQL statements n times, each time in a transaction of its own. They can use ns and lease.
+// repeatCommitted runs PL/pgSQL statements n times, and commits after each iteration. The statements can use the variables ns (the
+// namespace), lease and i (the iteration, starting at 1).
 func (e *env) repeatCommitted(t testing.TB, conn *pgx.Conn, lease uuid.UUID, n int, statements string) {
 	t.Helper()
 	exec(t, conn, fmt.Sprintf("do $$ declare ns text := '%s'; lease uuid := '%s'; begin for i in 1 .. %d loop %s; commit; end loop; end $$",
@@ -42,7 +45,8 @@ func (e *env) repeatCommitted(t testing.TB, conn *pgx.Conn, lease uuid.UUID, n i
 
 const runOneTask = "perform pgqueue.complete(id, lease_number, namespace => ns) from pgqueue.claim(lease, namespace => ns)"
 
-// backlogUnderSnapshot blocks n tasks at the key k, and runs the first 300 under an old snapshot.
+// backlogUnderSnapshot enqueues n tasks with the resource key k, which lets only one run at a time. It then runs the first 300 while
+// another session holds a snapshot. The remaining tasks stay blocked on the key.
 func (e *env) backlogUnderSnapshot(t testing.TB, n int) (conn *pgx.Conn, lease uuid.UUID) {
 	t.Helper()
 	conn, lease = e.session(t, readCommitted), e.lease(t, time.Hour)
@@ -54,7 +58,8 @@ func (e *env) backlogUnderSnapshot(t testing.TB, n int) (conn *pgx.Conn, lease u
 	return conn, lease
 }
 
-// M7: starting and ending a task reads neither the old versions of its resource key nor the entries of the tasks that waited before it.
+// M7: while an old snapshot is held, claiming and completing a task reads neither the dead versions of its resource key's rows nor the dead
+// index entries of earlier tasks that waited for the key.
 func TestM7_ResourceKey(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Long(t)
@@ -64,7 +69,8 @@ func TestM7_ResourceKey(t *testing.T) {
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(1), Rate: ptr(1000), Per: ptr(time.Second)})
 	conn, lease := e.backlogUnderSnapshot(t, 1000)
 	e.repeatCommitted(t, conn, lease, 600, "perform setval('pgqueue_test.ahead_by', i * 1000000); "+runOneTask)
-	// Statistics of two rows in many pages must not change the plans.
+	// Give a second key a row in resource_state. ANALYZE then finds only two live rows in a table of many pages. The queries must stay
+	// efficient with those statistics.
 	e.repeatCommitted(t, conn, lease, 9, `perform pgqueue.enqueue('work', queue => 'other', resource_keys => '{other}', namespace => ns);
 		perform pgqueue.complete(id, lease_number, namespace => ns) from pgqueue.claim(lease, '{other}', namespace => ns)`)
 	exec(t, conn, "analyze pgqueue.resource_key, pgqueue.resource_state, pgqueue.resource_start, pgqueue.task_live")
@@ -81,8 +87,9 @@ func TestM7_ResourceKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M7, S8, S5: under an old snapshot, a task that is blocked ahead of all others starts next, whatever its queue and priority. If another claim held
-// the key at that moment, the sweep finds it.
+// M7, S8, S5: while an old snapshot is held, a newly blocked task that sorts before the other tasks waiting for its resource key starts
+// next, whatever its queue and priority. If another transaction had locked the key when the task was blocked, the task is woken by
+// wake_step instead.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -122,7 +129,8 @@ func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M7, S1, S13: a key keeps its limit and its increasing fences through any number of starts, also for a snapshot from before most of them.
+// M7, S1, S13: however many tasks start with a resource key, the key's limit holds and each task gets a higher fencing token than the
+// previous one. A claim whose snapshot predates the latest start fails with a serialization error instead of exceeding the limit.
 func TestM7_BusyKeyKeepsItsLimit(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -162,7 +170,8 @@ func TestM7_BusyKeyKeepsItsLimit(t *testing.T) {
 	}
 }
 
-// M7: the lookups of a queue's row and of an active key that is held start with the newest version.
+// M7: while an old snapshot is held, looking up a queue's row or a held active key reads the newest row version first, and so does not read
+// the dead versions.
 func TestM7_RewrittenRows(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Test(t)
@@ -187,7 +196,8 @@ func TestM7_RewrittenRows(t *testing.T) {
 	}
 }
 
-// M7: routine maintenance stops deleting under an old snapshot, and catches up afterwards. prune does not wait.
+// M7: routine maintenance stops deleting tasks while an old snapshot is held, and catches up afterwards. An explicit call of prune deletes
+// tasks regardless.
 func TestM7_CleanupWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -226,7 +236,8 @@ func TestM7_CleanupWaits(t *testing.T) {
 		t.Fatalf("%d tasks are left, want at least the last %d", kept, batch)
 	}
 
-	// The sweep still opens a key that it knows, between its searches.
+	// While cleanup is deferred, wake_step rarely searches for resource keys with waiting tasks (see _wake_step). Between searches, it must
+	// still wake the tasks of the keys that the last search found. The loop disables searches after the first one.
 	var limited []uuid.UUID
 	for range 3 {
 		limited = append(limited, e.keyed(t, "k"))
@@ -256,7 +267,7 @@ func TestM7_CleanupWaits(t *testing.T) {
 		t.Errorf("prune deleted %d tasks, want 100", pruned)
 	}
 	release()
-	// An automatic ANALYZE can hold a snapshot for a moment longer.
+	// Retry, because an automatic ANALYZE may still hold an old snapshot for a short time.
 	for deadline := time.Now().Add(time.Minute); e.tasks(t) > 0; maintain() {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d tasks are left after the snapshot has ended", e.tasks(t))
@@ -265,8 +276,9 @@ func TestM7_CleanupWaits(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M7: an index scan marks the entry of a deleted row as dead, so that later scans skip it, but not if the row's xmax is a multixact.
-// Each step of pruning would then visit every row that was deleted since the last vacuum.
+// M7: archiving and pruning must not leave a multixact in the xmax of the rows that they delete. An index scan normally marks the entry of
+// a deleted row as dead, so that later scans skip it, but it does not if xmax is a multixact. Each pruning step would then visit every row
+// that was deleted since the last vacuum.
 func TestM7_CleanupLeavesNoMultixacts(t *testing.T) {
 	notOnCitus(t, "the rows have the transaction IDs of other nodes")
 	t.Parallel()

@@ -13,7 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 )
 
-// useMetrics adds OpenTelemetry to the client. collect returns the metrics by name.
+// useMetrics adds the OpenTelemetry middleware and queue metrics to the client. The returned function collects the current metrics, keyed
+// by name.
 func (h *clientEnv) useMetrics(t *testing.T) (collect func() map[string]metricdata.Aggregation) {
 	t.Helper()
 	reader := metric.NewManualReader()

@@ -17,7 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 )
 
-// An execution's span is linked to its enqueue's, and a repeated request with a window key is no conflict although its trace differs.
+// The span of a task's execution links to the span of its enqueue. Repeating a request with the same window key does not cause a conflict,
+// even though the two requests carry different trace contexts.
 func TestOpenTelemetry(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -102,13 +103,15 @@ func TestOpenTelemetry(t *testing.T) {
 	}
 }
 
-// CompleteTx ends the task together with what the handler writes, and a handler that does not commit has failed.
+// CompleteTx completes the task atomically with the handler's own writes. If the handler returns without committing that transaction, the
+// attempt fails.
 func TestCompleteTx(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	h.exec(t, "create table public.ledger (n int)")
 	pool := h.db.Pool(t)
-	// Each open transaction keeps a connection, and a pooler may have two: the worker needs one besides.
+	// Run one handler at a time. A handler's open transaction occupies a server connection, the worker needs another, and a pooler may have
+	// only two.
 	log := new(syncBuffer)
 	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, logTo(t, log))
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {

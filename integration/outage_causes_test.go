@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// failWith creates a task for each error and fails its first attempt. With more attempts, the tasks then back off for an hour.
+// failWith creates one task for each of texts, with max_attempts set to attempts, and fails its first attempt with that text as the error.
+// If attempts is greater than 1, the tasks are due for a retry in an hour.
 func (e *env) failWith(t *testing.T, attempts int, texts ...string) []uuid.UUID {
 	t.Helper()
 	items := make([]map[string]any, len(texts))
@@ -31,7 +32,7 @@ func (e *env) failWith(t *testing.T, attempts int, texts ...string) []uuid.UUID 
 func TestCauses_Patterns(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	// The errors of a line have one cause, which no other line has.
+	// Each inner slice lists error messages that must be grouped under the same cause. Different slices must get different causes.
 	causes := [][]string{
 		{"HTTP 429"}, {"HTTP 503", " HTTP\n503 ", "\x1b[31mHTTP 503\x1b[0m"},
 		{"HTTP/1.1 502"}, {"HTTP/1.1 504"},

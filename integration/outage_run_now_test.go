@@ -25,7 +25,8 @@ func (e *env) runNow(t *testing.T, spread time.Duration, wantDone int, ids ...uu
 	return results
 }
 
-// The spread is even across batches, oldest first, whatever the order of the input.
+// Client.RunNow spaces the tasks' due times evenly over the spread period, oldest task first, regardless of the order of the given IDs. The
+// spacing stays even when RunNow splits the IDs into several calls of run_now.
 func TestRunNow_Spread(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -78,7 +79,8 @@ func TestRunNow_Combined(t *testing.T) {
 			if got := e.runNow(t, 0, 1, ids[1])[ids[1]]; got.WaitsFor == nil || !got.RunAfter.Equal(due) {
 				t.Errorf("a due task lost its position: %+v", got)
 			}
-			slices.SortFunc(ids[1:], func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) }) // IDs of one millisecond are in random order
+			// run_now orders by ID, and IDs from the same millisecond sort randomly
+			slices.SortFunc(ids[1:], func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) })
 			e.runNow(t, time.Hour, 2, ids[1:]...)
 			if e.task(t, ids[2]).WaitsFor != nil {
 				t.Error("a task that is not due queues for the key")

@@ -27,7 +27,7 @@ func (e *env) toHistory(t *testing.T) {
 	}, func() string { return "finished tasks stay in task_live" })
 }
 
-// wantMatches follows a search to its end.
+// wantMatches reads every page of the search with filter, and checks that it finds exactly the tasks in want, newest first.
 func wantMatches(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, want ...uuid.UUID) {
 	t.Helper()
 	var got []uuid.UUID
@@ -65,7 +65,8 @@ func TestSearch_Filters(t *testing.T) {
 	wantMatches(t, c, filter{ResourceKey: "tenant:35"}, ids[0])
 	wantMatches(t, c, filter{ResourceKey: "tenant:*"}, ids[0], ids[1])
 
-	// Released filters match what they always did.
+	// For backward compatibility, Error matches only the whole error, with # in place of numbers, and Payload matches only a literal
+	// substring of the stored JSON text.
 	wantMatches(t, c, filter{Error: "connection refused"})
 	wantMatches(t, c, filter{Error: "HTTP 503"})
 	wantMatches(t, c, filter{Error: "HTTP #"}, failed[1], retrying[0])
@@ -82,7 +83,8 @@ func TestSearch_Filters(t *testing.T) {
 	}
 }
 
-// A failed member that outlives its retention for the sake of its group is still found.
+// Searches still find a failed task that is past its retention but is kept because a pending group may read its result
+// (task_history.kept_for).
 func TestSearch_KeptForGroup(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -95,7 +97,8 @@ func TestSearch_KeptForGroup(t *testing.T) {
 	}
 }
 
-// finished inserts tasks with unique active keys. status is an SQL expression of their number i. All but the READY ones have had a failure.
+// finished inserts the given number of tasks directly into the table. status is an SQL expression for each task's status, and can use the
+// task's number i. Every task that is not READY gets a unique active key and one failed attempt.
 func (e *env) finished(t *testing.T, tasks int, status string) {
 	t.Helper()
 	exec(t, e.pool, `with made as (
@@ -109,7 +112,8 @@ func (e *env) finished(t *testing.T, tasks int, status string) {
 	exec(t, e.pool, "select pgqueue.recount_tasks($1)", e.ns)
 }
 
-// Q3: searches for failed tasks, pending tasks and active keys do not read more as the history grows, and every access path finds what a plain query finds.
+// Q3: searches for failed tasks, pending tasks and active keys do not read more pages as the history grows. The test also checks that
+// several kinds of filter find the same tasks as a plain query on pgqueue.task.
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
@@ -137,7 +141,7 @@ func TestSearch_History(t *testing.T) {
 				}
 			}
 			query := fmt.Sprintf("explain (analyze, buffers, format json) select * from pgqueue.%snamespace => '%s')", call, e.ns)
-			exec(t, conn, query) // loads the catalog
+			exec(t, conn, query) // warms the catalog caches, so that the measured run reads no catalog pages
 			if err := json.Unmarshal([]byte(value[string](t, conn, query)), &plans); err != nil {
 				t.Fatal(err)
 			}

@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// endings lists every way to end a claimed or waiting task, for tests of what its end releases.
+// endings lists every way to settle a task. Each function takes a READY task, and claims it first if necessary. Tests use it to check that
+// a task releases what it holds, such as its active key, however it is settled.
 var endings = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	"complete": func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusSuccessful) },
 	"complete_many": func(t testing.TB, e *env, id uuid.UUID) {
@@ -53,7 +54,8 @@ func (e *env) cancel(t testing.TB, id uuid.UUID) {
 	}
 }
 
-// A3: whatever ends a task deletes its key's row in the same call, and never waits for a lock on that row.
+// A3: every call that settles a task also deletes the row of the task's active key. If another transaction has locked that row, the call
+// leaves the row in place instead of waiting.
 func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -76,8 +78,8 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	}
 }
 
-// L7, A1: a task that was retried alongside a newer holder gets its key back when that holder ends, for any reason, before a new task can
-// take it. Among several, the first that is still pending gets it.
+// L7, A1: a task can be retried manually while a newer task holds its active key. When that holder settles, for any reason, the retried
+// task regains the key before a new task can take it. If several tasks were retried, the first one that is still pending gets the key.
 func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -114,8 +116,9 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	}
 }
 
-// L7: if the key was not handed over, because the newer task was deleted directly or the key was locked when it ended, the next enqueue
-// does it. Maintenance leaves that key alone.
+// L7: a retried task does not regain its active key immediately if the newer holder is deleted directly, or settles while the key's row is
+// locked. The next enqueue with that key then transfers the key to the retried task. Until then, release_stale must not delete the key's
+// row.
 func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -149,7 +152,8 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 	}
 }
 
-// A blocked task is READY, is not claimed, and no operator command unblocks it. A finished one waits again when it is retried.
+// A blocked task has the status READY but cannot be claimed. It stays blocked when it is rescheduled, and when it is discarded and then
+// retried.
 func TestWaitingTaskIsNotWoken(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// L4: a handler's values never make an outcome fail, so a delay beyond 3650 days is capped.
+// L4: a delay of more than 3650 days is capped instead of rejected, so that an excessive delay from a handler cannot prevent its outcome
+// from being recorded.
 func TestL4_LongestDelay(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -41,7 +42,8 @@ func TestL4_DayIsTheSameInEveryZone(t *testing.T) {
 	now := time.Date(2026, 3, 28, 12, 0, 0, 0, time.UTC)
 	tomorrow := now.Add(24 * time.Hour)
 	clock.stop(t, now)
-	// The clocks change on days 87 and 297. The zone is spelled out for machines without a time zone database.
+	// This is Berlin's time zone in POSIX notation, which works without a time zone database. Daylight saving time starts on day 87 of the
+	// year, counted from 0, which is March 29. It ends on day 297.
 	berlin := e.session(t, readCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
 	check := func(name string, got time.Time) {
 		t.Helper()
@@ -64,7 +66,8 @@ func TestL4_DayIsTheSameInEveryZone(t *testing.T) {
 		id.String(), task.LeaseNumber, e.ns))
 }
 
-// L9: a result or progress is at most 1 MiB. complete rejects a larger one. In a batch, that task's attempt fails and the others complete.
+// L9: a task's result and its progress are each limited to 1 MiB. complete rejects a larger result. complete_many instead fails the attempt
+// of the task with that result, and completes the other tasks.
 func TestL9_ResultSize(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -99,7 +102,8 @@ func TestL9_ResultSize(t *testing.T) {
 	}
 }
 
-// L9: many snoozes in one call. Tasks whose lease was lost are returned unchanged, and a bad argument changes nothing.
+// L9: snooze_many snoozes several tasks in one call. It skips tasks whose lease number does not match, and returns their IDs. If an
+// argument is invalid, it changes no task.
 func TestL9_SnoozeMany(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// L8: an outcome waits for a concurrent cancellation of its task, and is then still written.
+// L8: a call that reports an outcome waits for a concurrent transaction that is cancelling the task, and then still records the outcome.
 func TestL8_OutcomeBesideACancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -97,7 +97,8 @@ func TestLongErrorIsCut(t *testing.T) {
 	}
 }
 
-// L5: 500 tasks under a live lease do not hide the one task of a dead worker.
+// L5: reap_lost finds the one task whose lease has expired, even though 500 other tasks, more than its max_tasks, are running under a valid
+// lease.
 func TestReapFindsTheDead(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -118,7 +119,7 @@ func TestReapFindsTheDead(t *testing.T) {
 	}
 }
 
-// L5: a batch is bounded, locked rows and leases are skipped, and the next call finds the rest.
+// L5: reap_lost reclaims at most max_tasks tasks per call, and skips locked tasks and leases. Later calls reclaim the remaining tasks.
 func TestReapIsBoundedAndPassesOver(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -155,7 +156,7 @@ func TestReapIsBoundedAndPassesOver(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L5: one row that cannot be written does not stop the sweep.
+// L5: if reap_lost cannot update one task's row, it still reclaims the other tasks.
 func TestReapSurvivesBadRow(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -175,7 +176,8 @@ func TestReapSurvivesBadRow(t *testing.T) {
 	}
 }
 
-// L6: the execution behind a LOST row may still write its outcome, and only that one; a key that moved on stays. Case20.
+// L6: the worker that ran a LOST task's last attempt can still record the outcome, but a call with any other lease number cannot. If a
+// newer task has taken the active key in the meantime, it keeps the key. See Case20.
 func TestLostExecutionReportsLate(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -213,7 +215,8 @@ func TestLostExecutionReportsLate(t *testing.T) {
 	}
 }
 
-// L7: retrying an old holder runs it alongside the newer one, and reports which task holds the key. Case19.
+// L7: if a task is retried manually after a newer task has taken its active key, both tasks run. The result of retry identifies the key's
+// holder. See Case19.
 func TestRetryBesideNewerHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -245,7 +248,7 @@ func TestRetryBesideNewerHolder(t *testing.T) {
 	wantError(t, err, "PQ009")
 }
 
-// L8: which states can be discarded and cancelled.
+// L8: this test checks in which statuses a task can be discarded or cancelled.
 func TestDiscardAndCancelStates(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -16,10 +16,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// debianPython has Debian's psycopg2, Django and SQLAlchemy.
+// debianPython is the system interpreter, which can import Debian's packages of psycopg2, Django and SQLAlchemy.
 const debianPython = "/usr/bin/python3"
 
-// TestPackages covers docs/packages.md, apart from what TestExampleConformance does.
+// TestPackages tests the Python and Node packages as described in docs/packages.md, except for the worker features that
+// TestExampleConformance covers.
 func TestPackages(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -85,7 +86,7 @@ func commitCheckout(t *testing.T) string {
 	return dir
 }
 
-// projectVersion is that of the root package.json, which must be the release's if HEAD is tagged.
+// projectVersion returns the version in the root package.json. If HEAD has a release tag, it also checks that the version matches the tag.
 func projectVersion(t *testing.T) string {
 	t.Helper()
 	var manifest struct{ Version string }
@@ -99,7 +100,7 @@ func projectVersion(t *testing.T) string {
 	return manifest.Version
 }
 
-// wantInstalled checks that dir has the files of a folder of the checkout, and no others.
+// wantInstalled checks that dir, an installed package, contains exactly the same files as folder, its source in this repository.
 func wantInstalled(t *testing.T, dir, folder string) {
 	t.Helper()
 	files := func(root string) map[string]string {
@@ -130,7 +131,7 @@ func installPython(t *testing.T, source string) {
 		t.Fatalf("pip built %v, error %v", wheels, err)
 	}
 
-	// The environment has nothing but the driver.
+	// Create a virtual environment that contains only the database driver, psycopg2.
 	outputIn(t, app, debianPython, "-m", "venv", "--without-pip", "venv")
 	python := filepath.Join(app, "venv/bin/python")
 	site := outputIn(t, app, python, "-c", "import site; print(site.getsitepackages()[0])")
@@ -176,7 +177,8 @@ func installNode(t *testing.T, source string) {
 	documentedOrder(t, "node", "js", app, ".mjs")
 }
 
-// documentedOrder runs the first two programs of docs/packages.md in a language: a worker, and a producer that places an order and pays it.
+// documentedOrder runs the first two code examples for language in docs/packages.md. The first is a worker, and the second is a producer
+// that places an order and pays for it.
 func documentedOrder(t *testing.T, interpreter, language, app, extension string) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/packages.md"), 2)
@@ -199,7 +201,8 @@ func documentedOrder(t *testing.T, interpreter, language, app, extension string)
 	}
 }
 
-// copiedFiles runs the programs of schema 13 beside a copy of today's worker folders. The behavior check runs that release's folders.
+// copiedFiles checks that the example programs of an earlier release (schema 13, commit 025e465) still work with a copy of the current
+// examples/*/worker directories. That release's own worker directories are tested by tools/behavior.
 func copiedFiles(t *testing.T) {
 	s := newExampleEnv(t, "")
 	released := func(language, name string) string {
@@ -228,7 +231,8 @@ func copiedFiles(t *testing.T) {
 	}
 }
 
-// libraryTests runs the tests that are written in a package's own language.
+// libraryTests runs the Python or Node package's own test suite with the command name, and checks that it succeeds and runs at least one
+// test.
 func libraryTests(t *testing.T, language, name string, args ...string) {
 	cmd := osexec.CommandContext(t.Context(), name, args...)
 	cmd.Dir, cmd.Env = "../examples/"+language, newExampleEnv(t, "").env

@@ -1,6 +1,7 @@
 package mutation
 
-// failureTasks lists mutations of failure tasks, and of the backoff that a LATEST follower inherits from the failed task that it replaces.
+// failureTasks lists mutations of failure tasks, which are enqueued when another task fails permanently (see _enqueue_failure_tasks), and
+// of the backoff that a failed task passes to the next task with its active key (see _inherit_backoff).
 var failureTasks = []Mutation{
 	{
 		Name:  "late success after a failure task",

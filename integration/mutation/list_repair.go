@@ -1,6 +1,6 @@
 package mutation
 
-// repairs lists mutations of operators' repairs and pauses.
+// repairs lists mutations of the functions with which an operator changes, copies or pauses tasks, or deletes signals.
 var repairs = []Mutation{
 	{
 		Name:  "moved task hidden from claim positions",

@@ -27,7 +27,7 @@ const blockedOnNode = `
 	) b (pids)
 	where a.pid = $1`
 
-// OnNode connects to a Citus node instead of the coordinator.
+// OnNode returns an option that connects to the given Citus node instead of the coordinator.
 func OnNode(node gen.NodeAddress) ConnOption {
 	return func(c *pgxpool.Config) {
 		c.ConnConfig.Host, c.ConnConfig.Port, c.ConnConfig.TLSConfig, c.ConnConfig.Fallbacks = node.Host, uint16(node.Port), nil, nil

@@ -36,7 +36,7 @@ const (
 	ryukEnv = "TESTCONTAINERS_RYUK_DISABLED"
 )
 
-// docker is a client of a daemon that has responded.
+// docker is a client for a Docker daemon that connectDocker has found to be reachable.
 type docker struct{ *client.Client }
 
 func connectDocker(ctx context.Context) (d docker, err error) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// fakeTB records failures instead of failing.
+// fakeTB is a testing.TB that records failures instead of failing the real test.
 type fakeTB struct {
 	testing.TB
 	messages []string
@@ -28,7 +28,7 @@ func fails(t *testing.T, want string, work func(testing.TB)) {
 	t.Helper()
 	fake := &fakeTB{TB: t}
 	done := make(chan struct{})
-	go func() { // Fatalf ends the goroutine
+	go func() { // use a separate goroutine, because Fatalf calls runtime.Goexit
 		defer close(done)
 		work(fake)
 	}()

@@ -66,7 +66,7 @@ func TestSessionSettings(t *testing.T) {
 	}
 }
 
-// Not parallel: it sets the environment.
+// This test cannot run in parallel, because it sets environment variables.
 func TestEnvironment(t *testing.T) {
 	slow.Test(t)
 	t.Setenv(IsolationEnv, "repeatable read")
@@ -83,7 +83,7 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-// Without a server, exactly one test fails and reports it.
+// If no PostgreSQL server is available, the test binary reports the error once, instead of failing every test with it.
 func TestNoServer(t *testing.T) {
 	t.Parallel()
 	for surroundings, want := range map[string]string{
@@ -119,7 +119,8 @@ func TestWaiting(t *testing.T) {
 		_, err := waiter.Exec(ctx, "insert into app.thing values (1)")
 		outcome <- err
 	}()
-	// The statistics views are frozen inside a transaction, so the wait must clear that snapshot.
+	// pg_stat_activity does not change within a transaction unless the statistics snapshot is cleared. Call WaitBlocked in a transaction to
+	// check that it clears the snapshot.
 	watching, err := observer.Begin(ctx)
 	if err != nil {
 		t.Fatal(err)
