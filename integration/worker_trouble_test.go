@@ -39,9 +39,9 @@ func TestWorkerDrains(t *testing.T) {
 	receive(t, running, "the start of a task")
 	receive(t, running, "the start of the other")
 	cancel()
-	log.await(t, "msg=draining", 1) // a claim in flight is not interrupted
+	log.await(t, "msg=draining", 1) // wait, or a claim still in flight could take the task enqueued below
 	later := h.enqueue(t, 3)
-	// The worker learns of a cancellation only from a lease renewal.
+	// A worker learns of a cancellation only when it renews its lease, so this checks that the draining worker still renews it.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestWorkerDrains(t *testing.T) {
 	h.wantNoLease(t)
 }
 
-// An abandoned worker cancels its running tasks, which are requeued without using an attempt.
+// Worker.Abandon cancels the running handlers. Their tasks are requeued, and the interrupted run does not count as an attempt.
 func TestWorkerAbandons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -109,13 +109,13 @@ func TestWorkerLosesLease(t *testing.T) {
 			<-ctx.Done()
 			cause <- context.Cause(ctx)
 		}
-		return nil // the first one too: its success must not count
+		return nil // attempt 1 also succeeds, but that outcome must be rejected
 	})
 	id := h.enqueue(t, 1)
 	startWorker(t, w)
 	receive(t, started, "the first attempt")
-	// Expire and reap in one transaction, because an outcome written in between would count. The loop waits for a claim in flight, which
-	// locks the lease.
+	// Expire the lease and reclaim its task in one transaction, because an outcome that the worker reported between the two would be
+	// accepted. The loop is needed because reap_lost skips the lease while one of the worker's claims has it locked.
 	h.exec(t, `do $$ begin
 		update pgqueue.lease set expires_at = 'epoch', renewed_at = 'epoch';
 		while (pgqueue.reap_lost()).requeued = 0 loop
@@ -135,8 +135,8 @@ func TestWorkerLosesLease(t *testing.T) {
 	}
 }
 
-// A claim whose response is lost leaves tasks RUNNING without a handler, under a lease that is still renewed. The worker must hand them
-// back.
+// If the response to a claim is lost, the claimed tasks are RUNNING but no handler runs them. They are never reclaimed, because the worker
+// keeps renewing its lease. So the worker must requeue them itself.
 func TestWorkerLosesClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -170,7 +170,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 	var pid uint32
 	h.awaitRow(t, `select pid from pg_catalog.pg_stat_activity
 		where datname = current_database() and wait_event_type = 'Lock' and query like '%pgqueue.claim(%'`, &pid)
-	// Enqueue in this transaction, because an enqueue reads the locked table.
+	// Enqueue in this transaction, because an enqueue from another session would block on the locked table.
 	receipt, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{2}, pgqueue.WithQueue("other"))
 	if err != nil {
 		t.Fatal(err)
@@ -192,7 +192,8 @@ func TestWorkerLosesClaim(t *testing.T) {
 	}
 }
 
-// A handler that ignores its context is abandoned. Its task is requeued, and its late success is not written.
+// After DrainTimeout, the worker stops without waiting for a handler that ignores its context. The task is requeued, and the handler's
+// later success is not recorded.
 func TestWorkerLeavesStubbornHandler(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -250,7 +251,8 @@ func (h *clientEnv) wantNoLease(t *testing.T) {
 	}
 }
 
-// A worker that prefetches short tasks and then hits a long one hands back the tasks that wait behind it.
+// When tasks are short, a worker prefetches: it claims more tasks than it can start. If one of them then runs for a long time, the worker
+// must requeue the prefetched tasks that are waiting for it to finish.
 func TestWorkerHandsBackWhatWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

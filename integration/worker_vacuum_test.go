@@ -30,7 +30,7 @@ func (r vacuumEnv) churn(t *testing.T, rows int) {
 	exec(t, session, `insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select 'churn', gen_random_uuid(), 't', 'q', 'SUCCESSFUL', false, 0, 1, now(), now(), '1' from generate_series(1, $1)`, rows)
 	exec(t, session, "delete from pgqueue.task_live where namespace = 'churn'")
-	closeConn(t, session.PgConn()) // flushes its statistics
+	closeConn(t, session.PgConn()) // a backend flushes its statistics when it exits
 	r.await(t, fmt.Sprint("n_tup_del = ", want))
 }
 
@@ -54,7 +54,8 @@ func (r vacuumEnv) pool(t *testing.T, role string) *pgxpool.Pool {
 	return pool
 }
 
-// wantVacuum runs a worker's vacuum check with a threshold of 100 rows.
+// wantVacuum calls DB.Vacuum as role, with a threshold of 100 rows, and checks that it vacuums task_live only if want is true. when labels
+// a failure.
 func (r vacuumEnv) wantVacuum(t *testing.T, when, role string, want bool) {
 	t.Helper()
 	db, err := conn.Open(t.Context(), r.pool(t, role))

@@ -1,5 +1,7 @@
--- Dumps and logical replication copy rows and table definitions separately, so a version row can be missing, repeated or ahead of the
--- tables. From now on the column defaults hold the real values, and the rows are a copy for tern and released programs.
+-- Dumps and logical replication copy rows separately from table definitions. So the row in schema_migration or schema_compatibility can be
+-- missing or duplicated, or can name a newer version than the tables have. This migration therefore stores the authoritative versions as
+-- column defaults, which are part of the table definitions. The rows repeat them for the migration tool tern and for older pgqueue
+-- programs.
 alter table pgqueue.schema_compatibility drop constraint schema_compatibility_pkey, replica identity full;
 alter table pgqueue.schema_compatibility alter column breaking_version set default 1;
 comment on table pgqueue.schema_migration is
@@ -7,7 +9,8 @@ comment on table pgqueue.schema_migration is
 comment on table pgqueue.schema_compatibility is
 'The default of breaking_version is the number of the newest migration that older programs cannot work with. The row repeats it.';
 
--- A publication with publish_via_partition_root sends this table's identity for both partitions. It changes nothing in the WAL.
+-- A publication with publish_via_partition_root sends the changes of both partitions under the replica identity of this parent table. This
+-- setting adds nothing to the WAL, where each partition's own replica identity applies.
 alter table pgqueue.task replica identity full;
 
 alter table pgqueue.task_type add column policy jsonb;

@@ -29,7 +29,7 @@ from (
 			count(*) filter (where o.run_after <= statement_timestamp() and o.waits_for like 'key %') as kept_back,
 			min(o.run_after) filter (where o.claimable) as due
 		from pgqueue.task_live o
-		where o.namespace >= '' -- allows an index scan, for a table that is mostly free space
+		where o.namespace >= '' -- always true, but allows an index scan, which is faster if the table is mostly free space
 		group by o.namespace, o.queue, o.status
 		union all
 		select a.namespace, a.queue, a.status, a.tasks, 0, 0, 0, null as due from pgqueue._archived a

@@ -1,6 +1,7 @@
--- Vacuum takes an ACCESS EXCLUSIVE lock to truncate a table's empty end. Standbys replay that lock: replay stalls, and then their queries
--- are cancelled, even with hot_standby_feedback. Queue tables empty all the time, and reuse the space anyway.
--- TOAST tables keep truncating, because readers lock them only while they fetch a value.
+-- Stop vacuum from truncating the queue's tables. To truncate the empty pages at a table's end, vacuum takes an ACCESS EXCLUSIVE lock. A
+-- standby must take the same lock, so its replay stalls and it then cancels the conflicting queries, even with hot_standby_feedback. Queue
+-- tables often become empty, and they reuse the space anyway.
+-- TOAST tables are still truncated, because readers lock them only while they fetch a value.
 do $$
 declare
 	v_table regclass;
@@ -12,15 +13,16 @@ begin
 				'attempt', 'chore', 'count_log', 'fairness_weight', 'group_check', 'group_member', 'lease', 'queue', 'resource_key',
 				'resource_start', 'retention', 'role_grant', 'rotation', 'schedule', 'scope', 'signal', 'statistic', 'step', 'step_check',
 				'task_count', 'task_history', 'task_live', 'task_type', 'unique_lock', 'unique_window')
-			-- An administrator's choice stays.
+			-- Skip a table on which an administrator has already set the option.
 			and not exists (select from pg_options_to_table(c.reloptions) o where o.option_name = 'vacuum_truncate')
 		order by c.relname
 	loop
 		execute format('alter table %s set (vacuum_truncate = off)', v_table);
 	end loop;
 
-	-- Every task counts as two changes of the history, whose statistics hardly change. An ANALYZE of it reads 30,000 cold pages, and
-	-- holds a snapshot meanwhile, which slows down claims.
+	-- Analyze task_history less often. Each task is inserted there and later deleted, which counts as two changes toward the autovacuum
+	-- threshold, although the table's statistics hardly change. Each ANALYZE reads 30,000 uncached pages. Its snapshot prevents the cleanup
+	-- of dead rows during that time, which slows down claims.
 	if not exists (
 		select from pg_class c, pg_options_to_table(c.reloptions) o
 		where c.oid = 'pgqueue.task_history'::regclass and o.option_name = 'autovacuum_analyze_scale_factor'

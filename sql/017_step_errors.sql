@@ -1,4 +1,5 @@
--- A handler's steps keep the errors that it has handled, and a wait can have a name of its own and several signals.
+-- This migration lets a step save an error as its result, for errors that the handler has dealt with. It also lets a handler wait for any
+-- of several signals, in a step whose name is independent of the signals' names.
 
 alter type pgqueue.step_state add value 'FAILED';
 comment on type pgqueue.step_state is

@@ -1,4 +1,6 @@
--- Claims keep one position in a table, which replaces the caches in session settings and in rotation.
+-- This migration adds the table claim_position, which records the ranges of task_claim_idx that contain claimable tasks, so that claims can
+-- skip the rest of the index (see "Positions" in functions/README.md). It replaces the caches that earlier schemas kept in session settings
+-- and in the table rotation.
 
 alter table pgqueue.task add column requeued_at timestamptz;
 comment on column pgqueue.task.requeued_at is

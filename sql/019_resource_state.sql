@@ -27,9 +27,12 @@ comment on column pgqueue.resource_state.epoch is 'writes / 8. It is in the prim
 comment on column pgqueue.resource_state.checked_xid is 'The transaction that last checked for an old snapshot.';
 comment on column pgqueue.resource_state.floors is 'Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.';
 
--- These tables are read newest first, and under an old snapshot hold few rows in many pages. If the planner knew that the first index column follows the
--- table's order, it would expect an index scan to read a share of those pages, and prefer to fetch and sort every version of the row.
--- Citus refuses to propagate this command. New shards copy the setting from the coordinator; docs/citus.md has a command for existing ones.
+-- Collect no statistics on the first index column of these tables, so that the planner keeps using index scans. Queries on them read an
+-- index backward and stop at the newest row. While an old snapshot prevents vacuuming, the tables have few live rows in many pages. If the
+-- planner knew that the column correlates with the physical row order, it would expect an index scan to read a fraction of all those pages.
+-- It would then prefer to fetch every version of the row and sort.
+-- Citus rejects SET STATISTICS on a distributed table unless DDL propagation is off. New shards copy the setting from the coordinator. For
+-- existing shards, docs/citus.md has a command.
 do $$
 declare
 	v_propagation constant text := current_setting('citus.enable_ddl_propagation', true);

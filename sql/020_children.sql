@@ -1,4 +1,4 @@
--- A handler spawns child tasks in a step, and waits for them.
+-- This migration adds child tasks, which a handler spawns in a step and can then wait for.
 
 alter type pgqueue.step_kind add value 'CHILDREN';
 alter type pgqueue.step_kind add value 'CHILD_WAIT';

@@ -1,5 +1,7 @@
--- A type can name a failure task, and a LATEST follower inherits the backoff of the task that it follows.
--- The columns of task_type have no default, which would cost every enqueue 2%.
+-- This migration adds failure tasks: a task type can name another type, of which a task is enqueued when one of its own tasks fails.
+-- It also lets a follower inherit the retry backoff of the task that it follows. A follower is the task that an enqueue in LATEST mode
+-- creates while the holder of its active key is running (see docs/uniqueness.md).
+-- The new columns of task_type have no default, because a default would make every enqueue 2% slower.
 
 alter table pgqueue.task_type
 	add column on_failure text collate "C",

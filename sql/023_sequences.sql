@@ -21,7 +21,8 @@ comment on table pgqueue.sequence_lock is
 'One row per sequence, which a producer locks until it commits. It is never updated, and exists as long as the sequence has entries.';
 comment on column pgqueue.sequence_lock.key is 'A hash of the sequence key.';
 
--- Each entry is updated when it gets the turn, often along with all its neighbors. The free space keeps those updates HOT.
+-- An entry is updated when it becomes the first of its sequence (has_turn). Often all the entries on a page are updated together, so
+-- fillfactor = 50 leaves enough free space for these to be HOT updates.
 create table pgqueue.sequence_entry (
 	namespace text collate "C" not null,
 	key uuid not null,
@@ -44,7 +45,8 @@ comment on column pgqueue.sequence_entry.halts is 'The task has ended unsuccessf
 comment on column pgqueue.sequence_entry.idle is 'Maintenance has found the sequence empty, and deletes it at check_at.';
 comment on column pgqueue.sequence_entry.check_at is 'For an entry with the turn but no task: when maintenance looks for the next task.';
 
--- Rows are deleted and inserted again, and read newest first, like those of unique_lock.
+-- Collect no statistics on namespace, so that the planner keeps using index scans to find the newest row. Rows in these tables are often
+-- deleted and inserted again, which leaves many dead versions. See the same setting in 019_resource_state.sql.
 alter table pgqueue.sequence_lock alter column namespace set statistics 0;
 alter table pgqueue.sequence_entry alter column namespace set statistics 0;
 

@@ -1,4 +1,5 @@
--- Tasks can expire, and a window can compare only its key.
+-- This migration adds task expiry. It also adds the option window_key_only, with which an enqueue that repeats a window key counts as a
+-- duplicate even if the rest of its request differs.
 
 alter table pgqueue.task
 	add column expires_at timestamptz,

@@ -1,6 +1,7 @@
 -- The audit log of operators' actions. Its rows are inserted and expire, but are never updated.
 
--- key and action are never null. They are declared nullable so that their indexes can have predicates that other lookups do not imply.
+-- The columns key and action are never null, but are declared nullable so that the "is not null" predicates of their indexes are not
+-- trivially true. The planner can then use each index only for queries that filter on its column, and cannot mistakenly pick it for others.
 create table pgqueue.audit_part (
 	namespace text collate "C" not null,
 	id uuid not null,
@@ -27,7 +28,8 @@ comment on column pgqueue.audit_part.key is 'The same for all parts of an entry.
 comment on column pgqueue.audit_part.count is 'What the call counted without listing it in audit_task.';
 comment on column pgqueue.audit_part.arguments is 'The arguments of the part''s first call.';
 
--- task_id is nullable for the same reason.
+-- task_id is never null. It is declared nullable so that the planner uses audit_task_task_idx only for queries that filter on task_id (see
+-- audit_part above).
 create table pgqueue.audit_task (
 	namespace text collate "C" not null,
 	part_id uuid not null,

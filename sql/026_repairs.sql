@@ -1,4 +1,4 @@
--- Repairs by operators: pauses of task types and fairness keys, edited copies of tasks, and the results of bulk changes.
+-- This migration adds tools for operators: pausing a task type or fairness key, copying a task with edits, and changing tasks in bulk.
 
 create table pgqueue.pause (
 	namespace text collate "C" not null,

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/cluster"
 )
 
-// A release's distributed database keeps its rows and grants, and then works on every node, also for the released CLI.
+// Upgrading a Citus database that an older release created must preserve its rows and grants. Afterward the queue must work on every node,
+// and the older release's CLI must still work.
 func TestCitusUpgrade(t *testing.T) {
 	if !cluster.Available() {
 		t.Skip("needs Citus: set " + cluster.BinEnv)
@@ -35,7 +36,7 @@ func TestCitusUpgrade(t *testing.T) {
 			before := value[string](t, conn, storedRows)
 
 			command(t, ".", current, "migrate", "--database-url", c.URL())
-			// The command in docs/citus.md.
+			// Run the command that docs/citus.md tells operators to run after an upgrade.
 			wantAnswer(t, conn, `select bool_and(r.success)::text
 				from unnest('{pgqueue.rotation,pgqueue.queue,pgqueue.chore,pgqueue.unique_lock}'::regclass[]) t,
 					run_command_on_placements(t, 'alter table %s alter column namespace set statistics 0') r`, "true")

@@ -1,4 +1,5 @@
--- Records the state of existing group members, 1,000 at a time, and repairs what schema 4 could leave behind in their groups.
+-- Fills in group_member.state for existing members, 1,000 per call. It also repairs the inconsistencies that schema version 4 could leave
+-- in the groups of those members.
 declare
 	v_none constant uuid := '00000000-0000-0000-0000-000000000000';
 	v_now timestamptz := pgqueue._now();
@@ -29,7 +30,7 @@ begin
 	into v_gone, v_ready
 	from (select distinct u from unnest(v_groups) u) g (id)
 	left join lateral (select o.status from pgqueue.task o where o.namespace = v_namespace and o.id = g.id limit 1) t on true;
-	-- A retention of 0 deleted the group's task, but not its members' rows.
+	-- Delete the groups whose waiting task is gone. With a retention of 0, schema 4 deleted that task but left its rows in group_member.
 	perform pgqueue._delete_groups(v_namespace, v_gone);
 	perform pgqueue._record_members(v_namespace, array(select distinct u from unnest(v_members) u), 10000);
 	perform pgqueue._defer_group_check(v_namespace, v_ready, false);
@@ -42,12 +43,15 @@ begin
 		perform pgqueue._mark_if_large(v_namespace, v_id);
 		v_progress := pgqueue._group_progress(v_namespace, v_id);
 		if pgqueue._find_wait(v_waits, 'group') is not null then
-			-- The retry of a member erased the start time.
+			-- Restore the task's scheduled start time. Schema 4 overwrote run_after when a member of the task's group was retried.
 			update pgqueue.task t
 			set run_after = t.scheduled_at
 			where t.namespace = v_namespace and t.id = v_id and t.lease_number > 0 and t.scheduled_at > greatest(t.run_after, v_now);
 		elsif v_progress.pending then
-			-- LATEST dropped its "after", which needs success by default, or it was released early by a seal or a retry.
+			-- The task has pending members but is not waiting for its group, so add that wait. In schema 4 this could happen in two ways:
+			-- - An enqueue in LATEST mode made the task wait for another task, and lost its "after" dependencies. These need success by
+			--   default.
+			-- - seal_group or a retry unblocked the task too early. It now waits until its members have ended.
 			perform pgqueue._set_waits(v_namespace, v_id,
 				v_waits || pgqueue._group_wait(v_id, case when pgqueue._is_wait(v_waits[1], 'task') then 'success' else 'end' end));
 		end if;

@@ -1,5 +1,6 @@
--- Repairs one namespace per call: clears the resource key waits of tasks that are not READY, and sets last_at on the rate buckets whose
--- started_at was rounded into the future.
+-- Repairs one namespace per call. A task that is not READY must not wait for a resource key, so its waits_for is cleared.
+-- The step also fills in resource_start.last_at. Each row there counts the task starts in one time bucket of a rate limit, and started_at
+-- is the end of the bucket. If that is in the future, last_at is set to now, so that the starts are not treated as future ones.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;
@@ -12,7 +13,7 @@ begin
 		update pgqueue.resource_start s
 		set last_at = v_now
 		where s.namespace = v_namespace and s.ctid = any (array(
-			-- A claim that has locked a row sets last_at itself.
+			-- Locked rows can be skipped, because the claim that has locked a row sets last_at itself.
 			select o.ctid
 			from pgqueue.resource_start o
 			where o.namespace = v_namespace and o.last_at is null and o.started_at > v_now

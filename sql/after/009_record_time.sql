@@ -1,4 +1,6 @@
--- Records when archiving became possible, so that diagnose does not count the time before. A subscriber gets the publisher's rows.
+-- Records the time of the upgrade that introduced archiving, in a chore row named 'upgrade' for each namespace. For an hour after that
+-- time, diagnose does not warn about unarchived tasks (see _diagnose_maintenance). A logical replication subscriber skips this step,
+-- because it receives the publisher's rows.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;

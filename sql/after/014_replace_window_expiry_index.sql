@@ -1,4 +1,5 @@
--- Until this step, queries can also use the old index, which has no predicate.
+-- Replaces unique_window_expiry_idx with the partial index that 014_index_window_expiry.sql built. Until this step runs, queries can use
+-- either index.
 begin
 	if to_regclass('pgqueue.unique_window_expires_idx') is not null then
 		drop index pgqueue.unique_window_expiry_idx;

@@ -1,5 +1,6 @@
--- run_now left the tasks that it postponed in the lanes of their fairness keys, which sort before the timer lane 't' (see _lane). This step
--- moves them to the timer lane, reading 10,000 tasks at a time.
+-- A task that has a fairness key and is not due yet belongs in the timer lane 't' of task_claim_idx (see _lane). In earlier schemas,
+-- run_now could postpone such a task but leave it in its key's lane, 'k<key>', which sorts before 't'. This step moves those tasks to the
+-- timer lane, reading 10,000 tasks per call.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text := p_position ->> 0;

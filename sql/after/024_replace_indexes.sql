@@ -1,4 +1,5 @@
--- Until this step, queries can also use the old indexes.
+-- Drops the indexes that 024_index_expiry.sql and 024_index_unretried.sql replace. Until this step runs, queries can use the old or the new
+-- ones.
 begin
 	if to_regclass('pgqueue.task_cancel_idx') is not null then
 		drop index pgqueue.task_cancel_idx;

@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 		})
 	}
 	if _, err := FindPrograms(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, err) // once, not in each test
+		fmt.Fprintln(os.Stderr, err) // report missing binaries once, instead of in every test
 		os.Exit(1)
 	}
 	goleak.VerifyTestMain(m)
@@ -190,7 +190,7 @@ func TestKilledOwnerLeavesNoServer(t *testing.T) {
 	}
 	killHelper(t, cmd)
 	waitGone(t, pid)
-	// The directory remains, and the next start there removes it.
+	// The killed helper's directory remains. The next StartTemporary in the same parent directory must remove it.
 	s, err := StartTemporary(t.Context(), Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
@@ -255,7 +255,7 @@ func TestOpenSharesOneServer(t *testing.T) {
 func TestOpenRecovers(t *testing.T) {
 	slow.Test(t)
 	dir := sharedDir(t)
-	// What a killed initdb leaves behind.
+	// Create the incomplete data directory that a killed initdb would leave behind.
 	programs, err := FindPrograms(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -264,13 +264,13 @@ func TestOpenRecovers(t *testing.T) {
 	if err := os.MkdirAll(halfMade, 0o711); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(filepath.Dir(halfMade), 0o711); err != nil { // whatever the umask is
+	if err := os.Chmod(filepath.Dir(halfMade), 0o711); err != nil { // the umask may have restricted the mode
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(halfMade, "PG_VERSION"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// A killed command leaves its server, and the next one takes it over.
+	// If the process that called Open is killed, its server keeps running, and the next Open must reuse that server.
 	cmd, pid, data := startHelper(t, "open and wait", "DIR="+dir)
 	if _, err := os.Stat(halfMade); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the half-made folder is still there: %v", err)
@@ -283,7 +283,7 @@ func TestOpenRecovers(t *testing.T) {
 	if h.PID() != pid {
 		t.Errorf("process %d instead of the one that runs, %d", h.PID(), pid)
 	}
-	// A killed server leaves its pid file.
+	// A killed server leaves a stale postmaster.pid, which must not prevent Open from starting a new server.
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +305,8 @@ func TestOpenRecovers(t *testing.T) {
 
 func TestOpenConcurrently(t *testing.T) {
 	slow.Long(t)
-	// Unusual names must survive quoting in URLs, the shell and settings. A path that is too long for a socket moves only the socket.
+	// Directory names with special characters must be quoted correctly in URLs, shell commands and server settings. The last two names are
+	// unusable in a socket path, so Open must put the socket in another directory.
 	for _, name := range []string{"it's `\"a\"` $HOME b+c", "a, b", strings.Repeat("d", 90)} {
 		dir := filepath.Join(sharedDir(t), name)
 		var group sync.WaitGroup

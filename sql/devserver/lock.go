@@ -17,7 +17,7 @@ func openLock(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 }
 
-// tryLock reports whether it got the lock, without waiting.
+// tryLock tries to lock file without waiting, and reports whether it succeeded. how is the flock mode.
 func tryLock(file *os.File, how int) (bool, error) {
 	for {
 		err := syscall.Flock(int(file.Fd()), how|syscall.LOCK_NB)

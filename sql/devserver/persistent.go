@@ -38,11 +38,11 @@ type Handle struct {
 	closeErr    error
 }
 
-// development is the persistent server in one directory, which contains:
+// development is the persistent development server. Its directory, dir, contains:
 //
-//	decide   exclusive lock: held while a process starts or stops the server, or creates its data directory
-//	users    shared lock: held by every open Handle; a Handle that can upgrade it to exclusive is the last one
-//	data     the data directory, which exists only once it is complete; initdb writes to data.new-*
+//	decide   a lock file, held exclusively while a process starts or stops the server, or creates its data directory
+//	users    a lock file, held shared by every open Handle; a Handle that can upgrade its lock to exclusive is the last one
+//	data     the data directory; initdb writes to data.new-*, which is renamed to data once it is complete
 //	s, log   the private directories for the socket and the server's log
 type development struct {
 	programs Programs

@@ -50,7 +50,7 @@ func (p *process) running() bool {
 	}
 }
 
-// signal sends a signal. A process that has already exited is not an error, since the callers want to stop it.
+// signal sends sig to the process. It returns nil if the process has already exited, because callers only use it to stop the process.
 func (p *process) signal(sig syscall.Signal) error {
 	err := p.cmd.Process.Signal(sig)
 	if errors.Is(err, os.ErrProcessDone) {
