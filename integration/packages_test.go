@@ -33,9 +33,10 @@ func TestPackages(t *testing.T) {
 		"install node":   func(t *testing.T) { installNode(t, source) },
 		"copied files":   copiedFiles,
 		"python library": func(t *testing.T) {
-			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy")
+			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy", "test_config")
 		},
 		"node library": func(t *testing.T) { libraryTests(t, "node", "node", "producer.test.js") },
+		"node config":  func(t *testing.T) { libraryTests(t, "node", "node", "config.test.js") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,4 +1,6 @@
 // Worker settings, which api.d.ts describes.
+import { inspect } from 'node:util';
+
 const defaults = {
   namespace: 'default',
   concurrency: 10,
@@ -12,14 +14,25 @@ const defaults = {
 /** @typedef {import('./api.js').Options} Options */
 /** @typedef {Required<Options>} Config */
 
+/** @param {string} name @param {unknown} value @param {string} expected */
+const invalid = (name, value, expected) => new RangeError(`${name} is ${inspect(value)}, it must be ${expected}`);
+
+/** @param {string} name @param {number} fallback */
+function envNumber(name, fallback) {
+  const value = Number(process.env[name] ?? fallback);
+  if (Number.isNaN(value)) throw invalid(name, process.env[name], 'a number');
+  return value;
+}
+
 /** @param {Options} options @returns {Config} */
 export function configure(options) {
   const config = { ...defaults, ...options };
+  if (typeof config.queues === 'string') throw invalid('queues', config.queues, 'an array of names');
   if (!Number.isInteger(config.concurrency) || config.concurrency < 1 || config.concurrency > 10000) {
-    throw new RangeError('concurrency must be from 1 to 10000');
+    throw invalid('concurrency', config.concurrency, 'an integer from 1 to 10000');
   }
   for (const name of /** @type {const} */ (['lease', 'poll', 'shutdown', 'grace'])) {
-    if (!Number.isFinite(config[name]) || config[name] <= 0) throw new RangeError(`${name} must be a positive number of seconds`);
+    if (!Number.isFinite(config[name]) || config[name] <= 0) throw invalid(name, config[name], 'a positive number of seconds');
   }
   return config;
 }
@@ -32,10 +45,10 @@ export function configFromEnv(queues) {
     url: env.DATABASE_URL,
     queues,
     namespace: env.PGQUEUE_NAMESPACE ?? defaults.namespace,
-    concurrency: Number(env.CONCURRENCY ?? defaults.concurrency),
-    lease: Number(env.LEASE_SECONDS ?? defaults.lease),
-    poll: Number(env.POLL_SECONDS ?? defaults.poll),
-    shutdown: Number(env.SHUTDOWN_SECONDS ?? defaults.shutdown),
-    grace: Number(env.GRACE_SECONDS ?? defaults.grace),
+    concurrency: envNumber('CONCURRENCY', defaults.concurrency),
+    lease: envNumber('LEASE_SECONDS', defaults.lease),
+    poll: envNumber('POLL_SECONDS', defaults.poll),
+    shutdown: envNumber('SHUTDOWN_SECONDS', defaults.shutdown),
+    grace: envNumber('GRACE_SECONDS', defaults.grace),
   };
 }

@@ -3,6 +3,18 @@
 import math
 import os
 from dataclasses import dataclass, field
+from typing import TypeVar
+
+from .arguments import invalid
+
+Number = TypeVar("Number", int, float)
+
+
+def env_number(name: str, kind: type[Number], default: Number) -> Number:
+    try:
+        return kind(os.environ.get(name, default))
+    except ValueError:
+        raise invalid(name, os.environ[name], "an integer" if kind is int else "a number") from None
 
 
 @dataclass(frozen=True)
@@ -20,11 +32,14 @@ class Config:
     exit_when_empty: bool = False
 
     def __post_init__(self) -> None:
-        if not 1 <= self.concurrency <= 10000:
-            raise ValueError("concurrency must be from 1 to 10000")
+        if isinstance(self.queues, str):
+            raise invalid("queues", self.queues, "a list of names")
+        if not isinstance(self.concurrency, int | float) or not 1 <= self.concurrency <= 10000:
+            raise invalid("concurrency", self.concurrency, "a number from 1 to 10000")
         for name in "lease", "poll", "shutdown", "grace":
-            if not 0 < getattr(self, name) < math.inf:
-                raise ValueError(f"{name} must be a positive number of seconds")
+            seconds = getattr(self, name)
+            if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
+                raise invalid(name, seconds, "a positive number of seconds")
 
     @classmethod
     def from_env(cls, queues: list[str], exit_when_empty: bool = False) -> "Config":
@@ -33,10 +48,10 @@ class Config:
             url=env["DATABASE_URL"],
             queues=queues,
             namespace=env.get("PGQUEUE_NAMESPACE", cls.namespace),
-            concurrency=int(env.get("CONCURRENCY", cls.concurrency)),
-            lease=float(env.get("LEASE_SECONDS", cls.lease)),
-            poll=float(env.get("POLL_SECONDS", cls.poll)),
-            shutdown=float(env.get("SHUTDOWN_SECONDS", cls.shutdown)),
-            grace=float(env.get("GRACE_SECONDS", cls.grace)),
+            concurrency=env_number("CONCURRENCY", int, cls.concurrency),
+            lease=env_number("LEASE_SECONDS", float, cls.lease),
+            poll=env_number("POLL_SECONDS", float, cls.poll),
+            shutdown=env_number("SHUTDOWN_SECONDS", float, cls.shutdown),
+            grace=env_number("GRACE_SECONDS", float, cls.grace),
             exit_when_empty=exit_when_empty,
         )
