@@ -1,9 +1,11 @@
--- Keeps suspects (tasks that were running when a worker crashed; see _reap_tasks) and other tasks out of the same batch, because a mixed
--- batch would hide the cause of the next crash. It does nothing unless the tasks just claimed (p_tasks) include a suspect. Then, if the
--- batch has no earlier tasks (p_empty), it keeps the suspects and unclaims the rest of p_tasks. If the batch has earlier tasks, it unclaims
--- the suspects.
+-- Keeps suspects and other tasks from sharing a batch. A suspect is a task that was running when its worker crashed (see _reap_tasks). If a
+-- mixed batch crashed a worker, it would be unclear whether a suspect was the cause.
 --
--- tasks: the tasks that stay claimed. complete: p_tasks included a suspect, so no more tasks may join the batch.
+-- p_tasks are the tasks that were just claimed for the batch, and p_empty is true if the batch had no tasks before them. If p_tasks
+-- includes no suspect, the function changes nothing. Otherwise it unclaims the non-suspects if p_empty is true, and the suspects if it is
+-- false.
+--
+-- OUT tasks: the tasks that stay claimed. OUT complete: true if p_tasks included a suspect, in which case no more tasks may join the batch.
 create or replace function pgqueue._separate_suspects(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_empty boolean, out tasks pgqueue.claimed_task[], out complete boolean)
 returns record

@@ -1,7 +1,9 @@
--- A suspect is a task that was running when a worker crashed. Its crash_limit is the most suspects that may run together under its lease
--- (see _reap_tasks). This function returns the number that a suspect's crash_limit must exceed for a lease to start it. Normally that is
--- p_running, the number of suspects already running under the lease. If p_running has reached the lowest crash_limit of those running
--- suspects (p_lowest_limit), the result is the largest integer, so that no further suspect starts.
+-- Returns the number that a suspect's crash_limit must exceed for a lease to start that suspect. A suspect is a task that was running when
+-- its worker crashed. Its crash_limit is the maximum number of suspects, including itself, that may run together under one lease (see
+-- _reap_tasks).
+--
+-- Normally the result is p_running, the number of suspects already running under the lease. If p_running has reached the lowest crash_limit
+-- of those running suspects (p_lowest_limit), the result is the largest integer, so that no further suspect starts.
 create or replace function pgqueue._suspect_floor(p_running integer, p_lowest_limit integer)
 returns integer
 language sql

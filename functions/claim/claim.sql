@@ -28,7 +28,7 @@ declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
 	v_task_names text[];
-	v_lease_names text[]; -- the lease's types, saved before _claim_types narrows v_task_names
+	v_lease_names text[]; -- all task types of the lease, saved before _claim_types reduces v_task_names to those for this claim
 	v_batch_names text[];
 	v_batch record;
 	v_max integer := coalesce(claim.max_tasks, 1);
@@ -62,7 +62,7 @@ begin
 	into v_queues, v_task_names, v_batch_names, v_suspects, v_has_pauses
 	from pgqueue.lease l
 	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
-	order by l.id desc -- finds the newest row version first, before the dead ones
+	order by l.id desc -- a backward index scan usually reaches the row's newest version before its dead versions
 	limit 1
 	for key share;
 	-- The rare cases share one IF, so that an ordinary claim evaluates only one condition.
@@ -86,8 +86,9 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				-- At the end of the claim, index reads since the counter value v_cost are treated as wasted. The reads with which
-				-- _batch_due counted tasks were useful, so exclude them by adding their expected number to v_cost.
+				-- v_cost holds the count of index reads before _batch_due. The end of this function treats later reads as wasted, except
+				-- for those expected for claimed tasks. _batch_due's reads were useful although nothing is claimed, so add their expected
+				-- number to v_cost.
 				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks;
 			end if;
 		end if;
@@ -123,7 +124,8 @@ begin
 				if v_prefetch.ids is not null then
 					v_stop_at := claim.prefetch;
 					v_tasks := pgqueue._unclaim_some(v_namespace, v_tasks, v_prefetch.ids);
-					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped the unclaimed tasks while they were locked
+					-- Notify other workers, because their claims may have skipped the unclaimed tasks while this claim had them locked.
+					perform pgqueue._notify(v_namespace, v_queue);
 				end if;
 			end if;
 			-- The rare cases share one IF, so that an ordinary claim evaluates only one condition.
@@ -164,13 +166,17 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- If tasks were unclaimed, claim from this queue again to replace them, but only if the queue may still have due tasks:
-			-- _claim_queue returned as many as requested, some tasks could not be prefetched or join the batch (v_stop_at > 0), or waiting
-			-- tasks were unblocked (v_woken). After the maximum number of tries, notify the queue instead, so that another claim continues.
+			-- If tasks were unclaimed, claim from this queue again to replace them. Do so only if the queue may still have due tasks, which
+			-- is the case if any of these holds:
+			--   - _claim_queue returned as many tasks as requested
+			--   - some tasks could not be prefetched or could not join the batch (v_stop_at > 0)
+			--   - this claim unblocked waiting tasks (v_woken)
+			-- After the maximum number of tries, notify the queue's workers instead, so that another claim takes the remaining tasks.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
 					v_retries := v_retries + 1;
-					-- This claim may have made tasks claimable outside v_ranges, so extend the ranges before the next try.
+					-- v_ranges limits which parts of the index are scanned (see "Positions" in README.md). This claim may have made tasks
+					-- claimable outside those parts, so extend v_ranges before the next try.
 					if v_woken is not null or v_found.promoted or v_stop_at > 0 then
 						v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 					end if;
@@ -192,24 +198,29 @@ begin
 	-- tasks. A saved position (see "Positions" in README.md) lets later claims skip such entries.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
 	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
-		-- Save the position only if saving costs less than the work it spares later claims. Saving is estimated to cost as much as 50 index
-		-- reads plus one per range, which is compared with the wasted reads. Saving also shortens _load_position's search for tasks created
-		-- or requeued since searched_from. It pays off if that search covers more than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
+		-- Save the position only if that costs less than the work that it spares later claims. Saving is estimated to cost as much as 50
+		-- index reads plus one per index range in the position, so it pays off if more reads than that were wasted.
+		--
+		-- Saving also shortens the period, from searched_from until now, that _load_position searches for new and requeued tasks. So it
+		-- also pays off if that period is longer than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
 		end if;
 	end if;
-	-- Update enqueue notifications. With a positive wait_for, a worker that claimed nothing registers for them. With a wait_for of 0, a
-	-- worker that claimed tasks or passed claim.polling turns them off if it keeps polling (v_polling), and otherwise back on.
+	-- Update whether enqueues to these queues send notifications. If wait_for is positive and nothing was claimed, register the worker for
+	-- notifications. If wait_for is 0 and either tasks were claimed or claim.polling is set, turn notifications off if the worker will keep
+	-- polling (v_polling), and on if it will not.
 	if claim.wait_for is null then
 		return;
 	elsif claim.wait_for > interval '0' and v_remaining = v_max then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._register_waiter(v_namespace, v_queues, claim.wait_for, v_ranges) q;
 	elsif claim.wait_for = interval '0' and (v_remaining < v_max or claim.polling) then
-		-- The worker keeps polling if it still has a free slot. A batch claim is for one slot, which a batch of any size fills.
+		-- The worker keeps polling if it still has a free slot. A whole batch runs in one slot, so after a batch claim that slot is free
+		-- only if nothing was claimed.
 		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max);
 		-- With claim.polling, a worker without free slots turns notifications back on only if another live worker serves its queues.
+		-- Otherwise no worker could act on them.
 		if claim.polling and not v_polling then
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id

@@ -17,9 +17,9 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_unhandled', list_unhandled.namespace);
 	v_since timestamptz := pgqueue._now() - interval '5 seconds';
-	-- The lowest task ID to sample. Normally there is no lower bound. But under an old snapshot, the search for 1000 tasks could read the
-	-- dead index entries of all tasks deleted since that snapshot began. The sample is then limited to tasks created in the last 15
-	-- seconds.
+	-- v_first is the lowest task ID to sample. IDs sort by creation time, and normally there is no lower bound. But while an old snapshot
+	-- keeps dead index entries from being removed, the search for 1000 tasks could read the entries of all tasks deleted since that
+	-- snapshot was taken. In that case, only tasks created in the last 15 seconds are sampled.
 	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._min_id_at(v_since - interval '10 seconds')
 		else '00000000-0000-0000-0000-000000000000' end;
 begin
@@ -27,7 +27,8 @@ begin
 	select distinct n.queue::text, n.name::text
 	from pgqueue.lease l
 	cross join lateral (
-		-- Sample by ID and not by queue, because under an old snapshot the front of a queue is full of dead index entries.
+		-- Sample in ID order rather than in claim order. While an old snapshot exists, a scan in claim order would first have to read the
+		-- dead index entries of all tasks that were claimed since the snapshot was taken.
 		select t.queue, t.name, t.claimable, t.run_after
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._min_id_at(v_since)

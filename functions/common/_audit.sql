@@ -23,7 +23,8 @@ begin
 		perform pgqueue._audit_tasks(v_call, p_task_ids);
 		return;
 	elsif p_count is not null and pgqueue._audit_setting('bulk_id', 100) is not null then
-		-- Calls with the same bulk_id and the same arguments share one entry.
+		-- The setting pgqueue.bulk_id marks calls as belonging to one bulk action. Calls with the same bulk_id and the same arguments share
+		-- one entry of the audit log.
 		v_call.key := pgqueue._open_audit_key(p_namespace,
 			pgqueue._audit_key(v_call, pgqueue._audit_setting('bulk_id', 100) || v_call.arguments::text), v_call.started_at);
 	end if;

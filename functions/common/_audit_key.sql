@@ -1,7 +1,8 @@
--- Returns the key of the audit entry that the call described by p_part belongs to. Calls with the same key share an entry. The key is a
--- hash of p_bulk, which identifies the bulk action or the transaction, and of the call's role names, actor, action, reason and selection.
--- Users can choose p_bulk freely, so the other fields are needed to keep a user from adding to another role's entry or changing what an
--- entry says.
+-- Returns the key of the audit log entry for the call that p_part describes. Calls with the same key share an entry. p_bulk identifies the
+-- group of calls: a bulk action or a transaction (see "Audit log" in README.md).
+--
+-- The key is a hash of p_bulk and of p_part's role_name, login_name, actor, action, reason and selection. Hashing p_bulk alone would not be
+-- safe, because users can choose it freely. A user could then add a call to an entry that shows another role, action or reason.
 create or replace function pgqueue._audit_key(p_part pgqueue.audit_part, p_bulk text)
 returns uuid
 language sql

@@ -1,11 +1,13 @@
--- Adds p_task_ids to the audit entry that p_call describes: it finds or inserts a row in audit_part (a part), and inserts a row in
--- audit_task for each task. It waits for no lock and updates no row. See "Audit log" in README.md.
+-- Adds p_task_ids to the audit log entry that p_call describes. It finds or inserts one of the entry's rows in audit_part (a part), and
+-- inserts a row in audit_task for each task. It waits for no lock and updates no row. See "Audit log" in README.md.
 --
--- The setting pgqueue.audit_<action> carries three values from one call to the next in a transaction: a random ID that stands in for a
--- missing bulk_id, and the ctids of the part and of its last audit_task row. A transaction that reads its own rows by ctid takes no
--- predicate lock, so SERIALIZABLE transactions do not conflict over the log. Users can forge the setting, so the function checks that both
--- rows belong to the entry. If a forged ctid names an earlier audit_task row of the right part, the next audit_task.number is already
--- taken, so the insert fails on the primary key.
+-- The setting pgqueue.audit_<action> carries three values from one call to the next in a transaction. The first is a random ID, which
+-- groups the transaction's calls into one entry if pgqueue.bulk_id is not set. The others are the ctids of the part and of its last
+-- audit_task row. A transaction takes no predicate lock when it reads its own rows by ctid, so SERIALIZABLE transactions do not conflict
+-- over the log.
+--
+-- Users can forge the setting, so the function checks that both rows belong to the entry. A forged ctid could still point to an earlier
+-- audit_task row of the right part. The next audit_task.number is then already taken, so the insert fails on the primary key.
 create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
 returns void
 language plpgsql

@@ -1,7 +1,10 @@
--- Whether the row version at p_ctid in p_table is still the latest; this is the slow path of _lockable. Returns false if the transaction in
--- the row's xmax (p_xmax) is an uncommitted claim (see _mark_claim), or if a newer version has been committed. Above READ COMMITTED it
--- always returns true, because PostgreSQL then raises an error instead of locking a newer version. The function is declared stable, because
--- a volatile function in a WHERE clause would change the plans of the calling queries.
+-- Returns whether the row version at p_ctid in p_table is still the latest. This is the slow path of _lockable. The result is false if a
+-- newer version has been committed, or if the transaction in the row's xmax (p_xmax) is an uncommitted claim (see _mark_claim).
+--
+-- _lockable exists to keep a query from locking a newer version of the row. At REPEATABLE READ and SERIALIZABLE, PostgreSQL raises an error
+-- instead of doing that, so at those levels the result is always true.
+--
+-- The function is declared stable, because a volatile function in a WHERE clause would change the plans of the calling queries.
 create or replace function pgqueue._is_latest_version(p_xmax xid, p_table oid, p_ctid tid)
 returns boolean
 language plpgsql
