@@ -61,7 +61,7 @@ type keyOut struct {
 	Explanation string             `json:"explanation"`
 }
 
-// commandNames replaces the SQL functions in an explanation with their CLI equivalents.
+// commandNames replaces the names of SQL functions in a KeyExplanation's text with the equivalent CLI command or flag.
 var commandNames = strings.NewReplacer("pgqueue.discard()", "pgqueue discard", "pgqueue.forget_window()", "--forget")
 
 func (a *app) explainKey(ctx context.Context, c *pgqueue.Client, task, key string, window bool) (held bool, err error) {

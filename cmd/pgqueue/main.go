@@ -6,7 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	_ "time/tzdata" // region names must work without a system zone database
+	_ "time/tzdata" // time zone names such as Europe/Berlin must work on systems without a time zone database
 )
 
 func main() { os.Exit(run(os.Args[1:])) }

@@ -46,8 +46,8 @@ func examples(command string, status pgqueue.TaskStatus) string {
   pgqueue %[1]s --queue billing --yes`, command, status)
 }
 
-// noteRetrying prints a note if the filter has no --status and matches RETRYING tasks. The user may expect pgqueue retry to run those, but
-// it selects only FAILED and LOST tasks.
+// noteRetrying prints a note if the user gave no --status and the filter matches READY tasks that are waiting for an automatic retry. The
+// user may expect pgqueue retry to run those tasks, but it selects only FAILED and LOST tasks.
 func (a *app) noteRetrying(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter) error {
 	if filter.Statuses != nil {
 		return nil

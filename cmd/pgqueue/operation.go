@@ -32,9 +32,9 @@ type operation struct {
 	// queue, if set, returns the queue that the command sends tasks to, or "".
 	queue func() string
 
-	// Optional hooks. warn prints warnings before the confirmation prompt, and describe adjusts the output for a changed task. searched is
-	// called after a search by filter, and gets the filter as the user gave it. That is, without --status, the filter does not have the
-	// states that the action selects by default.
+	// These hooks are optional. warn prints warnings before the confirmation prompt. describe adjusts the output for a changed task.
+	// searched is called after a search by filter. It receives the filter as the user gave it, before the action's default statuses are
+	// filled in.
 	warn     func(w bulk.Warnings, tasks int)
 	describe func(*operationResult)
 	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error
@@ -49,7 +49,7 @@ meanwhile are SKIPPED. The command continues after errors, and can be
 interrupted and repeated. The exit code is 1 if it failed for any task, or if a
 task given by ID is in the wrong state.`
 
-// operation returns the command for an operation.
+// operation builds the cobra command that runs op. short and long are its help texts.
 func (a *app) operation(short, long string, op operation) *cobra.Command {
 	s := a.newSelection(op)
 	cmd := &cobra.Command{
@@ -78,7 +78,7 @@ func (a *app) operation(short, long string, op operation) *cobra.Command {
 	return cmd
 }
 
-// selection is one run of an operation, with the flags that select and confirm its tasks.
+// selection holds the state of one run of an operation, including the flags that select the tasks and control the confirmation prompt.
 type selection struct {
 	operation
 	app *app

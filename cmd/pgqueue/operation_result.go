@@ -16,7 +16,7 @@ type operationResult struct {
 	Done        string             `json:"done,omitempty"`
 	Status      pgqueue.TaskStatus `json:"status,omitempty"`
 	KeyHolderID *pgqueue.TaskID    `json:"key_holder_id,omitempty"`
-	// WaitingTasks is the number of tasks that wait for this one as a member of their group.
+	// WaitingTasks is the number of tasks that wait for a group of which this task is a member. Only pgqueue retry sets it.
 	WaitingTasks int64           `json:"waiting_tasks,omitempty"`
 	WaitsFor     *string         `json:"waits_for,omitempty"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by,omitempty"`

@@ -48,7 +48,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// formatAge formats a duration in its two largest units.
+// formatAge formats a duration in at most two units, such as "3d4h", "5m" or "250ms".
 func formatAge(d time.Duration) string {
 	d = max(d, 0)
 	units := []struct {

@@ -28,7 +28,7 @@ func newResumeCommand(a *app) *cobra.Command {
 pgqueue pauses lists what is paused.`, "RESUMED", false)
 }
 
-// pausable is a queue, a task type or a fairness key. Exactly one field is set.
+// pausable identifies a queue, a task type or a fairness key. Exactly one of queue, TaskName and FairnessKey is set.
 type pausable struct {
 	pgqueue.PauseTarget
 
@@ -117,7 +117,9 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
-				var unconfirmed []pausable // targets to check for typos: all except those that were paused and are being resumed
+				// unconfirmed collects the targets whose names noteUnused checks for typos. A target that is being resumed is left out if
+				// it was paused, because its name matched an existing pause.
+				var unconfirmed []pausable
 				for _, target := range targets {
 					if dryRun {
 						err = a.previewPause(ctx, c, target)

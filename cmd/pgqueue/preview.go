@@ -67,7 +67,7 @@ func (s *selection) warnOfUnservedQueue(ctx context.Context, c *pgqueue.Client) 
 	return nil
 }
 
-// excerpt returns JSON on one line and shortened, for use in a sentence of a preview.
+// excerpt puts a JSON value on one line and shortens it, so that it fits into a sentence of a preview.
 func excerpt(value []byte) string {
 	const width = 200
 	return shorten(oneLine(string(value)), width)

@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// request holds the unparsed fields of an enqueue by name, from a JSON line or from flags.
+// request holds the unparsed fields of one enqueue request, keyed by field name. They are read from a line of JSON or from flags.
 type request map[string]json.RawMessage
 
 // requestField describes one field of a request. name is the field's key in a line of JSON. With dashes instead of underscores, it is also
@@ -23,8 +23,10 @@ type request map[string]json.RawMessage
 type requestField struct {
 	name, kind string
 	field      func(r *pgqueue.Request) any
-	zero       string // if set, an explicit zero value is rejected with this text, since the client would treat it as "not set"
-	usage      string // the flag's help text; empty if the field has no flag
+	// zero, if not empty, is the error text for a field that is explicitly set to its zero value. Such a value is rejected because the
+	// client would treat it as "not set".
+	zero  string
+	usage string // the flag's help text; empty if the field has no flag
 }
 
 const (
@@ -69,8 +71,9 @@ var requestFields = []requestField{
 
 func (m requestField) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
 
-// fromSQL translates a field's name and value from the spelling of the SQL function enqueue_many to that of requestFields, such as
-// task_name to task. It rejects what a line of a file cannot express, and returns other fields unchanged.
+// fromSQL converts a field from the form that the SQL function enqueue_many accepts to the form in requestFields. For example, task_name
+// becomes task. It returns an error for options of enqueue_many that an input file does not support, and returns all other fields
+// unchanged.
 func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error) {
 	switch name {
 	case "task_name":
@@ -81,8 +84,8 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 		if strings.EqualFold(strings.TrimSpace(unquoted(value)), "LATEST") {
 			value = json.RawMessage("true")
 		} else if string(value) != "null" {
-			// Reject REUSE. A Request without Latest uses the task type's setting, so if that is LATEST, the request could replace a
-			// payload although it asked for REUSE.
+			// Reject REUSE, because a pgqueue.Request cannot express it. A Request without Latest uses the task type's on_duplicate
+			// setting. If that setting is LATEST, the request could replace an existing task's payload although the user asked for REUSE.
 			return "", nil, errors.New("on_duplicate: only LATEST can be set here; omit it for the task type's setting, which defaults to REUSE")
 		}
 		return "latest", value, nil

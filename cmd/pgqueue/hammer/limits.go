@@ -29,13 +29,15 @@ const (
 // limits is the state of the stress test that Options.Limits selects, which checks the concurrency and rate limits of resource keys.
 type limits struct {
 	*run
-	// changing guards scopes. A check holds it from its query to its verdict, so that no key's limits change in between.
+	// changing guards scopes. The check method holds it from before its query until it has evaluated the rows, so that no key's limits
+	// change in between.
 	changing sync.RWMutex
 	scopes   map[string]scope
 	// backends holds the PIDs of the claiming sessions, for disturb to kill.
 	backends []atomic.Uint32
 	pending  atomic.Int64
-	// backlogged holds the keys with many pending tasks. They get no new tasks, or their tasks would eventually make up the whole backlog.
+	// backlogged holds the keys that have many pending tasks. The test enqueues no more tasks for these keys, because their tasks would
+	// otherwise end up as the entire backlog.
 	backlogged atomic.Pointer[map[string]bool]
 	wakeSteps  atomic.Int64
 	seen       observations
@@ -65,8 +67,8 @@ type limitsSummary struct {
 	Swept         int     `json:"woken_by_sweep"`
 	Above         int     `json:"above_capacity"`
 	AboveRate     int     `json:"above_rate"`
-	Judged        int     `json:"judged_waits"`         // observations of a waiting task that could have run
-	LongestWait   float64 `json:"longest_wait_seconds"` // longest wait of such a task
+	Judged        int     `json:"judged_waits"`         // how often a check saw a blocked task whose keys all had free capacity
+	LongestWait   float64 `json:"longest_wait_seconds"` // the longest time that a task stayed blocked although its keys had free capacity
 	WaitedTooLong int     `json:"waited_too_long"`
 	Deadlocks     int     `json:"deadlocks"`
 	Errors        int     `json:"errors"`
@@ -145,7 +147,8 @@ func (l *limits) stress(ctx context.Context) error {
 	return nil
 }
 
-// drain reopens all hot keys and waits until no task is pending. If no task starts for stuckAfter, it records a violation and returns.
+// drain calls open for each of the keys that hotKey names, and then waits until no task is pending. If no task starts for stuckAfter, drain
+// records a violation and returns.
 func (l *limits) drain(ctx context.Context) {
 	for n := range l.options.Keys {
 		if err := l.open(ctx, hotKey(n)); err != nil {
@@ -184,7 +187,7 @@ func (l *limits) closeFor(ctx context.Context, key string, d time.Duration) erro
 	})
 }
 
-// open reopens a key and gives it the largest capacity, so that its tasks can run.
+// open lets the tasks of a resource key run. It undoes closeFor, which blocks them for a time, and sets the key's capacity to maxCapacity.
 func (l *limits) open(ctx context.Context, key string) error {
 	if err := l.closeFor(ctx, key, -time.Second); err != nil {
 		return err
@@ -226,7 +229,8 @@ func (l *limits) reap(ctx context.Context) error {
 	return nil
 }
 
-// runWakeSteps calls wake_step in a loop, as a Go worker does for its namespace.
+// runWakeSteps calls the SQL function wake_step in a loop, as a Go worker does. That function wakes blocked tasks whose resource keys have
+// free capacity again.
 func (l *limits) runWakeSteps(ctx context.Context) error {
 	for {
 		var wait time.Duration

@@ -72,7 +72,8 @@ func (r *run) fail(err error) {
 	r.problem("error: %v", err)
 }
 
-// run starts all sessions, and checks the result once they are done and the workers have finished every task.
+// run starts the producers and workers. When the producers are done and the workers have finished every task, it checks the database's
+// invariants and the enqueue receipts.
 func (r *run) run(ctx context.Context) error {
 	if r.options.Batches {
 		if err := r.client.Register(ctx, declared); err != nil {
@@ -221,8 +222,8 @@ func (r *run) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// produce enqueues tasks with random active keys until ctx ends, and makes at least one call. Every call must return exactly one row with a
-// task ID. If one task with the key was running throughout the call, it must be that task's ID.
+// produce enqueues tasks with random active keys until ctx ends, and makes at least one call. It checks that every call returns exactly one
+// row with a task ID. If the same task with that key was running throughout the call, the call must return that task's ID.
 func (r *run) produce(ctx context.Context, conn *pgxpool.Conn, l *ledger) {
 	defer conn.Release()
 	// Do not cancel the last call when time is up, because its outcome would be unknown.

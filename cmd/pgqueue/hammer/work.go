@@ -21,9 +21,10 @@ func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Ke
 // send.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
-// produceBatches enqueues batches with a request for each key. Odd-numbered sessions reverse the order, to provoke deadlocks. From round to
-// round, a batch has active keys only, window keys in addition to or instead of some active keys, or some tasks of the type
-// hammer.declared. After each batch, it enqueues single tasks that have both an active key and a window key.
+// produceBatches enqueues one batch per round, with a request for each key. Odd-numbered sessions reverse the order of the keys, to provoke
+// deadlocks. The rounds cycle through different kinds of batch. Some use only active keys, some add window keys or use them instead of
+// active keys, and some include tasks of the type hammer.declared. After each batch, produceBatches enqueues single tasks that have both an
+// active key and a window key.
 func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	for round := range r.options.Rounds {
 		if ctx.Err() != nil {
@@ -63,7 +64,9 @@ func (r *run) windowOf(key string) string { return fmt.Sprint(key, " window ", r
 func (r *run) outcome(o pgqueue.Outcome, key string, l *ledger) {
 	switch {
 	case errors.Is(o.Err, pgqueue.ErrCompositionConflict), errors.Is(o.Err, pgqueue.ErrConflict):
-		l.refused++ // expected: the window key belongs to an earlier holder of the active key, or to a request without one
+		// These conflicts are expected. The window key can belong to a different task than the active key does: to an earlier holder of the
+		// active key, or to a task that was enqueued with the window key alone.
+		l.refused++
 	case o.Err != nil:
 		r.fail(fmt.Errorf("key %s: %w", key, o.Err))
 	case o.TaskID == uuid.Nil:
@@ -88,8 +91,9 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Send only a window key, the one paired with active key number Keys-1-n. The batch may also request that active key, at the
-			// mirrored position. A single enqueue requests both keys together, so it can compete with the batch for both.
+			// Send only a window key: the one that windowOf pairs with active key number Keys-1-n. Another request in this batch may use
+			// that active key. A concurrent single enqueue that sends both keys then competes with the batch for two locks, which tests the
+			// lock order.
 			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
@@ -177,7 +181,7 @@ func (r *run) settle(ctx context.Context, task gen.ClaimedTask) error {
 	return err
 }
 
-// prune deletes all finished tasks and stale key rows, which keeps the invariant checks fast.
+// prune deletes all settled tasks and the rows of keys that are not in use, which keeps the invariant checks fast.
 func (r *run) prune(ctx context.Context) error {
 	for {
 		pruned, err := gen.Prune(ctx, r.pool, gen.PruneParams{Retention: length(0), FailedRetention: length(0), Namespace: &r.namespace})

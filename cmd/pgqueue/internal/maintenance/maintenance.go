@@ -1,4 +1,5 @@
-// Package maintenance runs a maintainer for one namespace or for all, as namespaces come and go.
+// Package maintenance runs a [pgqueue.Maintainer] for one namespace, or one for each namespace of the database. In the second case, it
+// starts and stops maintainers as namespaces appear and disappear.
 package maintenance
 
 import (
@@ -25,13 +26,13 @@ const (
 	// listInterval is how often the namespaces are listed, and thus how soon a new one gets its maintainer.
 	listInterval = 5 * time.Second
 	callTimeout  = 30 * time.Second
-	// defaultNamespace is maintained even while it is empty, so that missing privileges are noticed even if the database has no tasks.
+	// defaultNamespace is maintained even if it has no tasks, so that missing privileges are also detected in an empty database.
 	defaultNamespace = "default"
 )
 
 // Config configures a [Service].
 type Config struct {
-	Namespace string // empty for all
+	Namespace string // the namespace to maintain, or "" for all namespaces
 	NoPruning bool
 	Logger    *slog.Logger
 }
@@ -194,7 +195,8 @@ func (s *Service) check() error {
 	return nil
 }
 
-// HealthHandler serves the fields healthy and problem as JSON, like a worker's handler, with status 200 or 503.
+// HealthHandler returns a handler that reports the service's health as a JSON object with the fields "healthy" and "problem", like a
+// worker's health handler. The status code is 200 if the service is healthy, and 503 otherwise.
 func (s *Service) HealthHandler() http.Handler {
 	return http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
 		var health struct {
