@@ -1,10 +1,11 @@
--- Locks the row in chore for a namespace's maintenance job p_name until the transaction ends, and returns the row. It inserts the row if it
--- is missing. Returns null if the job is not due by p_due_by, or if another session has locked it. The caller does the job's work and
--- writes the next due time to the row.
+-- Locks the maintenance job p_name of a namespace until the transaction ends, and returns the job's row in the table chore. The row is
+-- inserted if it is missing. Returns null if the job is not due by p_due_by, or if another session has locked it. The caller does the job's
+-- work and writes the next due time to the row.
 --
--- If the job is locked and was due more than p_overdue ago, the session that locked it counts as stalled. Instead of returning null, the
--- function then tries up to three substitute rows by the same rules, named p_name plus " 2", " 3" and " 4". A caller that gets a substitute
--- row must do the job in a way that is safe if the stalled session resumes. If p_overdue is null, there are no substitutes.
+-- If another session has locked the job and the job was due more than p_overdue ago, that session is assumed to be stalled. Instead of
+-- returning null, the function then tries up to three substitute rows by the same rules. For the job 'archive', they are named 'archive 2',
+-- 'archive 3' and 'archive 4'. A caller that gets a substitute row must do the job in a way that is safe if the stalled session resumes. If
+-- p_overdue is null, no substitutes are tried.
 create or replace function pgqueue._lock_job(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
 returns pgqueue.chore
 language plpgsql

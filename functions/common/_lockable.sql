@@ -1,7 +1,9 @@
--- A condition for SKIP LOCKED queries, which is false for a row that another transaction has changed since the query's snapshot. Without
--- it, the query would lock the row's new version even if that no longer matches; see "Skipping locked rows" in README.md.
--- The arguments are the row's system columns. xmax is 0 if no transaction has locked or changed this row version. It equals xmin if the
--- only transaction to do so is the one that created the version. In both cases the result is true without a further check.
+-- Returns false for a row that another transaction has changed since the query's snapshot. SKIP LOCKED queries use this as their last
+-- condition. Without it, such a query would lock the row's new version, and keep the lock even if that version does not match the WHERE
+-- clause (see "Skipping locked rows" in README.md).
+--
+-- The arguments are the row's system columns. Two cases need no further check. If xmax is 0, no transaction has locked or changed this row
+-- version. If xmax equals xmin, only the transaction that created the version has done so.
 create or replace function pgqueue._lockable(p_xmin xid, p_xmax xid, p_table oid, p_ctid tid)
 returns boolean
 language sql

@@ -1,4 +1,5 @@
--- Validates a list of queues or task names. Returns the error message, which calls the list p_what, or null if it is valid.
+-- Validates a list of queue names or task names. Returns the error message, or null if the list is valid. p_what labels the list in the
+-- message.
 create or replace function pgqueue._names_error(p_what text, p_values text[])
 returns text
 language sql

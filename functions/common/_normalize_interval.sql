@@ -8,7 +8,8 @@ immutable
 parallel safe
 as $$
 begin
-	-- extract(epoch) counts a year as 365.25 days, which is 453600 seconds more than 12 months of 30 days.
+	-- extract(epoch) counts a year as 365.25 days, but interval comparisons count it as 360 days. Subtract the difference, which is 453600
+	-- seconds per year.
 	return (extract(epoch from p_value) - extract(year from p_value) * 453600)::double precision * interval '1 second';
 end
 $$;

@@ -1,6 +1,7 @@
--- Returns the key of the audit entry that a call should be added to. This is p_key, unless the entry with that key is too old to accept
--- more calls (_audit_max_duration). In that case the function replaces the key with its hash, and repeats this until it reaches a key whose
--- entry is recent enough or does not exist yet.
+-- Returns the key of the audit log entry to which an operator's action should be added. Actions with the same key share one entry, such as
+-- the calls of one bulk operation (see _audit). The result is p_key, unless the entry with that key is too old to be extended (see
+-- _audit_max_duration). In that case the function hashes the key repeatedly, until it gets a key whose entry is recent enough or does not
+-- exist yet.
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

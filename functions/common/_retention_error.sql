@@ -1,4 +1,4 @@
--- Validates a retention period. Returns the error message, which calls the period p_what, or null if it is valid.
+-- Validates a retention period. Returns the error message, or null if the period is valid. p_what labels the period in the message.
 create or replace function pgqueue._retention_error(p_what text, p_value interval)
 returns text
 language sql

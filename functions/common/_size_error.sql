@@ -1,10 +1,12 @@
--- Checks that a JSON value's text form has at most p_max_bytes. Returns the error message, which calls the value p_what, or null if it
--- fits.
+-- Checks that a JSON value's text form is at most p_max_bytes long. Returns the error message, or null if the value fits. p_what labels the
+-- value in the message.
 --
--- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So in a value
--- of more than 4000 bytes, the text length of such numbers is added up first. If they alone exceed p_max_bytes, the value is rejected
--- without converting it. A smaller value cannot hold many such numbers, and searching for them would cost more than the conversion. #> '{}'
--- decompresses the value, so that pg_column_size reports its full size.
+-- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So if the
+-- jsonb value is larger than 4000 bytes, the function first adds up the text lengths of such numbers. If they alone exceed p_max_bytes, it
+-- rejects the value without converting it. A smaller value cannot hold many such numbers, and searching for them would cost more than the
+-- conversion.
+--
+-- The expression p_value #> '{}' decompresses the value, so that pg_column_size reports its full size.
 create or replace function pgqueue._size_error(p_what text, p_value jsonb, p_max_bytes integer default 1048576)
 returns text
 language plpgsql

@@ -1,5 +1,5 @@
--- Returns a SQL command, in backticks, for the remedy of a finding. The command calls p_function for up to 10,000 tasks of type p_task_name
--- that have one of p_statuses, which is an array literal such as '{FAILED,LOST}'.
+-- Returns a SQL command, in backticks, that diagnose can suggest as the remedy for a problem. The command calls p_function for up to 10,000
+-- tasks of type p_task_name that have one of p_statuses. p_statuses is an array literal such as '{FAILED,LOST}'.
 create or replace function pgqueue._bulk_command(p_function text, p_statuses text, p_task_name text, p_namespace text)
 returns text
 language sql

@@ -1,6 +1,11 @@
--- Reports up to three tasks that probably crash their worker. A suspect is a task that was running in an earlier crash (see _reap_tasks). A
--- task is reported if it was the only suspect running on a worker that died in the last day, is READY, RUNNING or LOST, and still has a
--- crash_limit of 1 (an outcome from a worker would have cleared it). Only the newest 1,000 leases are read.
+-- Reports up to three tasks that probably crash their worker. It considers only suspects, which are tasks that were running when a worker
+-- crashed (see _reap_tasks). A suspect is reported if all of these hold:
+-- - In the last day another worker crashed, and this task was the only suspect running on it.
+-- - The task is READY, RUNNING or LOST.
+-- - Its crash_limit is 1, which means that it may not run together with other suspects. crash_limit is cleared when a worker reports an
+--   outcome for the task, so no worker has done so since the crash.
+--
+-- Only the newest 1,000 leases are read.
 create or replace function pgqueue._diagnose_crashes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

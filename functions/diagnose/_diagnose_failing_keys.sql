@@ -1,8 +1,10 @@
--- Reports task types in which the tasks of one active key under the LATEST policy have failed at least five times in a row, with a backoff
--- that ended within the last hour or is still to end. It samples 1,000 rows of the table attempt, those of the newest tasks.
+-- Reports task types that have a repeatedly failing active key with on_duplicate => 'LATEST' (see docs/uniqueness.md). The key's tasks must
+-- have failed at least five times in a row, and the last backoff must not have ended more than an hour ago. The function samples the 1,000
+-- rows of the table attempt that belong to the newest tasks.
 --
--- Other checks miss this case. Each new enqueue for the key gives the task more attempts or a follower that takes over, so possibly no task
--- ever becomes FAILED. And the backoff makes the failures too rare to reach the threshold of _diagnose_failures.
+-- Other checks miss this case. With LATEST, each new enqueue either gives the failing task more attempts or creates a new task that
+-- replaces it, so it is possible that no task ever becomes FAILED. The backoff also makes the failures too infrequent to reach the
+-- threshold of _diagnose_failures.
 create or replace function pgqueue._diagnose_failing_keys(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

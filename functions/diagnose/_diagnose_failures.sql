@@ -1,7 +1,7 @@
--- Reports task types with at least five failures and a failure rate of at least 10% in the last hour, judged from a sample of the tasks
--- created in the last day. No index orders attempts by time, so the sample is the 2,000 newest tasks. In a backlog, those may all still be
--- waiting to run. So the function also finds the newest task that has a failed attempt, and samples 1,000 tasks on each side of it in order
--- of creation.
+-- Reports task types with at least five failures and a failure rate of at least 10% in the last hour. The figures come from a sample of the
+-- tasks created in the last day. No index orders attempts by time, so the function samples the 2,000 newest tasks. In a backlog, those may
+-- all still be waiting to run. So the function also finds the newest task that has a failed attempt, and samples the 1,000 tasks up to that
+-- task and the 1,000 created after it.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -25,7 +25,8 @@ with recent as not materialized (
 		greatest(l.started_at, l.finished_at) as at
 	from sampled l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
-		-- A READY task counts as failed if it has used an attempt and is waiting for the next, unless it is merely suspended.
+		-- A READY task counts as failed if it has used an attempt and is waiting for the next. The exception is a suspended task, whose
+		-- handler is sleeping or waiting for a signal or for child tasks (see _await).
 		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.unretried
 			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
@@ -50,10 +51,12 @@ from (
 	group by t.name
 ) n
 cross join lateral (
-	-- If successful tasks have a short retention, the sample has only failures, which overstates the failure rate. So estimate how many
-	-- successes were already deleted: those counted in the table statistic or in count_log, minus those still archived. The result is the
-	-- number since the earliest sampled attempt (n.since). If that number plus n.attempted is below 2,000, earlier deleted successes of the
-	-- last hour are counted too, up to that total.
+	-- If successful tasks have a short retention, they are missing from the sample, which overstates the failure rate. So estimate how many
+	-- were already deleted: take the successes recorded in the table statistic and in count_log (the view _logged), and subtract those that
+	-- still exist in task_history (the view _archived).
+	--
+	-- The estimate covers the time since the earliest sampled attempt (n.since). If the estimate plus n.attempted is below the sample size
+	-- of 2,000, deleted successes from earlier in the last hour are added until that size is reached.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

@@ -1,4 +1,5 @@
--- Reports the three oldest groups that have been open for at least a day. It reads the oldest 10,000 tasks that wait for a group.
+-- Reports the three oldest groups that have been open (not sealed by seal_group) for at least a day. It reads only the oldest 10,000 tasks
+-- that wait for a group.
 create or replace function pgqueue._diagnose_groups(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

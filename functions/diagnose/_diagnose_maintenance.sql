@@ -49,8 +49,8 @@ begin
 		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, '
 		'for example with pg_cron. '
 			|| 'If it does run, look for an old snapshot or a stalled session, or for skipped rows in the server log.'
-	-- Skip the archiving warning in the first hour after the schema upgrade that introduced archiving, which leaves a backlog. The time of
-	-- that upgrade is chore.due_at in the row named 'upgrade'.
+	-- The schema upgrade that adds archiving leaves all existing finished tasks still to be archived. So skip the archiving warning for an
+	-- hour after that upgrade, whose time is stored in due_at of the chore row named 'upgrade'.
 	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
 		and 1000 <= (
 		select count(*)
@@ -67,7 +67,8 @@ begin
 	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace and isfinite(x.expires_at)) w
 	where w.since <= p_now - interval '7 days'
 	union all
-	-- unique_lock.key is a hash, so the first 10,000 rows in key order are a random sample. Warn if at least 9,000 of them are stale.
+	-- The table unique_lock has a row for each active key. A row is stale if its task has finished or was deleted. unique_lock.key is a
+	-- hash, so the first 10,000 rows in key order are a random sample. Warn if at least 9,000 of them are stale.
 	select 'stale_locks', 'WARNING', p_namespace,
 		format('Of %s sampled active keys, %s belong to finished or deleted tasks.', k.seen, k.stale),
 		'`select pgqueue.release_stale(1000000)`. Go workers do this automatically. Without them, schedule pgqueue.maintain(), '

@@ -19,7 +19,7 @@ begin
 	where p.namespace = p_namespace and (
 		select true from pgqueue.task_live t
 		where t.namespace = p_namespace and t.waits_for = pgqueue._pause_wait(p.kind, p.key)
-		order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
+		order by t.queue, t.priority desc, t.run_after, t.id -- This ORDER BY matches task_wait_idx, so that the planner uses that index.
 		limit 1)
 	order by p.paused_at, p.kind, p.key
 	limit 10;
