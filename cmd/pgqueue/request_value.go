@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// set parses a JSON value into the field of r that m describes. A flag's text arrives as a JSON string, so flags and files accept the same
-// spellings.
+// set parses a JSON value into the field of r that m describes. The value of a command-line flag is passed as a JSON string, so flags and
+// JSON input files accept the same formats.
 func (m requestField) set(r *pgqueue.Request, value json.RawMessage) (err error) {
 	switch field := m.field(r).(type) {
 	case *json.RawMessage:
@@ -101,8 +101,8 @@ func readKeys(value json.RawMessage) (keys []string, err error) {
 }
 
 // hasLoneSurrogate reports whether value, a JSON string, has a \u escape for an unpaired UTF-16 surrogate. Decoding replaces such an escape
-// with U+FFFD, which would make different keys equal. To detect that, it checks whether the decoded text has more U+FFFD characters than
-// value itself spells out.
+// with U+FFFD, which would make different keys equal. The function detects the replacement by checking whether decoded contains more U+FFFD
+// characters than value does, counting both literal and escaped ones in value.
 func hasLoneSurrogate(value json.RawMessage, decoded string) bool {
 	plain := bytes.ReplaceAll(value, []byte(`\\`), nil)
 	given := bytes.Count(plain, []byte("\ufffd")) + bytes.Count(bytes.ToLower(plain), []byte(`\ufffd`))

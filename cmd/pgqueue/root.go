@@ -22,11 +22,11 @@ type app struct {
 	json        bool
 
 	log *slog.Logger
-	// pool is the client's pool, set by withClient.
+	// pool is the connection pool of the pgqueue.Client that withClient creates.
 	pool *pgxpool.Pool
 	// concurrency is how many tasks the command runs concurrently. The pool needs at least as many connections.
 	concurrency int
-	// argsValidated is set once cobra has validated the arguments. Earlier errors are usage errors.
+	// argsValidated is set once cobra has validated the arguments. Any error that occurs before then is reported as a usage error.
 	argsValidated bool
 }
 

@@ -22,8 +22,8 @@ import (
 
 const (
 	exitDiscard = 100
-	// killGrace is the time between the SIGTERM and the SIGKILL that stop a command. It is less than the 5 s that a stopping worker waits
-	// for cancelled handlers before it closes its lease, so no command outlives the lease.
+	// killGrace is the time between the SIGTERM and the SIGKILL that stop a command. During shutdown, a worker waits 5 s for cancelled
+	// handlers and then gives up its lease. killGrace is shorter than that, so that no command outlives the lease.
 	killGrace  = 4 * time.Second
 	maxTail    = 8 << 10
 	maxResult  = 1 << 20
@@ -151,15 +151,16 @@ func (r *runner) attach(cmd *exec.Cmd, t *task, stdout *capture, stderr *tail) {
 	}
 }
 
-// startGuarded starts a command from gatedShell, registers its process group with r.guard, and only then lets it proceed by calling open.
-// The guard process can thus kill the command if this worker is killed at any point.
+// startGuarded starts cmd and registers its process group with r.guard, the helper process that kills the commands if this worker is
+// killed. cmd, started and open come from gatedShell, so cmd does nothing until open is called. Calling open only after the registration
+// ensures that the command never runs without the guard.
 func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error) error {
 	err := cmd.Start()
 	if closeErr := started(); closeErr != nil {
 		r.app.log.Warn("the command's gate", "error", closeErr)
 	}
 	if err != nil {
-		_ = open() // only closes the pipe, since the command did not start
+		_ = open() // The command did not start, so this call only closes the pipe that gatedShell created.
 		if errors.Is(err, syscall.E2BIG) {
 			return fmt.Errorf("the metadata has %d bytes, too many for an environment variable: %w", len(t.Metadata), err)
 		}
@@ -219,7 +220,7 @@ func (c *capture) bytes() []byte {
 	return c.buf.Bytes()
 }
 
-// tail forwards all output and keeps its last maxTail bytes.
+// tail is a writer that forwards all output to next and keeps the last maxTail bytes.
 type tail struct {
 	next io.Writer
 	mu   sync.Mutex

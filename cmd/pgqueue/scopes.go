@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// scopeFlags are the flags of pgqueue scopes. One call can make only one kind of change to a resource key.
+// scopeFlags holds the flags of the command "pgqueue scopes". One invocation can make only one kind of change to a resource key.
 type scopeFlags struct {
 	capacity, rate int
 	per, close     duration
@@ -87,8 +87,8 @@ pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 	return cmd
 }
 
-// change validates the flags and returns a function that applies them to a resource key, or nil if they request no change. given reports
-// whether a flag was passed, and note prints a message for the user.
+// change validates the flags and returns a function that applies them to a resource key, or nil if they request no change. The callback
+// given reports whether a flag was passed. The callback note prints a message for the user.
 func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (func(context.Context, *pgqueue.Client, string) error, error) {
 	var options pgqueue.ScopeOptions
 	if given("capacity") {
@@ -151,8 +151,8 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	}, nil
 }
 
-// noteUnusedScope warns if no pending task has this resource key, so that its limits block nothing. That happens if, for example, the user
-// passed a fairness key.
+// noteUnusedScope prints a warning if no pending task has this resource key, because the key's limits then affect no task. That happens if,
+// for example, the user passed a fairness key by mistake.
 func noteUnusedScope(ctx context.Context, c *pgqueue.Client, key string, note func(string)) error {
 	warning, err := c.ScopeWarning(ctx, key)
 	if warning != "" {

@@ -72,7 +72,7 @@ task given by --id, or by --name and --active-key, it also replaces a timeout.`,
 			}
 			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
 			if oneTask && byKey && !options.Replace {
-				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // select the key's holder even if it is not waiting yet
+				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // Select the active key's holder even if it is not waiting for the signal yet.
 			} else if oneTask && byKey {
 				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
 			}
@@ -97,9 +97,11 @@ func describeSignal(name string, value json.RawMessage, replace bool) string {
 	return fmt.Sprintf("Each task gets signal %q with the value %s.", name, excerpt(value))
 }
 
-// checkSignalTarget validates --id, --name and --active-key. oneTask means that they identify a single task, and filtered that other filter
-// flags are set. With oneTask, any of the three flags that is not needed may be passed as an empty string. Without it, an empty value is an
-// error, because an unset shell variable would silently make the filter match more tasks.
+// checkSignalTarget validates --id, --name and --active-key. oneTask is true if these flags identify a single task. filtered is true if
+// other filter flags are set.
+//
+// If oneTask is true, the flags that are not needed may be passed as empty strings. Otherwise an empty value is an error, because an unset
+// shell variable would silently make the filter match more tasks.
 func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 	text := func(flag string) string { return cmd.Flag(flag).Value.String() }
 	keyed := text("name")+text("active-key") != ""
@@ -114,7 +116,7 @@ func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 	return nil
 }
 
-// jsonArgument validates a JSON value from the command line, or reads it from stdin if it is -.
+// jsonArgument validates and returns the JSON in the command-line argument arg. If arg is "-", it reads the JSON from stdin.
 func (a *app) jsonArgument(name, arg string) (text json.RawMessage, err error) {
 	if text = []byte(arg); arg == "-" {
 		if text, err = parse.Text(a.in); err != nil {
@@ -160,7 +162,8 @@ func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, 
 	}
 	explained, err := c.ExplainSignal(ctx, r.TaskID, signal.Name, signal.Value)
 	if err != nil && !errors.Is(err, pgqueue.ErrUnknownTask) { // with a retention of 0, the task may be gone already
-		a.note("cannot check what the task waits for: " + explain(err).Message) // the signal is stored, so the command has succeeded
+		// The signal is already stored, so report the error without failing the command.
+		a.note("cannot check what the task waits for: " + explain(err).Message)
 	}
 	switch {
 	case r.Disposition == pgqueue.SignalDuplicate && explained.Differs:

@@ -78,8 +78,9 @@ func (a *app) printSQL(upgrade bool, from int) error {
 	return nil
 }
 
-// ternFiles returns the files that --tern writes to a folder. It omits tern.conf if the folder has one, which may contain connection
-// settings. It rejects a folder that has other migrations, because their sequence numbers would collide with those of pgqueue's.
+// ternFiles returns the migration files for the tool tern that --tern writes to folder. It omits tern.conf if the folder already has one,
+// because the existing file may contain connection settings. It rejects a folder that has other migrations, because their sequence numbers
+// would collide with those of pgqueue's migrations.
 func ternFiles(folder string) (map[string]string, error) {
 	files, err := sql.TernFiles()
 	if err != nil {

@@ -78,7 +78,7 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 	}
 	for first := true; ; first = false {
 		if err != nil {
-			a.printError(err) // keep watching while the server restarts
+			a.printError(err) // Print the error and continue, because the server may only be restarting.
 		} else if err := a.printFrame(stats, c.Namespace(), watch, first); err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 	}
 }
 
-// printFrame redraws the stats on a terminal, and otherwise appends them.
+// printFrame prints one refresh of the stats for --watch. For text output to a terminal, it clears the screen first.
 func (a *app) printFrame(stats []queueCounts, namespace string, watch time.Duration, first bool) error {
 	if !a.json {
 		if isTerminal(a.out) {

@@ -28,9 +28,11 @@ func listing(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
-// writeColumns prints a table. The first left columns are left-aligned, and the rest right-aligned. long is the index of the column for
-// long text. On a terminal, IDs are shortened, the table is fitted to the terminal's width, and a cell of column long that does not fit is
-// printed on lines of its own. If w is not a terminal, nothing is shortened.
+// writeColumns prints a table. The columns with an index below left are left-aligned, and the others are right-aligned. long is the index
+// of the column that may contain long text.
+//
+// If w is a terminal, task IDs are shortened and the table is fitted to the terminal's width. A cell in the long-text column that does not
+// fit is printed on separate lines. If w is not a terminal, nothing is shortened.
 func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	terminal := terminalWidth(w)
 	rows = append([][]string{head}, rows...)
@@ -105,14 +107,15 @@ func writeHalves(w io.Writer, rows [][]string, widths []int, left int) bool {
 	return true
 }
 
-// informative reports whether a cell makes its column, whose heading is head, worth showing. "", "-" and "0" do not, except that "0" is
-// meaningful as a capacity or as the name of a key, queue or task type.
+// informative reports whether cell has a value that makes its column worth showing. head is the column's heading. The values "", "-" and
+// "0" are not informative, except that "0" is informative as a capacity or as the name of a key, queue or task type.
 func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
 
-// fitColumns changes widths to fit the terminal. It hides the columns without an informative cell (width 0), and narrows the widest ones
-// until a line fits. The column with the index long gets the space that remains. It reports whether the columns other than long fit.
+// fitColumns adjusts widths so that a line fits the terminal, whose width is given by terminal. It hides each column that has no
+// informative cell by setting its width to 0. It then narrows the widest columns, but not below minColumnWidth, until a line fits. The
+// column at index long gets the remaining space. The result reports whether all the other columns fit.
 func fitColumns(rows [][]string, widths []int, long, terminal int) bool {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {
@@ -136,7 +139,8 @@ func fitColumns(rows [][]string, widths []int, long, terminal int) bool {
 	return rest >= -len(gap)
 }
 
-// printWrapped prints a line of text, which it wraps to fit a terminal. Leading spaces indent all of its lines.
+// printWrapped prints a line of text, and wraps it if it is wider than the terminal. If text starts with spaces, the continuation lines get
+// the same indentation.
 func (a *app) printWrapped(text string) {
 	text = printable(text)
 	if width := terminalWidth(a.out); width > 0 && runewidth.StringWidth(text) > width {
@@ -146,7 +150,8 @@ func (a *app) printWrapped(text string) {
 	a.printf("%s\n", text)
 }
 
-// wrapHard wraps text and indents it to a column. Unlike wrap, it also breaks words that are too long for a line.
+// wrapHard wraps text to fit between column and width, and indents each line after the first by column spaces. Unlike wrap, it also breaks
+// words that are too long for a line.
 func wrapHard(text string, width, column int) string {
 	return indent(runewidth.Wrap(wrap(text, width-column, 0), width-column), column)
 }
@@ -159,8 +164,8 @@ func shorten(text string, width int) string {
 	return runewidth.Truncate(text, width-width/2, "") + runewidth.TruncatePrefix(text, width/2, "…")
 }
 
-// shortID returns the last 8 hex digits of a task ID, which all commands accept in place of the full ID. The first digits would not do:
-// they are a timestamp, which tasks that were created together share.
+// shortID returns the last 8 hex digits of a task ID, which all commands accept in place of the full ID. The first digits are a timestamp,
+// so they would not distinguish tasks that were created at the same time.
 func shortID(id string) string { return id[len(id)-8:] }
 
 // terminalWidth returns the width of a terminal, or 0 if w is not one.

@@ -111,11 +111,11 @@ type taskOut struct {
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 	Steps        []stepOut       `json:"steps"`
 	FairnessKey  *string         `json:"fairness_key"`
-	// StepErrors are the steps that returned an error after which the handler continued. The errors of such steps are saved with the task.
+	// StepErrors lists the failed steps whose error was stored because the handler continued after the failure.
 	StepErrors []stepOut  `json:"step_errors"`
 	Children   []childOut `json:"children"`
-	// FailureTaskID is the failure task that was enqueued when this task ended. If this task is itself a failure task, FailedTaskID is the
-	// task whose failure it handles.
+	// FailureTaskID is the task that was enqueued to handle this task's permanent failure (see docs/failures.md). Conversely, if this task
+	// handles the failure of another task, FailedTaskID is that other task.
 	FailureTaskID     *pgqueue.TaskID     `json:"failure_task_id"`
 	FailureTaskStatus *pgqueue.TaskStatus `json:"failure_task_status"`
 	FailedTaskID      *pgqueue.TaskID     `json:"failed_task_id"`
@@ -238,8 +238,13 @@ func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	return nil
 }
 
-// readDependencies loads into out what the task waits for, which task superseded it, its fairness key, its failure task (or the task whose
-// failure it handles), its position in a sequence and its expiry.
+// readDependencies loads the following details of the task into out:
+//   - what it waits for
+//   - the newer task that superseded it (see LATEST in docs/uniqueness.md)
+//   - its fairness key
+//   - the task that handles its failure, or the task whose failure it handles
+//   - its position in a sequence
+//   - its expiry
 func readDependencies(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	explained, err := c.ExplainTask(ctx, out.ID)
 	if err != nil {
@@ -270,7 +275,7 @@ func readDependencies(ctx context.Context, c *pgqueue.Client, out *taskOut) erro
 	return nil
 }
 
-// describeWaits returns a text for each thing that a READY task waits for.
+// describeWaits returns a description of each reason why a READY task is waiting. For any other status it returns nil.
 func describeWaits(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
 	if t.Status != pgqueue.Ready {
 		return nil, nil

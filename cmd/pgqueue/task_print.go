@@ -26,8 +26,8 @@ func (a *app) printWrappedField(name, text string) {
 	a.printField(name, "%s", text)
 }
 
-// wrapAt makes text safe to print. On a terminal, it also wraps the lines that would be too long if printed from the given column. It does
-// not indent them.
+// wrapAt removes or escapes the terminal control sequences in text (see printable). If the output is a terminal, it also wraps each line
+// that would be too long when printed starting at the given column. It does not indent the lines.
 func (a *app) wrapAt(text string, column int) string {
 	lines := strings.Split(printable(text), "\n")
 	width := a.readingWidth() - column
@@ -103,8 +103,9 @@ func (a *app) printTask(t taskOut, reasons []string) {
 // printStatus prints a task's status, and a line for each of the reasons why it waits.
 func (a *app) printStatus(t taskOut, reasons []string) {
 	status := string(t.Status)
-	// Put the reason on the status line, instead of a "waits for" line, in two cases: the task waits only for its group as a whole, or it
-	// was discarded because a member of its group did not succeed. In the second case, reasons is empty.
+	// In two cases the reason is printed on the status line instead of a "waits for" line:
+	//   - The task waits only for its group as a whole, not for a particular member.
+	//   - The task was discarded because a member of its group did not succeed. reasons is then empty, and t.WaitsFor names the member.
 	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
 		status, reasons = taskState(t.Status, t.WaitsFor), nil
 	}

@@ -29,8 +29,8 @@ func readRepairs(ctx context.Context, c *pgqueue.Client, t *taskOut) error {
 	return err
 }
 
-// describePauses returns a text for each pause that applies to a READY task. It reads the list of pauses, because the task's waits_for
-// names a pause only after a claim has skipped the task.
+// describePauses returns a description of each pause (of a queue, task type or fairness key) that applies to the READY task t. It reads the
+// list of all pauses instead of the task's waits_for column, because that column records a pause only after a claim has skipped the task.
 func describePauses(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
 	pauses, err := c.Pauses(ctx)
 	for _, p := range pauses {

@@ -188,7 +188,8 @@ func (a *app) printTasks(tasks []pgqueue.TaskSummary) {
 	listing(a.out, []string{"ID", "STATUS", "AGE", "TRY", "TASK", "QUEUE", "DETAILS"}, rows)
 }
 
-// details returns the most useful fact about a task in its state, for the last column.
+// details returns the text for a task's DETAILS column: the fact that is most useful for the task's status, such as its due time or last
+// error.
 func (a *app) details(t pgqueue.TaskSummary) string {
 	const recognizable = 70
 	due := "due"

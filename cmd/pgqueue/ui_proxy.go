@@ -13,7 +13,7 @@ import (
 
 var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
-// proxyHeaders are the flags that name the headers of an authenticating proxy.
+// proxyHeaders holds the flags --user-header and --write-header, which name the HTTP headers that an authenticating proxy sets.
 type proxyHeaders struct{ user, write string }
 
 // identify validates the flags and returns the callback for pgqueueui.Options.Identify, which reads the user's name and write access from

@@ -50,7 +50,8 @@ that prefix that has none of its own. A change applies to waiting tasks too.`,
 	return cmd
 }
 
-// changeWeight sets the weight of a key, or removes it if weight is 0.
+// changeWeight sets the weight of a fairness key, which determines the key's share of the claims. If weight is 0, it removes the key's
+// weight.
 func (a *app) changeWeight(ctx context.Context, c *pgqueue.Client, key string, weight int) error {
 	rules, err := c.ListFairnessWeights(ctx)
 	if err != nil {

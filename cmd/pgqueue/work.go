@@ -177,8 +177,9 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	return err
 }
 
-// handleSignals handles the worker's shutdown signals until done is closed. It only logs the first, which cancels the context created in
-// run (main.go) and so starts a graceful shutdown. The second interrupts the running tasks, and the third exits immediately.
+// handleSignals handles the worker's shutdown signals until done is closed. The first signal starts a graceful shutdown by cancelling the
+// context that run creates in main.go, so this function only logs it. The second signal interrupts the running tasks, and the third exits
+// the process immediately.
 func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, stopSignals()...)

@@ -6,12 +6,14 @@ import (
 	"strings"
 )
 
-// withheldEnv is set for the shell commands of pgqueue work if the worker does not pass them its database URL. If such a command runs
-// pgqueue without a URL, pgqueue must fail rather than use the development server, where the tasks that it enqueues would be lost.
+// withheldEnv names an environment variable that "pgqueue work" sets for its shell commands when it does not pass them its database URL. If
+// such a command runs pgqueue without a URL, the variable makes pgqueue fail instead of falling back to the local development server. Tasks
+// enqueued on that server would never reach the worker's database.
 const withheldEnv = "PGQUEUE_DATABASE_WITHHELD"
 
-// commandEnvironment returns the environment for a worker's shell commands: the worker's own, without the database settings and the web
-// UI's token. wanted, from --env, names variables to keep anyway. If it withholds the database URL, it sets withheldEnv.
+// commandEnvironment returns the environment for a worker's shell commands. This is the worker's own environment without the database
+// settings and the web UI's token. The variables named in wanted (from --env) are always kept. If the worker has a database URL and does
+// not pass it on, the result also sets withheldEnv.
 func (a *app) commandEnvironment(wanted []string) []string {
 	environment := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")

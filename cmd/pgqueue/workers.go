@@ -39,7 +39,7 @@ type workerOut struct {
 	Running   int64          `json:"running"`
 	Queues    []string       `json:"queues"`
 	TaskNames []string       `json:"task_names"`
-	// Details is the worker's description of itself, and Tasks a sample of its running tasks.
+	// Details is the JSON that the worker passed to open_lease to describe itself. Tasks is a sample of its running tasks.
 	Details json.RawMessage `json:"details"`
 	Tasks   json.RawMessage `json:"tasks"`
 	LostAt  *time.Time      `json:"lost_at"`

@@ -15,7 +15,7 @@ const (
 	maxSessionAge = 12 * time.Hour
 )
 
-// sessions holds the signed-in sessions, by the secret in their cookie. They are kept only in memory, so a restart ends them all.
+// sessions holds the signed-in sessions, keyed by the secret in their cookie. They are kept only in memory, so a restart ends them all.
 type sessions struct {
 	mu   sync.Mutex
 	open map[string]session

@@ -16,7 +16,7 @@ import (
 	"strings"
 )
 
-// OutPath is where a browser posts to end its session.
+// OutPath is the relative URL path to which a browser sends a POST request to sign out.
 const OutPath = "signout"
 
 //go:embed signin.html
@@ -24,13 +24,15 @@ var form string
 
 var page = template.Must(template.New("").Parse(form))
 
-// Guard requires the token, either in the sign-in form, which starts a session, or as a bearer token. If token is empty, it allows only
-// requests for a loopback host.
+// Guard returns a handler that passes authenticated requests to next. A client authenticates by sending token as a bearer token, or by
+// entering it in the sign-in form, which starts a session. If token is empty, the handler allows only requests whose Host header is
+// localhost or a loopback address.
 func Guard(next http.Handler, token string) http.Handler {
 	if token == "" {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !isLoopbackHost(r.Host) {
-				// Otherwise a site that points its own name at this machine (DNS rebinding) could read the responses.
+				// Reject other host names. Otherwise a malicious site could point its own name at this machine (DNS rebinding) and read the
+				// responses.
 				http.Error(w, "Without a token, the web UI is served only on localhost and addresses such as 127.0.0.1.", http.StatusMisdirectedRequest)
 				return
 			}
@@ -83,7 +85,8 @@ func serveForm(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("WWW-Authenticate", "Bearer")
 	if r.Header.Get("Sec-Fetch-Site") == "cross-site" {
-		// Browsers omit a SameSite=Strict cookie when following a link from another site. Reloading the page sends it.
+		// Browsers omit the SameSite=Strict session cookie when following a link from another site, so the user may already be signed in.
+		// Make the browser reload the page, which sends the cookie.
 		h.Set("Refresh", "0")
 	}
 	w.WriteHeader(http.StatusUnauthorized)
@@ -99,7 +102,8 @@ func isLoopbackHost(host string) bool {
 	return strings.EqualFold(host, "localhost") || err == nil && address.IsLoopback()
 }
 
-// equal compares in constant time. Hashing first also hides the lengths.
+// equal reports whether a and b are equal. It compares their hashes in constant time, so that the comparison reveals neither the contents
+// nor the lengths.
 func equal(a, b string) bool {
 	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1

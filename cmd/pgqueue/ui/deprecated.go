@@ -12,10 +12,10 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// Options are those of [pgqueueui.Options], plus a token.
+// Options configures a [Server]. Except for Token, its fields have the same meaning as in [pgqueueui.Options].
 type Options struct {
 	AllowWrite bool
-	// Token that a browser must sign in with. Without one, only requests for a loopback host are served.
+	// Token is the secret that a browser must sign in with. If it is empty, only requests for a loopback host are served.
 	Token   string
 	Explain func(error) string
 	Logger  *slog.Logger
@@ -27,7 +27,7 @@ type Server struct {
 	guarded http.Handler
 }
 
-// New returns the web UI for a client's namespace. Close it before the client's pool.
+// New returns the web UI for a client's namespace. Call [Server.Close] before closing the client's connection pool.
 func New(client *pgqueue.Client, options Options) *Server {
 	converted := pgqueueui.Options{AllowWrite: options.AllowWrite, Explain: options.Explain, Logger: options.Logger}
 	if options.Token != "" {
