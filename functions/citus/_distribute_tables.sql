@@ -1,6 +1,8 @@
--- Distributes pgqueue's tables that are still local, and adapts the functions (_adapt_functions). If pgqueue.task is itself still local, it
--- is distributed first, over p_shard_count shards. If it is local and p_shard_count is null, the function does nothing. Returns the number
--- of newly distributed tables, or null without Citus.
+-- Distributes those of pgqueue's tables that are not distributed yet, and then calls _adapt_functions. Returns the number of tables that it
+-- distributed, or null if Citus is not installed.
+--
+-- p_shard_count matters only if pgqueue.task is not distributed yet. That table is then distributed first, over p_shard_count shards. If
+-- p_shard_count is null in that case, the function does nothing and returns 0.
 create or replace function pgqueue._distribute_tables(p_shard_count integer default null)
 returns integer
 language plpgsql
@@ -40,7 +42,8 @@ begin
 		v_tables := v_tables + 1;
 	end loop;
 	perform pgqueue._adapt_functions();
-	-- A function that is copied to a node is executable by PUBLIC there, whatever its privileges on the coordinator.
+	-- When Citus copies a function to a node, PUBLIC may execute the copy, whatever the function's privileges on the coordinator. Revoke
+	-- that privilege again.
 	revoke all on all routines in schema pgqueue from public;
 	return v_tables;
 end

@@ -1,5 +1,8 @@
--- Returns a counter of this session's reads in the namespace's shard of task_claim_idx. On Citus, _adapt_functions rewrites _claim_reads to
--- call this function. The query on claim_position serves only to run the statistics functions on the node that has the shard.
+-- The Citus version of _claim_reads: returns the same read counter, for the namespace's shard of task_claim_idx. _adapt_functions rewrites
+-- _claim_reads to call this function.
+--
+-- The query names claim_position only so that Citus runs the statistics functions on the node that has the shard. No row is expected to
+-- have the key 0, so count(*) adds nothing. The aggregate only makes the query return one row.
 create or replace function pgqueue._shard_reads(p_namespace text)
 returns bigint
 language plpgsql

@@ -1,11 +1,11 @@
--- Returns p_ranges, the ranges of a position (see "Positions" in README.md), extended to cover the tasks that were created or requeued
--- since p_since. Returns null, which invalidates the position, if p_ranges is null, if the search reaches p_limit tasks (null for no
--- limit), or if the result has more than 3000 ranges.
+-- Extends the index ranges of a position (see "Positions" in README.md) to cover the tasks that were created or requeued since p_since, and
+-- returns the new ranges. A null result invalidates the position. The result is null if p_ranges is null, if the search reads p_limit tasks
+-- or more, or if there would be more than 3000 ranges. A null p_limit means no limit.
 --
--- For a task whose due time is p_since or later, the range of its lane is extended to include it. A task with an earlier due time gets a
--- single-task range (last_due is null) instead, because extending the lane's range that far back would add mostly dead index entries. The
--- timer lane is an exception: its range is always extended. Only the 1000 single-task ranges with the earliest due times are kept. Any
--- others are merged into their lanes' ranges.
+-- Normally a task is covered by extending the range of its lane (see _lane). A task whose due time is before p_since instead gets a range
+-- that holds only that task, and whose last_due is null. The reason is that extending the lane's range so far back would add mostly dead
+-- index entries. Tasks in the timer lane never get such a single-task range. Only the 1000 single-task ranges with the earliest due times
+-- are kept, and the rest are merged into their lanes' ranges.
 create or replace function pgqueue._add_arrivals(
 	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
 	p_limit bigint)

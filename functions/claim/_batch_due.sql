@@ -1,10 +1,13 @@
--- Computes when a batch of the type p_task_name should be claimed. p_size: the size of a full batch. p_wait: how long a due task may wait
--- for its batch to fill. p_ranges: the ranges of the claim's position, or null to scan task_claim_idx from the front.
+-- Computes when a batch of tasks of the type p_task_name should be claimed.
 --
--- due_at: when the oldest due task will have waited p_wait, or one second before a due task expires if that is earlier. It is null if no
--- task is due, and -infinity (claim now) if the batch is full. It is also -infinity if the count was abandoned because it had read too many
--- lanes or rows. So a batch may be claimed early, but never late.
--- tasks: the number of due tasks that were counted.
+-- p_size: the size of a full batch.
+-- p_wait: how long a due task may wait for its batch to fill.
+-- p_ranges: the index ranges to read (see "Positions" in README.md), or null to scan task_claim_idx from the front.
+--
+-- OUT due_at: the time at which the oldest due task will have waited p_wait, or one second before a due task expires if that is earlier. It
+-- is null if no task is due, and -infinity (claim now) if the batch is full. It is also -infinity if counting stopped early, at v_max_rows
+-- rows or v_max_lanes lanes (see _lane). Stopping early can thus make a batch start too soon, but never too late.
+-- OUT tasks: the number of due tasks that were counted.
 create or replace function pgqueue._batch_due(
 	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz,
 	p_ranges pgqueue._claim_range[], out due_at timestamptz, out tasks integer)

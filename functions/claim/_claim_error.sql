@@ -1,4 +1,4 @@
--- The message for the first numeric argument of claim that is out of range.
+-- Returns the error message for the first of these arguments of pgqueue.claim that is out of range, or null if all are valid.
 create or replace function pgqueue._claim_error(p_max_tasks integer, p_prefetch integer, p_prefetch_bytes bigint)
 returns text
 language sql

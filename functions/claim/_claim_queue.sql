@@ -39,8 +39,8 @@ begin
 		return v_claimed;
 	end if;
 	loop
-		-- Find the next lower priority and its first lane. The lane of tasks without a fairness key sorts last, so any other first lane
-		-- means that this priority has fairness keys and needs a round robin.
+		-- Find the next lower priority and its first lane (see _lane). The lane for tasks without a fairness key sorts last. So if a
+		-- different lane is first, this priority has tasks with fairness keys, and must be claimed by round robin.
 		if p_ranges is null then
 			select t.priority::integer, t.lane into v_priority, v_lane
 			from pgqueue.task_live t

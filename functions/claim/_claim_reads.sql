@@ -1,7 +1,10 @@
--- Returns a counter of this session's reads in task_claim_idx, in index entries. Callers subtract two values to measure the cost of a scan.
--- PostgreSQL's count of returned index entries includes the dead ones that an old snapshot keeps, but not those that scans skip because
--- they are already marked dead. To account for the skipped entries, each index page that was read counts as two more entries. On Citus,
--- _adapt_functions replaces the body with a call of _shard_reads.
+-- Returns a counter of how much of task_claim_idx this session has read, measured in index entries. Callers subtract two values to get the
+-- cost of a scan.
+--
+-- PostgreSQL's count of returned entries includes dead entries that an old snapshot still needs. It omits entries that are already marked
+-- dead, although a scan must step over those too. To estimate that work, the counter adds 2 for each index page that was read.
+--
+-- On Citus, _adapt_functions replaces the body with a call of _shard_reads.
 create or replace function pgqueue._claim_reads(p_namespace text)
 returns bigint
 language sql

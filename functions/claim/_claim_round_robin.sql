@@ -1,6 +1,8 @@
--- Claims up to p_limit due tasks of one priority by weighted round robin over its lanes, and returns p_claimed with them appended. It first
--- moves due tasks from the timer lane to the lanes of their fairness keys (_promote_timers). Afterwards it saves the round-robin cursor for
--- the next claim. See _claim_queue for the other arguments.
+-- Claims up to p_limit due tasks of one priority, and returns p_claimed with those tasks appended. It uses weighted round robin over the
+-- priority's lanes, of which each fairness key has one (see _lane).
+--
+-- Before claiming, it moves due tasks from the timer lane to the lanes of their fairness keys (_promote_timers). After claiming, it saves
+-- the round-robin cursor for the next claim (see _take_rotation). See _claim_queue for the other arguments.
 create or replace function pgqueue._claim_round_robin(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_priority integer, p_ranges pgqueue._claim_range[], p_claimed pgqueue._claimed)
@@ -43,7 +45,8 @@ begin
 	end if;
 	v_heads := pgqueue._lane_heads(p_ranges, p_queue, p_priority, p_now);
 	if v_weighted and v_cursor.served < {{ template "turn complete" }} then
-		-- The previous claim stopped in the middle of a lane's turn, so the first round visits only that lane, to finish the turn.
+		-- The previous claim stopped before the cursor's lane had received its full share of tasks. Restrict the first round to that lane,
+		-- so that it receives the rest.
 		v_current := case when v_heads is null then array[row(v_cursor.lane, '-infinity', pgqueue._min_id_at('epoch'),
 			null)::pgqueue._lane_start]
 			else array(select h from unnest(v_heads) h where h.lane = v_cursor.lane) end;
@@ -71,8 +74,8 @@ begin
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);
 	end if;
-	-- Other workers skipped the tasks that _promote_timers locked. If this claim has left any of these tasks unclaimed, set
-	-- v_claimed.promoted, which makes the caller notify the workers.
+	-- _promote_timers locked the tasks that it moved, so concurrent claims may have skipped them. If this claim has left any of those tasks
+	-- unclaimed, set v_claimed.promoted. The caller then notifies the workers, so that they claim again.
 	if v_promoted is not null then
 		v_claimed.promoted := v_claimed.promoted or exists (select unnest(v_promoted) except select t.id from unnest(v_claimed.tasks) t);
 	end if;

@@ -1,5 +1,6 @@
--- Whether a task expires within 5 seconds of its claim, and so could expire while it waits in a worker's prefetch buffer. Workers do not
--- know a task's expiry, but they start or hand back every prefetched task in much less than 5 seconds.
+-- Whether a task expires within 5 seconds of being claimed. Such a task must not be prefetched (see _unsafe_to_prefetch): workers do not
+-- know a task's expiry, so they could start it from the prefetch buffer after it has expired. Five seconds is enough, because a worker
+-- starts or releases every prefetched task much sooner than that.
 create or replace function pgqueue._expires_soon(p_expires_at timestamptz, p_claimed_at timestamptz)
 returns boolean
 language sql

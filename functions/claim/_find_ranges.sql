@@ -2,14 +2,16 @@
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.claimable and (t.name = any (p_task_names) or t.run_after > p_now) is not false
 					and not (p_all_lanes and pgqueue._past_expiry(t.expires_at, p_now))` -}}
--- Scans task_claim_idx from the front, and returns a range for each lane of p_queues that has unexpired tasks of the types p_task_names
--- (null for all), up to p_limit ranges. A range runs from the lane's first such task to the lane's latest due time (last_due). Tasks that
--- are not due yet are included whatever their type, because _register_waiter looks for upcoming tasks of all types.
+-- Builds the index ranges of a position (see "Positions" in README.md) by scanning task_claim_idx from the front. It returns one range for
+-- each lane (see _lane) of p_queues that has unexpired tasks of the types p_task_names (null for all), up to p_limit ranges. A range starts
+-- at the lane's first such task, and ends at the lane's latest due time (last_due). Tasks that are not due yet count whatever their type,
+-- because _register_waiter uses the ranges to find upcoming tasks of all types.
 --
--- If p_all_lanes is false, it returns only the first lane of each priority. That range has no last_due, and may start with an expired task.
+-- If p_all_lanes is false, the function returns a range only for the first lane of each priority. That range has a null last_due, and may
+-- start at an expired task.
 --
--- The recursion is a loose index scan. Its seed rows have priority 101, above the highest, and each step finds the next lane, priority or
--- queue.
+-- The recursive query is a loose index scan: each step jumps to the next lane, priority or queue. Its initial rows have priority 101, which
+-- is above the highest valid priority.
 create or replace function pgqueue._find_ranges(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_limit bigint, p_all_lanes boolean)
 returns pgqueue._claim_range[]

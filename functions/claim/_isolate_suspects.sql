@@ -1,9 +1,11 @@
--- Limits how many suspects run together under a lease. A suspect is a task that was running when its worker crashed (see _reap_tasks). Of
--- the tasks just claimed (p_tasks), it unclaims each suspect that would raise the number of running suspects above its own crash_limit, or
--- above that of a running suspect. The unclaimed tasks stay claimable for other workers. The IDs of the running suspects are stored in
--- lease.suspects.
+-- Limits how many suspects run together under a lease. A suspect is a task that was running when its worker crashed. Its crash_limit is the
+-- most suspects that may run together under a lease that runs it (see _reap_tasks).
 --
--- OUT tasks: the tasks that stay claimed. OUT floor: the lease's new _suspect_floor, which a further suspect's crash_limit must exceed.
+-- p_tasks are the tasks that were just claimed. The function undoes the claim of each suspect whose start would exceed its own crash_limit
+-- or that of a running suspect. Other workers can still claim those tasks. It stores the IDs of the running suspects in lease.suspects.
+--
+-- OUT tasks: the tasks that stay claimed.
+-- OUT floor: the number that another suspect's crash_limit must exceed for this lease to start it (see _suspect_floor).
 create or replace function pgqueue._isolate_suspects(
 	p_namespace text, p_lease_id uuid, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out floor integer)
 returns record
@@ -16,8 +18,8 @@ declare
 	v_task record;
 	v_unclaimed uuid[];
 begin
-	-- Lock the lease's row to serialize concurrent claims under this lease. The wait cannot deadlock, because the row's other writer, a
-	-- lease renewal, locks no task.
+	-- Lock the lease's row to serialize concurrent claims under this lease. This may wait for a lease renewal while this transaction holds
+	-- task locks. That wait cannot deadlock, because a renewal never locks a task.
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
 	select s.ids, s.lowest into v_running, v_lowest
 	from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;

@@ -1,6 +1,8 @@
--- Returns the _suspect_floor of a lease, computed from its running suspects. If none is running any more, it clears lease.suspects, so that
--- later claims need not call this function. p_suspects: the value that the caller read from that column. The column is cleared only if it
--- still has this value, because a concurrent claim may have added a suspect.
+-- Returns the result of _suspect_floor for a lease, given the suspects (see _reap_tasks) that are running under it. If no suspect is
+-- running, it also clears lease.suspects, so that later claims need not call this function.
+--
+-- p_suspects is the value that the caller read from lease.suspects. The column is cleared only if it still has this value, because a
+-- concurrent claim may have added a suspect.
 create or replace function pgqueue._lease_suspect_floor(p_namespace text, p_lease_id uuid, p_suspects uuid[])
 returns integer
 language plpgsql

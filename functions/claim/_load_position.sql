@@ -1,9 +1,9 @@
--- Returns the newest saved position for claims on these queues and types (see "Positions" in README.md), extended to cover its arrivals:
--- the tasks that were created or requeued since it was saved. It writes nothing. If there is no usable position, the result's field
--- "ranges" is null, and the claim must scan task_claim_idx from the front.
+-- Returns the newest saved position (see "Positions" in README.md) for claims on these queues and types. The position's ranges are extended
+-- to cover the tasks that were created or requeued since it was saved. The function writes nothing. If there is no usable position, the
+-- result's field "ranges" is null, and the claim must scan task_claim_idx from the front.
 --
--- The field searched_from is the time from which arrivals were searched for. It is null if no ranges were saved, and -infinity if the
--- position has expired or become invalid.
+-- The result's field searched_from is how far back in time the function searched for those tasks. It is null if no ranges were saved, and
+-- -infinity if the position has expired or become invalid.
 create or replace function pgqueue._load_position(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -28,21 +28,26 @@ begin
 		p.searched_from := null;
 		return p;
 	end if;
-	-- Choose how far back to search for arrivals. They are found by their timestamps, which the writing transaction read from the clock.
-	-- That transaction can stall between reading the clock and getting its transaction ID, and until then no snapshot lists it as in
-	-- progress. To find its tasks anyway, each search starts before p.valid_at, the time up to which the position is complete.
+	-- Choose how far back to search for new and requeued tasks. The position covers the tasks up to p.valid_at, except those of the
+	-- transactions in p.open_xids, which were then in progress. However, a transaction may read the clock for a task's timestamp, and then
+	-- stall before it gets a transaction ID. It is then missing from p.open_xids, although its task is dated before p.valid_at. To find
+	-- such tasks, the search starts some margin before p.valid_at.
 	--
-	-- This margin is usually small, and occasionally large enough for a long stall. It is 2 * 4^n ms, for the largest n from 1 to 7 such
-	-- that the clock has passed a multiple of 4^n ms since p.valid_at (n is 1 if there is none). The highest set bit in v_bits, the XOR of
-	-- the two times, gives n. If a transaction in p.open_xids has ended, the search also goes back at least twice as far as the earliest
-	-- time at which that transaction may have written a task.
+	-- A large margin is expensive, so it is used only occasionally. The margin is 2 * 4^n ms, where n is the largest number from 1 to 7
+	-- such that the clock has crossed a multiple of 4^n ms since p.valid_at, or 1 if there is none. For example, the margin is at least 32
+	-- ms once every 16 ms, and about 33 seconds once every 16 seconds. n is computed from the highest set bit of v_bits, the XOR of the two
+	-- times.
+	--
+	-- If a transaction in p.open_xids has ended, its tasks must be found too. If it may have written them up to 5 seconds ago, for example,
+	-- the search goes back at least twice as far, 10 seconds.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._record_open_transactions(p_namespace, p, p_now);
 	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
 	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
 	if p.ranges is null or p.expires_at <= p_now then
-		-- An infinitely old searched_from makes the claim call _save_position, which then treats the position as expired.
+		-- The position is invalid or has expired. Setting searched_from to -infinity makes pgqueue.claim call _save_position. Setting
+		-- expires_at makes _save_position treat the position as expired in both cases.
 		p.searched_from := '-infinity';
 		p.expires_at := p_now;
 	end if;

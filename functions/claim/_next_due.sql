@@ -1,6 +1,9 @@
 -- Returns the earliest due time after p_after among the claimable tasks of these queues and types, or null if there is none. It skips
--- paused queues, and reads at most 1000 tasks per lane. p_task_names: null for all types. p_ranges: the ranges of a position that includes
--- these queues, or null to scan task_claim_idx from the front.
+-- paused queues, and reads at most 1000 tasks per lane (see _lane).
+--
+-- p_task_names: the types, or null for all.
+-- p_ranges: the index ranges of a position that covers these queues (see "Positions" in README.md), or null to scan task_claim_idx from the
+-- front.
 create or replace function pgqueue._next_due(
 	p_namespace text, p_queues text[], p_task_names text[], p_after timestamptz, p_ranges pgqueue._claim_range[])
 returns timestamptz
@@ -15,7 +18,8 @@ begin
 	end if;
 	select min(n.run_after) into v_due
 	from (select distinct r.queue as name, r.priority from unnest(p_ranges) r where p_queues && array[r.queue::text, '*']) q
-	cross join (values ({{ template "timer lane" }}), ({{ template "unkeyed lane" }})) a (lane) -- the other lanes hold only due tasks
+	-- Only these two lanes (see _lane) can hold tasks that are not due yet.
+	cross join (values ({{ template "timer lane" }}), ({{ template "unkeyed lane" }})) a (lane)
 	cross join lateral (
 		select s.run_after
 		from (

@@ -1,7 +1,10 @@
--- Returns the lease number for a task's next claim, given its current number and the server's WAL timeline. On timeline 1, that is p_number
--- + 1. A failover to an asynchronous standby can lose claims whose handlers are still running, and their numbers must never be issued
--- again. So on later timelines, numbers start above 2^24 (16777216) and have the timeline modulo 8 in their lowest three bits, which makes
--- them differ from the numbers that the previous primary issued.
+-- Returns the lease number for a task's next claim, given the task's current number and the server's WAL timeline. On timeline 1, the
+-- result is p_number + 1.
+--
+-- A failover starts a new timeline. If the standby was asynchronous, it may have missed claims whose handlers are still running. The new
+-- primary must not issue the lease numbers of those claims again, or the old handlers could record outcomes for the new claims. So on later
+-- timelines, numbers are above 2^24 (16777216), which is far beyond those of timeline 1. Their lowest three bits hold the timeline modulo
+-- 8, which distinguishes the later timelines from each other.
 create or replace function pgqueue._next_lease_number(p_number integer, p_timeline integer)
 returns integer
 language sql

@@ -1,9 +1,12 @@
--- Returns p_position with the transactions that are in progress at p_now recorded in open_xids and open_since, and with valid_at set to
--- p_now. The tasks of those transactions are not visible yet, so a later claim must search for them. Call this function before reading the
--- tasks.
+-- Records in p_position (see "Positions" in README.md) which transactions are in progress, and returns the updated position. The tasks of
+-- those transactions are not visible yet, so a later claim must search for them. Call this function before reading the tasks, so that a
+-- transaction that commits in between is not missed.
 --
--- If any transactions in the old open_xids have ended, it sets searched_from to the earliest time at which one of them may have written a
--- task. Otherwise it sets that field to null.
+-- It sets these fields:
+--   - open_xids: the IDs of the transactions in progress.
+--   - open_since: for each of them, the earliest time at which it may have written a task.
+--   - searched_from: the earliest open_since of the previously recorded transactions that have now ended, or null if none has ended.
+--   - valid_at: p_now.
 create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -18,8 +21,8 @@ begin
 	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
 	from pgqueue.claim_position o
 	where o.namespace = p_namespace and o.key = 0;
-	-- A snapshot does not list the transactions at or above its xmax. So also treat the IDs from xmax up to this transaction's own ID as in
-	-- progress, at most 1000 of them.
+	-- A snapshot's list of transactions in progress omits those whose IDs are at or above its xmax. The IDs from xmax to just below this
+	-- transaction's own ID have already been assigned, so treat up to 1000 of them as in progress too.
 	select array_agg(n.xid) filter (where n.xid is not null),
 		array_agg(coalesce(o.since, p.valid_at, 'epoch')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
 	into p.open_xids, p.open_since, p.searched_from

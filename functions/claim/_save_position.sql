@@ -7,15 +7,19 @@
 	which limits the total delay to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
--- Saves p_position, which came from _load_position, as a new row of claim_position, and deletes the row that it replaces. p_cost: the
--- claim's wasted index reads, that is, those beyond the reads expected for the tasks that it claimed (see _claim_reads). Which ranges are
--- saved depends on the position's state:
---   - If it has not expired: its ranges, advanced past their dead entries.
---   - If it is new or expired: ranges from a full scan of task_claim_idx. While an old snapshot exists, the scan may be postponed, and
---     the existing ranges get a longer lifetime instead.
---   - If ranges would cost more than they save: none (null). This suspends the position: claims scan from the front until it expires.
+-- Saves a position (see "Positions" in README.md) as a new row of claim_position, and deletes the row that it replaces. p_position is the
+-- result of _load_position. p_cost is the number of index reads that the claim wasted, that is, those beyond the reads expected for the
+-- tasks that it claimed (see _claim_reads).
 --
--- It writes nothing above READ COMMITTED, while the position is suspended, or while an upgrade is still building task_requeued_idx.
+-- The saved ranges depend on the position's state:
+--   - If the position has not expired, its ranges are advanced past their dead index entries.
+--   - If the position is new or has expired, its ranges are rebuilt by a full scan of task_claim_idx. While an old snapshot makes that scan
+--     slow, the function may postpone it and extend the lifetime of the existing ranges instead.
+--   - If using ranges would cost more than it saves, null is saved instead. The position is then suspended: until it expires, claims scan
+--     the index from the front.
+--
+-- The function writes nothing if the isolation level is above READ COMMITTED, if the position is suspended, or if an upgrade is still
+-- building task_requeued_idx.
 create or replace function pgqueue._save_position(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
 returns void
@@ -24,21 +28,26 @@ volatile
 as $$
 declare
 	p alias for p_position;
-	-- With more ranges than this, using the position would cost a claim more than scanning from the front.
+	-- The most ranges that are worth saving. With more, reading the ranges would cost a claim more than scanning the index from the front.
+	-- The limit allows one range per 3 index entries that such a scan reads, and 2000 ranges at most.
 	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
 	v_oldest bigint := p.version;
 	v_costly boolean;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
-		return; -- the snapshot can be much older than p_now, so the position could miss tasks
+		-- At stricter isolation levels, the snapshot can be much older than p_now. A position built from it could miss tasks that were
+		-- committed in between.
+		return;
 	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < {{ $maxCostToPostpone }} then
-		if pgqueue._old_snapshot_exists(p.scan_xid) then -- a full scan would be even slower now, so postpone it
+		-- If an old snapshot has kept dead index entries since the last full scan, a new scan would be even slower, so postpone it.
+		if pgqueue._old_snapshot_exists(p.scan_xid) then
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
 		end if;
 	elsif cardinality(p.ranges) * {{ $singleRangeCost }} > p.scan_cost then
-		-- A task that becomes claimable long after its due time, as in a sequence, needs its own single-task range. With many such ranges,
-		-- a scan from the front is cheaper, unless an old snapshot keeps adding dead entries to that scan.
+		-- A task that becomes claimable long after its due time, for example after waiting in a sequence, gets a range of its own (see
+		-- _add_arrivals). If there are many such ranges, scanning the index from the front is cheaper than reading them. The exception is
+		-- while an old snapshot exists, because dead entries then accumulate and make that scan slower and slower.
 		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * {{ $singleRangeCost }} > p.scan_cost
 			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;
