@@ -166,9 +166,10 @@ const (
 // remedyMentions replaces the SQL functions that a finding's remedy mentions in plain text, outside backticks, with CLI commands.
 var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command. If a command has a positional
-// argument whose value might start with a dash, that argument must be $1 and come right after the command's name. Only then does cliRemedy
-// keep it from being read as a flag (see dashedArgument).
+// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command.
+//
+// A positional argument that starts with a dash would be parsed as a flag. cliRemedy prevents that (see dashedArgument), but only for $1,
+// and only if $1 directly follows the command's name. So write any argument that might start with a dash in that position.
 var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string

@@ -25,7 +25,7 @@ func disablePreparedStatements(config *pgx.ConnConfig) {
 type session struct {
 	process uint32
 	took    time.Duration
-	// clockOffset is how far the server's clock is ahead of ours, accurate to half of took.
+	// clockOffset is how far the server's clock is ahead of the local clock. Its error is at most half the round-trip time, took.
 	clockOffset time.Duration
 }
 
@@ -89,9 +89,9 @@ func clockDifference(s session) string {
 	}
 }
 
-// checkPooler returns a text that says whether conn is direct or goes through a session or transaction pooler. With a pooler, the process
-// ID from the connection handshake differs from the backend's. A transaction pooler also lets a second connection use conn's backend while
-// conn is idle.
+// checkPooler returns a description of how conn reaches the server: directly, through a session pooler or through a transaction pooler. It
+// detects a pooler by a process ID in the connection handshake that differs from the backend's own. It detects a transaction pooler by
+// opening a second connection, which such a pooler assigns to conn's backend while conn is idle.
 func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
 	first, err := sampleSession(ctx, conn)
 	if err != nil || first.process == conn.PgConn().PID() {

@@ -47,7 +47,7 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 
 // enqueueOptions holds the flags of pgqueue enqueue.
 type enqueueOptions struct {
-	given        request // the request's fields; with a file, the defaults for its lines
+	given        request // given holds the request fields from the command line. With --ndjson, they are defaults for each line.
 	resourceKeys []string
 	file         string
 	failFast     bool
@@ -134,7 +134,7 @@ func (o *enqueueOptions) collect(args []string, stdin io.Reader) error {
 	return nil
 }
 
-// runEnqueue enqueues the lines of a file or, without one, a single task.
+// runEnqueue enqueues a task for each line of the --ndjson file, or a single task if that flag is not set.
 func (a *app) runEnqueue(cmd *cobra.Command, o enqueueOptions) error {
 	if o.file == "" && cmd.Flags().Changed("ndjson") {
 		return usagef("--ndjson needs the name of a file, or -")
@@ -202,8 +202,8 @@ type enqueueOut struct {
 	Queue       string                 `json:"queue,omitempty"`
 	RunAfter    *time.Time             `json:"run_after,omitempty"`
 	Error       *problem               `json:"error,omitempty"`
-	// These are set only if the request was rejected with a conflict. ConflictID is the task that the request's window key belongs to.
-	// HolderID is the task that holds its active key, if the error names one.
+	// ConflictID and HolderID are set only if the request was rejected with a conflict. ConflictID is the task that the request's window
+	// key belongs to. HolderID is the task that holds the request's active key, if the error names one.
 	ConflictID *pgqueue.TaskID `json:"conflict_id,omitempty"`
 	HolderID   *pgqueue.TaskID `json:"holder_id,omitempty"`
 }

@@ -56,7 +56,8 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	})
 }
 
-// abortedBatch is the error that stopped the enqueueing of a file at the given line. summary has the counts for the earlier lines.
+// abortedBatch is an error that stopped the enqueueing of a file at the given line. Its summary field describes how many of the earlier
+// lines were enqueued or rejected.
 type abortedBatch struct {
 	line    int
 	summary string
@@ -100,7 +101,9 @@ func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
 			return nil
 		}
 		if record.Item > 0 {
-			b.progress.setTotal(0) // a JSON array is read in full before its first item, so bytes read do not show progress
+			// A JSON array is read in full before its first item is enqueued, so the number of bytes read does not measure progress. A
+			// total of 0 means that the total is unknown.
+			b.progress.setTotal(0)
 		}
 		b.progress.show(b.counts(), counted.bytes)
 	}
@@ -148,7 +151,7 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (rejected bool, err er
 func (b *batch) reject(err error) error {
 	b.failed++
 	p := explain(err)
-	if b.record.Item > 0 { // in a JSON array, the line number may not identify the item
+	if b.record.Item > 0 { // Several items of a JSON array can share a line, so add the item's number.
 		p.Message = fmt.Sprintf("item %d: %s", b.record.Item, p.Message)
 	}
 	out := enqueueOut{Line: b.record.Line, Error: &p}

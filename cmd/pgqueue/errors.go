@@ -77,7 +77,8 @@ func writeProblem(w interface{ Write([]byte) (int, error) }, p problem) {
 
 const migrateHint = "run: pgqueue migrate"
 
-// hints has advice for the errors that the server returns in an enqueue receipt. Unlike a raised error, a receipt has no HINT field.
+// hints holds advice for each kind of error that rejects an enqueue. The server may return these errors as a result row instead of raising
+// them, and such a row has no HINT field.
 var hints = []struct {
 	kind error
 	text string
@@ -117,7 +118,7 @@ func explain(err error) problem {
 			p.Hint += " The requests differ in " + strings.Join(fields, ", ") + "."
 		}
 		if errors.Is(err, pgqueue.ErrInvalidWindow) {
-			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // the CLI calls SQL's window_length "window"
+			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // The SQL parameter window_length is called "window" in the CLI.
 		}
 		return p
 	case errors.As(err, &connect):
@@ -129,7 +130,7 @@ func explain(err error) problem {
 	case isServer && server.Code == codeNoPrivilege:
 		hint := "This role lacks privileges on the queue. The schema owner or a superuser can grant them."
 		return problem{Code: server.Code, Message: server.Message, Hint: cmp.Or(server.Hint, hint)}
-	case isServer && server.Code == codeRaised: // RAISE in one of our scripts, already worded for users
+	case isServer && server.Code == codeRaised: // pgqueue's own SQL raised the error, with a message written for users.
 		return problem{Message: server.Message, Hint: server.Hint}
 	case isServer:
 		return problem{Code: server.Code, Message: "server error: " + server.Message, Hint: server.Hint}

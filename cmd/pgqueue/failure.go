@@ -7,9 +7,12 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// warnOfRetry prints a warning for each risk that w reports for a retry: a task has been superseded, so its payload is outdated; its
-// failure task has not started and would be discarded; it is past its expiry; or its failure task may have undone its work. The last two
-// warnings are omitted if options has the flags that deal with them.
+// warnOfRetry prints a warning for each of these risks of a retry, if w counts any task that has it:
+//   - The task was superseded by a newer one with the same key, so the retry would run an outdated payload.
+//   - The task's failure task (see docs/failures.md) has not started, and the retry would discard it.
+//   - The task is past its expiry. This warning is omitted with --ignore-expiry.
+//   - The task's failure task has started, and may have undone the task's work. This warning is omitted if both --ignore-failure-task and
+//     --start-over are set.
 func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	if w.Superseded > 0 {
 		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))
@@ -30,7 +33,8 @@ func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	a.note(fmt.Sprintf("warning: a failure task may have undone the work of %s. %s", plural(int64(w.Compensated), "task"), consequence))
 }
 
-// warnOfFailureTasks warns if a cancel or discard would stop failure tasks.
+// warnOfFailureTasks prints a warning if the tasks to cancel or discard include failure tasks. A failure task is enqueued when another task
+// fails permanently, for example to issue a refund (see docs/failures.md).
 func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
 	if w.FailureTasks > 0 {
 		a.note(fmt.Sprintf("warning: the selection includes %s, whose work, such as a refund, would remain undone. Use --name to select one type",
@@ -38,8 +42,8 @@ func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
 	}
 }
 
-// printFailureLinks prints the ID and status of the failure task that was enqueued when t failed. If t is itself a failure task, it prints
-// the ID of the task whose failure t handles.
+// printFailureLinks prints the ID and status of t's failure task, which is the task that was enqueued to handle t's permanent failure (see
+// docs/failures.md). If t is itself a failure task, it prints the ID of the task that failed.
 func (a *app) printFailureLinks(t taskOut) {
 	if t.FailureTaskID != nil {
 		status := "pruned"

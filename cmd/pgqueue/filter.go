@@ -92,7 +92,7 @@ func (f *filterFlags) describe(cmd *cobra.Command) string {
 
 var plainWord = regexp.MustCompile(`^[\w.,:/@+-]+$`)
 
-// shellWord quotes text for a POSIX shell, if it needs that.
+// shellWord returns text as one word for a POSIX shell, quoting it if necessary.
 func shellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text

@@ -13,8 +13,9 @@ import (
 	"syscall"
 )
 
-// guardScript is the guard's shell script. It keeps a list of process groups: the line "+ ID" on stdin adds one, and "- ID" removes it. Its
-// stdin closes when the worker exits for any reason, and it then kills the groups on the list. It ignores the signals that stop the worker.
+// guardScript is the shell script that the guard process runs. It keeps a list of process groups: the line "+ ID" on stdin adds one, and "-
+// ID" removes it. When the worker exits for any reason, the script's stdin closes, and the script kills the groups on the list. The script
+// ignores the signals that stop the worker, so that it outlives the worker.
 const guardScript = `trap '' HUP INT TERM
 while read -r what group; do
 	if [ "$what" = + ]; then
@@ -67,9 +68,11 @@ func (g *guard) close() error { return errors.Join(g.in.Close(), g.cmd.Wait()) }
 // read fails and the command never runs.
 const gateScript = `read -r go <&3 && exec 3<&- && exec sh -c "$1"`
 
-// gatedShell returns a shell command that, once started, waits until open is called. The caller can thus register the command's process
-// group with the guard before the command does anything. The command waits on a pipe: call started after cmd.Start, to close this process's
-// copy of the pipe's read end.
+// gatedShell returns a shell command that, once started, waits until the returned function open is called. The caller can thus register the
+// command's process group with the guard before the command does anything.
+//
+// The command waits by reading from a pipe. After cmd.Start, the caller must call the returned function started, which closes this
+// process's copy of the pipe's read end.
 func gatedShell(ctx context.Context, command string) (cmd *exec.Cmd, started, open func() error, err error) {
 	in, out, err := os.Pipe()
 	if err != nil {

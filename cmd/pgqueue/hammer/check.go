@@ -34,15 +34,16 @@ const (
 	// fullCheckPause is the interval between full checks, which read the READY tasks as well as the running ones. It is longer than
 	// checkPause because there are many READY tasks to read.
 	fullCheckPause = 200 * time.Millisecond
-	// A blocked task whose resource keys all have a free slot must be unblocked soon. It counts as a violation once the task has waited for
-	// over maxWait, and maxWakeSteps calls of wake_step (which unblocks such tasks) have finished in that time. Requiring the calls avoids
-	// false reports on a slow machine. One call is not enough, because claims that contend for a key may block the task again.
+	// maxWait and maxWakeSteps limit how long a task may stay blocked while all its resource keys have a free slot. The SQL function
+	// wake_step is supposed to unblock such a task. The test reports a violation once the task has waited longer than maxWait, and
+	// maxWakeSteps calls of wake_step have finished in that time. Counting the calls avoids false reports on a slow machine. One call is
+	// not enough, because claims that contend for a key may block the task again.
 	maxWait      = 2 * time.Second
 	maxWakeSteps = 5
 	// reserveAfter mirrors a delay in the queue's SQL. If a task needs several resource keys and is still blocked by one of them this long
 	// after it became due, the queue reserves a slot for it in each of its other keys.
 	reserveAfter = time.Minute
-	// Records of task starts are dropped after this long, because no check needs older ones.
+	// forgetAfter is how long the test keeps its records of task starts. No check needs older ones.
 	forgetAfter = 10 * time.Second
 )
 
@@ -71,8 +72,11 @@ type wait struct {
 	reported  bool
 }
 
-// observations holds what the checks have seen recently. By resource key, last is when a task last started, and holders are the tasks that
-// holders.sql last returned. withRate has the start times of the runs that use rateKey, and waiting the blocked tasks that could run.
+// observations holds what the recent checks have seen.
+//   - last is the time of the latest task start for each resource key.
+//   - holders lists, for each resource key, the tasks that most recently started with it, as read by holders.sql.
+//   - withRate is the start time of each run that uses rateKey.
+//   - waiting holds the tasks that are blocked although they could run.
 type observations struct {
 	last     map[string]time.Time
 	holders  map[string][]uuid.UUID
@@ -136,7 +140,7 @@ func (l *limits) check(ctx context.Context, full bool) error {
 	return nil
 }
 
-// startsWith describes the running tasks of a key, with their lease numbers and start times.
+// startsWith returns a description of each running task that has the given resource key: its ID, lease number and start time.
 func startsWith(tasks []pendingTask, key string) []string {
 	var starts []string
 	for _, t := range tasks {
@@ -160,7 +164,8 @@ func (l *limits) countPending(tasks []pendingTask) {
 	l.backlogged.Store(&crowded)
 }
 
-// scopeOf returns a key's declared limits, or the queue's default capacity of 1 if it has none. The caller must hold l.changing.
+// scopeOf returns the limits that the test has declared for a resource key. For an undeclared key, it returns pgqueue's default, a capacity
+// of 1. The caller must hold l.changing.
 func (l *limits) scopeOf(key string) scope {
 	if s, declared := l.scopes[key]; declared {
 		return s
@@ -178,7 +183,7 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 		}
 		hasCapacity := t.WaitsFor != ""
 		for _, k := range t.Keys {
-			// A snapshot does not show whether the rate limit allows a start, so tasks with rateKey are never checked.
+			// The query's result does not show whether the rate limit would allow a start, so tasks with rateKey are never checked.
 			hasCapacity = hasCapacity && k != rateKey && l.scopeOf(k).capacity-running[k] > ahead[k]+reserved[k]
 		}
 		if hasCapacity {
@@ -196,8 +201,9 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 	l.seen.waiting = waiting
 }
 
-// checkWait reports a violation if a task that could run has waited too long, and returns the updated record of its wait. The wait counts
-// from when the task was first seen runnable, and restarts when one of its keys starts a task, gets new limits or reopens.
+// checkWait reports a violation if a task that could run has waited too long, and returns the updated record of its wait. The wait is
+// measured from when the task was first seen to be runnable. It restarts whenever another task starts with one of the same resource keys,
+// or one of those keys gets new limits or reopens after closeFor.
 func (l *limits) checkWait(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since
@@ -227,8 +233,9 @@ func (l *limits) checkWait(t pendingTask) wait {
 	return w
 }
 
-// noteHolders finds the resource keys that have a new holder since the last full check, and records the snapshot's time as their latest
-// start. This covers tasks that started and finished between two snapshots.
+// noteHolders detects tasks that started and finished between two checks, and so were never seen running. It reads from the database which
+// tasks most recently started with each resource key. If a key lists a task that it did not list in the previous full check, noteHolders
+// records the time of the current check as that key's latest start.
 func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	if len(tasks) == 0 {
 		return nil

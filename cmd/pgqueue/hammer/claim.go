@@ -20,8 +20,8 @@ import (
 )
 
 // claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, because the test kills sessions on purpose.
-// While the second context, disturbing, is active, sessions also fail and snooze tasks and abandon leases. claimAll records every error
-// except PQ009 (invalid state), which a call returns if its lease has expired.
+// Until the context named disturbing ends, the sessions also fail tasks, snooze tasks and abandon leases. claimAll records every error
+// except SQLSTATE PQ009 (invalid state), which is expected when a session's lease has expired.
 func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	for ctx.Err() == nil {
 		err := l.session(ctx, disturbing, number)
@@ -32,8 +32,8 @@ func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	}
 }
 
-// session claims and finishes tasks on one connection, under one lease. It returns when ctx ends, the lease expires or is abandoned on
-// purpose, or a call fails. The error is nil if the connection was lost, because disturb kills backends.
+// session claims and finishes tasks on one connection, under one lease. It returns when ctx ends, when the lease expires or is abandoned on
+// purpose, or when a call fails. A lost connection is not reported as an error, because disturb kills backends on purpose.
 func (l *limits) session(ctx, disturbing context.Context, number int) error {
 	conn, err := l.pool.Acquire(ctx)
 	if err != nil {
@@ -172,8 +172,8 @@ func taskRefs(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 	return ids, numbers
 }
 
-// anyKeys returns up to three random resource keys: hot keys (which many tasks share), new keys, and occasionally the rate-limited key. It
-// omits the keys in l.backlogged.
+// anyKeys returns up to three random resource keys. Each is a hot key (one that many tasks share), a key that was never used before, or
+// occasionally rateKey. It omits the keys in l.backlogged, which already have many pending tasks.
 func (l *limits) anyKeys() []string {
 	keys, crowded := []string{}, *l.backlogged.Load()
 	for range rand.IntN(4) {

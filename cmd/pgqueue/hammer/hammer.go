@@ -1,7 +1,8 @@
-// Package hammer implements the pgqueue hammer stress test. Many sessions enqueue a few keys concurrently while workers
-// finish the tasks. The results are then checked against each other and the database.
+// Package hammer implements the stress test of the command "pgqueue hammer". Many sessions concurrently enqueue tasks that share a few
+// active keys, while workers finish the tasks. The test then checks that the results of the enqueues agree with each other and with the
+// database.
 //
-// It is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
+// The package is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
 package hammer
 
 import (
@@ -26,24 +27,26 @@ import (
 
 // Options configure a stress test.
 type Options struct {
-	// DatabaseURL is a migrated database, in which the test uses its own namespace and empties it afterwards. If empty, a temporary server
-	// is started.
+	// DatabaseURL is the URL of a database that has the pgqueue schema. The test uses a namespace of its own there, and empties that
+	// namespace afterwards. If DatabaseURL is empty, the test starts a temporary server.
 	DatabaseURL string
 	// Sessions is the number of enqueuing connections, Keys the number of distinct keys, and Workers the number of workers that finish the
 	// tasks.
 	Sessions, Keys, Workers int
 	// Duration is how long the test runs, unless Batches is set.
 	Duration time.Duration
-	// Batches makes each session enqueue Rounds batches of all keys instead, in opposite orders, with single enqueues between them.
+	// Batches selects a test of batch enqueues, which runs for Rounds rounds instead of for Duration. In each round, every session enqueues
+	// one batch with a task for each key, followed by some single tasks. Half of the sessions list the keys in reverse order, to provoke
+	// deadlocks.
 	Batches bool
 	Rounds  int
-	// Limits makes the sessions claim and finish tasks with resource keys instead. Keys is then the number of hot keys, and about Backlog
-	// tasks are kept pending.
+	// Limits selects a test of the concurrency and rate limits of resource keys, in which the sessions claim and finish tasks instead of
+	// enqueuing them. Keys is then the number of resource keys that many tasks share. The test keeps about Backlog tasks pending.
 	Limits  bool
 	Backlog int
 	// FailFast ends the run at the first violation.
 	FailFast bool
-	// JSON writes the summary as JSON to Out, and everything else to Log.
+	// JSON makes the test write its summary to Out as JSON, and all other output to Log. Without JSON, the text report goes to Out.
 	JSON     bool
 	Out, Log io.Writer
 }
@@ -106,10 +109,12 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	config.MaxConns = int32(o.connections())
-	// At higher isolation levels, concurrent enqueues of one key may fail, and the test counts every failure as an error.
+	// Force READ COMMITTED. At stricter isolation levels, concurrent enqueues of one key may legitimately fail, and the test would count
+	// those failures as errors.
 	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
 	r := &run{options: o, namespace: namespace, created: map[pgqueue.TaskID]string{}, reused: map[pgqueue.TaskID]string{}}
-	// reap_lost continues after an error and only raises a warning, so treat its warnings as violations.
+	// The SQL function reap_lost, which reclaims tasks from expired leases, reports its errors only as warnings. Their messages start with
+	// "pgqueue.", so treat every such notice as a violation.
 	config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if strings.HasPrefix(n.Message, "pgqueue.") {
 			r.violation("%s", n.Message)
