@@ -1,6 +1,6 @@
--- Returns whether routine archiving and pruning should wait for an old snapshot to end, and records the decision in chore. While such a
--- snapshot exists, deleting frees no space, and every step would read the index entries of all rows deleted so far. The caller has locked
--- the archive or the prune job.
+-- Returns whether routine archiving and pruning should wait for an old snapshot to end, and records the decision in the table chore. While
+-- such a snapshot exists, deleting rows frees no space, and every cleanup batch would read the dead index entries of all rows deleted so
+-- far. The caller has locked the maintenance job 'archive' or 'prune' (see _lock_job).
 --
 -- The row 'snapshot' in chore stores an allowance: the number of rows that maintenance may delete before it checks for old snapshots again.
 -- When the allowance is used up, maintenance waits until the rows that were deleted before the allowance began can be vacuumed, and then
@@ -22,8 +22,9 @@ declare
 	v_position text;
 begin
 	select c.position::jsonb into v_state from pgqueue.chore c where c.namespace = p_namespace and c.name = 'snapshot';
-	-- Count the rows deleted so far. A finished task's row is deleted twice: in task_live when it is archived, and in task_history when
-	-- it is pruned. task_count.kept is the number of tasks that are still in task_history.
+	-- Count the rows deleted so far. A finished task's row is deleted twice: from task_live when it is archived, and from task_history when
+	-- it is pruned. c.finished counts the tasks that were archived, and c.kept those still in task_history. So c.finished - c.kept tasks
+	-- were pruned, and the total is 2 * c.finished - c.kept.
 	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
 	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
 	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then

@@ -1,7 +1,8 @@
 -- Deletes the rows p_ctids of task_history, which the caller has locked, and their dependent rows. Returns the IDs of the deleted tasks.
--- Two kinds of task are not deleted, but get kept_for set, which hides them from pruning. For a member of a group whose waiting task is
--- still pending, kept_for is the waiting task's ID. For a task that halts a sequence, it is the task's own ID, until a retry or discard
--- moves the task back to task_live.
+--
+-- Two kinds of task are kept instead. The function sets their column kept_for, which excludes them from pruning:
+-- - A member of a group is kept while the task that waits for the group is pending. Its kept_for is the ID of that waiting task.
+-- - A task that halts a sequence is kept until a retry or discard moves it back to task_live. Its kept_for is its own ID.
 create or replace function pgqueue._delete_archived(p_namespace text, p_ctids tid[])
 returns uuid[]
 language plpgsql

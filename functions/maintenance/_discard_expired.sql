@@ -1,10 +1,10 @@
--- Discards one batch of the READY tasks that are past their expiry. It reads task_cancel_expiry_idx after the expiry time p_time and the
--- task ID p_id, or from the front if p_time is null.
--- last_time, last_id: the p_time and p_id for the next call. If the batch was not full, they are p_now and null. woken: the queues to
--- notify.
+-- Discards one batch of the READY tasks that are past their expiry. It scans task_cancel_expiry_idx in order of expiry time and task ID.
+-- The scan starts after (p_time, p_id), or at the beginning if p_time is null.
+-- last_time, last_id: the p_time and p_id for the next call. If the batch was not full, they are p_now and null.
+-- woken: the queues to notify.
 --
--- By continuing from a position, a call avoids rereading rows that were locked or caused errors, and the dead index entries that an old
--- snapshot keeps.
+-- Resuming from a position avoids rereading rows that were locked or caused errors. It also skips the dead index entries that cannot be
+-- removed while an old snapshot exists.
 create or replace function pgqueue._discard_expired(
 	p_namespace text, p_now timestamptz, p_time timestamptz, p_id uuid, out last_time timestamptz, out last_id uuid, out woken text[])
 returns record

@@ -1,7 +1,12 @@
--- Repairs the cases in which a task's outcome could not see or lock its LATEST follower (the newer task that waits for it). If a follower's
--- predecessor is READY again, this function discards the predecessor as superseded, provided that the follower holds the active key and has
--- not expired. If the predecessor is settled or deleted, it unblocks the follower. freed: whether it found a predecessor to discard or a
--- follower to unblock. woken: the queues to notify.
+-- Repairs tasks that are blocked on a predecessor whose attempt has already ended.
+--
+-- An enqueue with on_duplicate => 'LATEST' creates a "follower" if the holder of its active key is running. The follower waits for that
+-- running task, its "predecessor". Normally, the transaction that records the predecessor's outcome unblocks the follower. This function
+-- handles the cases in which that transaction could not see or lock the follower:
+-- - If the predecessor is settled or deleted, the follower is unblocked.
+-- - If the predecessor is READY again, it is discarded as superseded, provided that the follower holds the active key and has not expired.
+--
+-- freed: whether there was a predecessor to discard or a follower to unblock. woken: the queues to notify.
 create or replace function pgqueue._end_superseded(p_namespace text, p_now timestamptz, out freed boolean, out woken text[])
 returns record
 language plpgsql

@@ -1,6 +1,6 @@
--- Deletes expired rows of statistic, up to p_max for each time resolution (see _periods). It also deletes the totals in task_count for each
--- queue and type that has had no tasks for as long as statistics are kept. Returns whether more may be left. The caller has locked the
--- archive job.
+-- Deletes expired rows from the table statistic, up to p_max for each time resolution (see _periods). It also deletes the totals in
+-- task_count for each queue and task type that has had no tasks for as long as statistics are kept. Returns whether more expired rows may
+-- be left. The caller has locked the maintenance job 'archive' (see _lock_job).
 create or replace function pgqueue._expire_statistics(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql

@@ -1,6 +1,7 @@
--- Scans the next p_max tasks after the ID p_after, and sets lease_id to _no_lease on finished tasks where it is null, because _archive_step
--- finds only tasks with a lease_id. Finished tasks without one come from an earlier schema version or from manual changes.
--- marked: it changed at least one task. last_id: the p_after for the next call, or null if the scan reached the end.
+-- Repairs finished tasks in task_live whose lease_id is null, which can result from manual changes or an earlier schema version.
+-- _archive_step finds only tasks that have a lease_id, so this function gives them the placeholder _no_lease(). One call examines the next
+-- p_max tasks after the ID p_after.
+-- marked: whether any task was changed. last_id: the p_after for the next call, or null if the scan reached the end.
 create or replace function pgqueue._mark_finished(p_namespace text, p_after uuid, p_max integer, out marked boolean, out last_id uuid)
 returns record
 language plpgsql

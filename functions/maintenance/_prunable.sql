@@ -1,5 +1,6 @@
--- Returns up to p_max tasks that are past their retention, in ID order after p_after. It omits tasks that halt a sequence, and members of
--- pending groups. p_archived: also read task_history, not only task_live. p_overrides: see _retention_override.
+-- Returns up to p_max tasks that are past their retention, in ID order after p_after. It omits tasks that halt a sequence, and the members
+-- of a group if the task that waits for the group is still pending.
+-- p_archived: whether to read task_history as well as task_live. p_overrides: see _retention_override.
 create or replace function pgqueue._prunable(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_archived boolean, p_after uuid, p_max bigint default null)
 returns table (id uuid, name text, status pgqueue.task_status)

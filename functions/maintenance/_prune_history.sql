@@ -1,9 +1,9 @@
--- Deletes up to p_max archived tasks that are past their retention, shortest retention first, and logs the changed counts in count_log. It
--- first calls _release_kept, so that group members that are no longer needed can be deleted too.
--- p_exhaustive: if true, the tasks that _delete_archived keeps do not count towards p_max, and this function selects further batches to
--- make up for rows that were kept or failed.
+-- Deletes up to p_max archived tasks that are past their retention, shortest retention first. It appends the resulting changes in the task
+-- counts to count_log. It first calls _release_kept, so that group members that are no longer needed can be deleted too.
+-- p_exhaustive: a selected task may remain, because _delete_archived keeps it or deleting it causes an error. If p_exhaustive is true, only
+-- deleted tasks count toward p_max, and the function selects further batches to make up for the others.
 -- p_overrides: see _retention_override. p_isolate: see _run_batch.
--- tasks: how many it deleted. last_id: the last deleted task. unfinished: it stopped early, so more may be left.
+-- tasks: the number of deleted tasks. last_id: the ID of the last one. unfinished: whether the function stopped early, so more may be left.
 create or replace function pgqueue._prune_history(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_isolate boolean default false,
 	out tasks bigint, out last_id uuid, out unfinished boolean)

@@ -1,6 +1,8 @@
--- Runs one round of archiving and pruning in p_namespace or, if that is null, in all namespaces. It also deletes expired audit entries and
--- stale keys. p_overrides, p_max and p_exhaustive are as in _prune, but p_max limits the deleted tasks of all namespaces together.
--- pruned: the numbers of deleted tasks, windows and active keys, and the last deleted task. unfinished: more work is ready.
+-- Runs one round of archiving and pruning in p_namespace or, if that is null, in all namespaces. It also deletes expired audit entries, and
+-- the active keys whose task is settled or deleted (see release_stale).
+-- p_overrides, p_max and p_exhaustive are as in _prune, but p_max limits the deleted tasks of all namespaces together.
+-- pruned: the numbers of deleted tasks, window keys and active keys, and the ID of the last deleted task.
+-- unfinished: whether more may be left to archive or delete.
 create or replace function pgqueue._prune_namespaces(
 	p_namespace text, p_overrides interval[], p_max integer, p_exhaustive boolean, out pruned pgqueue.pruned, out unfinished boolean)
 returns record

@@ -1,8 +1,9 @@
 -- Deletes the state of resource keys that have been unused for an hour, or for twice the period of their rate limit if that is longer. Each
 -- call checks p_limit keys, and the next call resumes after them.
 --
--- A key's fencing token (fence) is at least the time of its last use, in microseconds since 1970. So the token shows how long the key has
--- been unused, and a row that is created again gets a higher token than the deleted row had.
+-- The column fence holds the key's fencing token, a number that increases whenever a task with the key starts. The token is never less than
+-- the time of the key's last use, in microseconds since 1970. This function therefore uses it to measure how long the key has been unused.
+-- Deleting the row does not make tokens go backward, because a new row's token is at least the current time.
 create or replace function pgqueue._prune_resource_keys(p_namespace text, p_limit integer)
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Deletes up to p_max fairness cursors (rows of rotation) that no claim has moved for 30 days.
+-- Deletes up to p_max rows of the table rotation that no claim has used for 30 days. Each row is a cursor that records whose turn it is
+-- among a queue's fairness keys (see _claim_round_robin).
 create or replace function pgqueue._prune_rotations(p_namespace text, p_max integer)
 returns void
 language plpgsql

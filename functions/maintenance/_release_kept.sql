@@ -1,5 +1,6 @@
--- Clears kept_for on up to p_max archived group members, so that they can be pruned, if the task that waited for them is no longer pending
--- (see _delete_archived). The recursion is a loose index scan, which reads one entry per distinct kept_for.
+-- Allows up to p_max archived group members to be pruned, by clearing their kept_for. That column holds the ID of the task that waits for
+-- the member's group (see _delete_archived), and is cleared if that task is no longer pending.
+-- The recursive query is a loose index scan, which reads one index entry per distinct kept_for.
 create or replace function pgqueue._release_kept(p_namespace text, p_max bigint)
 returns void
 language plpgsql

@@ -1,12 +1,13 @@
--- Runs an operation of _run_operation on all of p_items together. If their data causes an error, it bisects the batch and skips the items
--- that fail, with a warning, so that one bad row does not stop maintenance. Other errors reach the caller.
+-- Calls _run_operation to apply p_operation to all of p_items together. If an item's data causes an error, this function bisects the batch
+-- to find that item and skips it with a warning, so that one bad row does not stop maintenance. Other errors reach the caller.
 -- failed: the skipped items. See _run_operation for p_numbers, p_substitute and the other outputs.
 --
 -- p_isolate: if false, the operation runs once, without a subtransaction, and every error reaches the caller.
 --
--- Catching errors takes a subtransaction, and a row that is locked outside it and deleted inside gets a multixact. Index scans cannot tell
--- that such a row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try
--- p_isolate => false first, in an exception block of their own in which they also lock the rows.
+-- That option avoids a cost of catching errors, which requires a subtransaction. If a row is locked outside the subtransaction and deleted
+-- inside it, its xmax becomes a multixact. Index scans cannot tell that such a row is dead, so they keep visiting it until its page is
+-- pruned or vacuumed. Callers that delete many wide rows therefore first try p_isolate => false, inside their own exception block. They
+-- lock the rows in that block too, so that the lock and the delete belong to the same subtransaction.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
 	p_numbers integer[] default null, p_isolate boolean default true,

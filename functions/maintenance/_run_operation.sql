@@ -1,9 +1,12 @@
--- Applies one maintenance operation to a batch of items, for _run_batch. The items are ctids, unless a branch below says otherwise.
--- p_numbers: a number for each item, used only by 'advance groups'. p_substitute: another session may be running the same job (see
--- _lock_job), so 'archive' appends its counts to count_log, and 'advance groups' leaves a row in group_check for each undecided group.
--- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. changed: the number of changed rows.
--- opens_at: the earliest time at which a rate limit or closure stops blocking one of the resource keys in p_items. Each operation sets only
--- some outputs.
+-- Applies one maintenance operation to a batch of items, for _run_batch. The items are ctids, unless the comment on a branch below
+-- specifies otherwise.
+-- p_numbers: a number for each item, used only by 'advance groups'.
+-- p_substitute: true if another session may be running the same maintenance job concurrently (see _lock_job). In that case, 'archive'
+-- appends its counts to count_log instead of updating the totals, and 'advance groups' runs as a SUBSTITUTE (see _advance_groups).
+--
+-- Each operation sets only some of the outputs.
+-- woken: the queues to notify. more: whether work remains. deleted: the IDs of deleted tasks. changed: the number of changed rows.
+-- opens_at: the earliest time at which one of the resource keys in p_items stops being blocked by its rate limit or by close_scope.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
@@ -37,25 +40,25 @@ begin
 		perform pgqueue._apply_tallies(p_namespace, v_tallies, p_now), pgqueue._count_expired(p_namespace, v_expired, p_now);
 	elsif p_operation = 'prune' then
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
-	elsif p_operation = 'release followers' then -- items: IDs of the followers' settled predecessors
+	elsif p_operation = 'release followers' then -- items: IDs of settled tasks that a newer task waits for (see _end_superseded)
 		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
 	elsif p_operation in ('supersede', 'expire') then
-		-- Items: IDs of locked tasks. When READY is proposed for a task that has a LATEST follower or has expired, _end_tasks discards the
-		-- task instead.
+		-- The items are IDs of locked tasks that have expired or that a newer task supersedes (see _end_superseded). Although this call
+		-- passes the status READY, it discards the tasks: _end_tasks changes READY to DISCARDED in both cases.
 		v_end := pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),
 			p_now);
 		woken := array(select q from pgqueue._on_ended(p_namespace, v_end.ended) q);
-	elsif p_operation = 'advance groups' then -- items: IDs of members (p_numbers has 1) and of groups (p_numbers has 0)
+	elsif p_operation = 'advance groups' then -- items: task IDs; p_numbers marks each as a group member (1) or a group (0)
 		select array_agg(i.id::uuid) filter (where i.number = 1), array_agg(i.id::uuid) filter (where i.number = 0) into v_ids, v_groups
 		from unnest(p_items, p_numbers) i (id, number);
 		select a.woken, a.unfinished into woken, more
 		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		foreach v_id in array p_items::uuid[] loop
-			-- The task may have received a signal, so this write has two purposes. It creates a new version of the task's row, so that a
-			-- transaction whose snapshot cannot see the signal cannot claim the task. It also makes t.generation non-null, which tells
-			-- _complete_and_delete to delete the task's signals too. The task's generation stays the same, because null stands for the
-			-- task's ID.
+			-- The task may have received a signal (see send_signal). This update does not change the meaning of generation, because null
+			-- there stands for the task's ID. It is made for two side effects. First, it creates a new version of the task's row, so that a
+			-- transaction whose snapshot is too old to see the signal cannot claim the task. Second, a non-null generation makes
+			-- _complete_and_delete delete the task's signals along with the task.
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 		end loop;

@@ -1,8 +1,10 @@
--- Runs one bounded step of group maintenance: it deletes a batch of rows from group_check, and passes their task IDs to _advance_groups,
--- together with a batch of UNTRACKED members (see _insert_members). With p_search, it also searches for pending members whose task was
--- deleted manually.
--- p_after: where that search resumes, as the JSON of a _membership. p_substitute: see _lock_job.
--- woken: the queues to notify. unfinished: more work is ready. last_member: the p_after for the next step.
+-- Runs one bounded step of group maintenance, by calling _advance_groups for a batch of each of the following:
+-- - The tasks and groups that other calls have queued in the table group_check. Their rows are deleted from that table.
+-- - Members in the state UNTRACKED (see _insert_members).
+-- - If p_search is true, PENDING members whose task was deleted manually. Each step searches the next 1000 PENDING members for these.
+--
+-- p_after: the member after which that search resumes, as a _membership value encoded in JSON. p_substitute: see _run_operation.
+-- woken: the queues to notify. unfinished: whether work remains. last_member: the p_after for the next step.
 create or replace function pgqueue._sweep_groups(
 	p_namespace text, p_after text, p_substitute boolean, p_search boolean, out woken text[], out unfinished boolean, out last_member text)
 returns record
@@ -58,7 +60,8 @@ begin
 		left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true;
 		last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
 	end if;
-	-- Shuffle the members. Otherwise a member of very many groups could come first in every step, and use up the budget of _advance_groups.
+	-- Shuffle the members. _advance_groups processes only a limited number of memberships per call. In a fixed order, a task that belongs
+	-- to very many groups could come first in every step and use up that limit, starving the other members.
 	select array_agg(m.id order by random()) into v_members
 	from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,
@@ -76,8 +79,8 @@ begin
 		pgqueue._save_failure_offset(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
 			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
-		-- A check whose group was locked has been put back in group_check. If that happened to the whole batch, report no more
-		-- work, because repeating the step immediately would be a busy loop.
+		-- If another transaction had locked a group, _advance_groups has inserted its row into group_check again. If that happened to the
+		-- whole batch, leave unfinished false, because repeating the step immediately would be a busy loop.
 		select count(*) < 1000 into unfinished
 		from unnest(v_checks.members || v_checks.groups) i (id)
 		cross join lateral (
