@@ -8,8 +8,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// arguments converts requests to one of the three forms in which SQL takes them: the arguments of try_enqueue (single), those of
-// enqueue_arrays (arrays), or a JSON item of enqueue_many (item). Its bind method, in request.go, lists the fields.
+// arguments converts requests to the arguments of a SQL enqueue function. The field form selects which of three fields receives the result:
+// single for try_enqueue, arrays for enqueue_arrays, or item for one JSON item of enqueue_many. The method bind, in request.go, does the
+// conversion.
 type arguments struct {
 	form     argumentForm
 	requests []Request // exactly one, except for arraysForm
@@ -89,7 +90,7 @@ func bindValue[T any](a *arguments, name string, single **T, array *[]*T, get fu
 	}
 }
 
-// bindJSON is bindValue for a JSON field, which a batch passes as a JSON array.
+// bindJSON is like bindValue, for a field that holds JSON. In arraysForm, it combines the values of all requests into one JSON array.
 func bindJSON(a *arguments, name string, single, array *json.RawMessage, get func(*Request) json.RawMessage) {
 	switch a.form {
 	case singleForm:
@@ -103,7 +104,8 @@ func bindJSON(a *arguments, name string, single, array *json.RawMessage, get fun
 	}
 }
 
-// bindStrings is bindValue for a list of strings, which a batch passes as a JSON array of arrays.
+// bindStrings is like bindValue, for a field that holds a list of strings. In arraysForm, it combines the lists of all requests into one
+// JSON array of arrays.
 func bindStrings(a *arguments, name string, single *[]string, array *json.RawMessage, get func(*Request) []string) {
 	switch a.form {
 	case singleForm:
@@ -197,9 +199,11 @@ func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. Otherwise the server would
-// round a time that a batch sends as text, while pgx truncates it in a single call. The same request would then get two different
-// fingerprints, which are compared when a window key is reused.
+// truncateTime truncates t to microseconds, the database's resolution. It returns nil for the zero time.
+//
+// Truncating here gives a time the same value however it is sent. A batch can send it as text, which the server would round, whereas pgx
+// truncates it for a single enqueue. The values must match because an enqueue that reuses a window key is compared with the original
+// request.
 func truncateTime(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil

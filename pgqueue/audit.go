@@ -14,7 +14,7 @@ import (
 type Audit struct {
 	// Actor is the person or application, up to 200 bytes. Defaults to the session setting pgqueue.actor.
 	Actor string
-	// Reason has up to 1,000 bytes.
+	// Reason explains why the action is performed. It can be up to 1,000 bytes long.
 	Reason string
 }
 
@@ -33,21 +33,21 @@ func auditOf(ctx context.Context) auditContext {
 	return a
 }
 
-// WithAudit returns a context that adds an actor and a reason to the audit entries of operator methods, such as [Client.Cancel]
-// and [Client.PauseQueue]. If a field is too long or is not valid text, those methods return [ErrInvalidArgument]. When the
-// context is passed to a method that takes a transaction, the values apply until that transaction ends.
+// WithAudit returns a context that adds an actor and a reason to the audit log entries of administrative methods, such as [Client.Cancel]
+// and [Client.PauseQueue]. If a field is too long or is not valid text, those methods return [ErrInvalidArgument]. When the context is
+// passed to a method that takes a transaction, the values apply until that transaction ends.
 //
-// Operator methods are recorded without WithAudit too. The exceptions are sending a signal and [Client.CloseScope], which
-// applications also do routinely: they are recorded only if there is an actor, a reason or a bulk action.
+// Administrative methods are recorded even without WithAudit. The exceptions are sending a signal and [Client.CloseScope], because
+// applications also do these routinely. They are recorded only if there is an actor, a reason or a bulk action (see [WithBulkAction]).
 func WithAudit(ctx context.Context, audit Audit) context.Context {
 	a := auditOf(ctx)
 	a.Audit = audit
 	return context.WithValue(ctx, auditKey{}, a)
 }
 
-// WithBulkAction returns a context that combines repeated calls of an operator method, such as [Client.Retry], into one audit
-// entry. The entry's count grows as the calls commit, and they may be concurrent. selection describes how the tasks were chosen,
-// such as a filter, and is truncated to 2,000 bytes.
+// WithBulkAction returns a context that combines repeated calls of an administrative method, such as [Client.Retry], into one audit log
+// entry. The calls may be concurrent, and the entry's count of tasks grows as they commit. selection describes how the tasks were chosen,
+// for example by giving the filter that was used. It is truncated to 2,000 bytes.
 func WithBulkAction(ctx context.Context, selection string) context.Context {
 	const maxSelection = 2000
 	a := auditOf(ctx)
@@ -56,9 +56,10 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 	return context.WithValue(ctx, auditKey{}, a)
 }
 
-// withSharedAuditEntry makes all calls with the returned context share one audit log entry, for a method that commits in batches. It
-// returns ctx unchanged if ctx already comes from WithBulkAction. It also does so if ctx has no actor or reason, because sharing an entry
-// calls set_audit_context, and callers that do not use WithAudit must not need the privilege for that.
+// withSharedAuditEntry makes all calls with the returned context share one audit log entry. It is for methods that commit in batches.
+//
+// It returns ctx unchanged if ctx already comes from WithBulkAction, or has neither an actor nor a reason. The second case exists because
+// sharing an entry requires the privilege to execute set_audit_context, which callers that do not use WithAudit may lack.
 func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")
@@ -102,7 +103,7 @@ func (c *Client) passAudit(ctx context.Context, tx DB) error {
 	return nil
 }
 
-// AuditFilter selects audit entries. Zero fields select all.
+// AuditFilter selects audit log entries. A field that has its zero value does not filter the entries.
 type AuditFilter struct {
 	// Action is the name of an SQL function, such as "discard".
 	Action string
@@ -115,7 +116,8 @@ type AuditFilter struct {
 	ID uuid.UUID
 	// Limit defaults to 100, and can be up to 1,000.
 	Limit int
-	// Database selects the entries that belong to no namespace, instead of the client's. They record grants for all namespaces.
+	// Database selects the entries that apply to the whole database, instead of those of the client's namespace. Such entries record grants
+	// of privileges on all namespaces.
 	Database bool
 }
 

@@ -13,14 +13,14 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// Await waits for a task to finish and returns the value that its handler passed to SetResult. It also works for
-// a deduplicated enqueue, so callers with the same key share one run. Cancelling ctx stops the wait, not the
-// task.
+// Await waits for a task to finish and returns the value that its handler passed to SetResult. id may come from a deduplicated enqueue, so
+// callers that enqueue with the same key can all wait for the same task. Cancelling ctx stops the wait, not the task.
 //
-// It returns [ErrUnsuccessful] with the last error if the task did not succeed, and [ErrUnknownTask] if it was
-// pruned. Awaited tasks therefore need a retention above 0.
+// It returns [ErrUnsuccessful] with the task's last error if the task did not succeed, and [ErrUnknownTask] if the task was pruned. Awaited
+// tasks therefore need a retention above 0.
 //
-// Do not call it in a handler, where it holds a slot that the awaited task may need: use [SpawnChildren].
+// Do not call Await in a handler. The waiting handler would occupy one of the worker's concurrency slots, which the awaited task may need
+// in order to run. Use [SpawnChildren] instead.
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	settled, err := c.Await(ctx, id)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *Client) Await(ctx context.Context, id TaskID) (*SettledTask, error) {
 	return c.awaiter.await(ctx, id)
 }
 
-// runKey is the key of the *run in a handler's context.
+// runKey is the context key under which a handler's context stores its *run.
 type runKey struct{}
 
 func warnInHandler(ctx context.Context) {

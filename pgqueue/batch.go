@@ -68,8 +68,8 @@ func checkBatchSize(what string, n int) error {
 	return nil
 }
 
-// sendValid checks the requests, sends them with send, and returns their outcomes. A request that fails its check fails the whole call, or
-// with ContinueOnConflict gets the error as its outcome, as if the server had rejected it.
+// sendValid validates the requests, sends them with send, and returns their outcomes. By default, an invalid request fails the whole call.
+// With ContinueOnConflict, the validation error becomes that request's outcome, as if the server had rejected the request.
 func (c *Client) sendValid(ctx context.Context, requests []Request, options BatchOptions,
 	send func(context.Context, gen.EnqueueArraysParams) ([]gen.Receipt, error),
 ) ([]Outcome, error) {
@@ -88,7 +88,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 	if len(rejected) > 0 {
 		requests = slices.Clone(requests)
 		for i := range rejected {
-			// Send an empty request in its place, so that the other items keep their positions. The server rejects it for having no name.
+			// Replace the invalid request with an empty one, so that the other items keep their positions. The server rejects the empty
+			// request because it has no task name.
 			requests[i] = Request{}
 		}
 	}

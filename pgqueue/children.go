@@ -25,16 +25,17 @@ var ErrChildTimeout = errors.New("pgqueue: timed out waiting for children")
 
 // Children are the tasks of one [SpawnChildren] call. R is the type of their results.
 //
-// A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later
-// runs get the same outcome, even if a child has finished or was retried since.
+// The Await methods suspend the parent task as [Sleep] does, so the handler must return the error that they return. The timeout of a wait
+// counts from when the handler first reached that call. When the handler runs again, a wait that has ended returns the same outcome, even
+// if a child has finished or was retried since.
 //
-// There is one exception. If the handler fails because of a wait, without having started another step, the next attempt checks
-// the children again. So you can repair a failed parent by retrying the child and then the parent.
+// There is one exception. If the handler fails because of a wait, without having started another step, the next attempt checks the children
+// again. So you can repair a failed parent by retrying the child and then the parent.
 //
-// A handler can wait again after a timeout. The calls of each method are identified by their order, so do not call the same
+// A handler can wait again after a timeout. The calls of each method are identified across runs by their order, so do not call the same
 // method concurrently.
 type Children[R any] struct {
-	// IDs has the task of each request. Requests with the same key have the same task.
+	// IDs holds the task ID for each request, in order. Requests that were deduplicated by the same key have the same ID.
 	IDs []TaskID
 
 	steps                    *runSteps
@@ -50,11 +51,11 @@ type childWaits struct {
 
 // Child is the state of a child task at the time when a wait of [Children] ended.
 type Child[R any] struct {
-	// Index is the position of its request in the call of SpawnChildren, from 0.
+	// Index is the zero-based position of the child's request in the call of SpawnChildren.
 	Index  int
 	ID     TaskID
 	Status TaskStatus
-	// Result is the value that it passed to SetResult, if Err is nil.
+	// Result is the value that the child's handler passed to SetResult. It is valid only if Err is nil.
 	Result R
 	// Err is nil if the child succeeded. It wraps ErrUnsuccessful and includes the last error if the child did not succeed, or
 	// wraps ErrChildTimeout if the child had not finished.
@@ -69,12 +70,13 @@ type Child[R any] struct {
 //	}
 //	images, err := children.AwaitAll(ctx, time.Hour)
 //
-// Later runs ignore requests and get the first run's children. To match results to inputs by position, build the requests from
-// task.Args or a step's result, and not by ranging over a map.
+// When the handler runs again, SpawnChildren ignores the requests argument and returns the children of the first run. To match results to
+// inputs by position, every run must therefore build the requests in the same order. Build them from task.Args or a step's result, and not
+// by ranging over a map.
 //
-// Keys apply as usual, so an existing task can become a child, and several parents can share one. Children are not cancelled with
-// their parent. If a request is rejected, none is enqueued, and the error is handled like that of a [Step]. name can have up to
-// 175 bytes. The worker's role needs grant_producer as well as grant_worker.
+// Requests are deduplicated by their keys as in any enqueue, so an existing task can become a child, and several parents can share one.
+// Children are not cancelled with their parent. If a request is rejected, none is enqueued, and the error is handled like that of a [Step].
+// name can have up to 175 bytes. The worker's database role needs the privileges of grant_producer as well as those of grant_worker.
 func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, requests ...Request) (*Children[R], error) {
 	if len(name) > maxChildrenNameBytes {
 		return nil, invalidArgument("name is %q, it must have at most %d bytes", clip([]byte(name)), maxChildrenNameBytes)
@@ -89,9 +91,11 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 	return &Children[R]{IDs: ids, steps: steps, name: name}, nil
 }
 
-// spawn enqueues the children and returns their IDs as JSON. It has two error results. failure is the step's own error, to which the
-// handler may react by taking another branch, so it is used only if nothing was enqueued for certain. If children may have been stored, the
-// error is returned as err, which ends the attempt.
+// spawn enqueues the children and returns their IDs as JSON.
+//
+// It reports an error in one of two results. If it is certain that no child was enqueued, it uses failure, which the handler receives as
+// the step's error and may recover from. If children may have been enqueued, it uses err, which ends the attempt. That keeps the handler
+// from running a fallback while the children run too.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
@@ -148,10 +152,12 @@ func childItems(requests []Request) (json.RawMessage, error) {
 	return marshal("children", items)
 }
 
-// AwaitAll waits until every child has finished, and returns them in the order of their requests. It returns [ErrUnsuccessful] if
-// one did not succeed, or [ErrChildTimeout]. With these two errors it also returns the children, so that the handler can use
-// partial results. Retrying the parent does not run the children again, so to give up without using the parent's remaining
-// attempts, pass the error to [Discard].
+// AwaitAll waits until every child has finished, and returns the children in the order of their requests. It returns [ErrUnsuccessful] if a
+// child did not succeed, or [ErrChildTimeout] if the timeout passes first. With these two errors it also returns the children, so that the
+// handler can use partial results.
+//
+// Retrying the parent does not run the children again. To give up without using the parent's remaining attempts, pass the error to
+// [Discard].
 func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Child[R], error) {
 	name := c.waitName("all", &c.all)
 	rows, timedOut, err := c.await(ctx, name, gen.ChildConditionAll, timeout)
@@ -297,8 +303,9 @@ type failedWait struct {
 	err  error
 }
 
-// childWaitFailed returns err, the result of the wait for children with this step name. If err is not nil, it first records it in
-// s.returned and s.failedWaits, so that the wait can be reopened if the handler then fails.
+// childWaitFailed returns err, the result of the wait for children whose step name is name. If err is not nil, it first records err in
+// s.returned and s.failedWaits. If the handler then fails because of err, afterError resets the wait, so that the next attempt checks the
+// children again.
 func (s *runSteps) childWaitFailed(name string, err error) error {
 	if err != nil {
 		s.mu.Lock()
@@ -308,8 +315,8 @@ func (s *runSteps) childWaitFailed(name string, err error) error {
 	return err
 }
 
-// Children lists the children of a task as they are now, without their results; see pgqueue.list_children. A handler uses the waits of
-// [SpawnChildren] instead.
+// Children lists the children of a task in their current state, without their results; see pgqueue.list_children. In a handler, use the
+// Await methods of the value that [SpawnChildren] returns instead.
 func (c *Client) Children(ctx context.Context, id TaskID) ([]ChildInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]ChildInfo, error) {
 		return gen.ListChildren(ctx, db, gen.ListChildrenParams{TaskID: id, Results: new(false), Namespace: &c.namespace})

@@ -18,9 +18,12 @@ type claimResult struct {
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
 }
 
-// claim claims due tasks and starts a run for each, in slots that the caller has reserved. The runs' contexts do not end with ctx, so that
-// handlers can finish during a graceful shutdown. If the database rejects the lease, claim removes it. After any other error of a call that
-// was sent, it retires the lease, because the claim may have committed without the worker learning which tasks it got.
+// claim claims due tasks and starts a run for each, in slots that the caller has reserved. Cancelling ctx does not cancel the runs, so that
+// handlers can finish during a graceful shutdown.
+//
+// If the database rejects the lease, claim removes the lease from w.leases. If the query was sent and fails with any other error, it may
+// still have committed, and the lease may hold tasks that the worker never received. claim then stops using the lease for new claims, and
+// has those tasks returned to the queue (see leases.retire).
 func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
 	w.health.claimingSince.CompareAndSwap(nil, new(time.Now()))
 	defer func() { w.recordClaim(err) }()

@@ -13,10 +13,10 @@ const (
 	// collects several tasks, and claiming them and writing their outcomes costs nearly the same as for one task. Also, producers need not
 	// send NOTIFY, which makes PostgreSQL serialize their commits.
 	streamPollInterval = 5 * time.Millisecond
-	// A wake-up, usually by a notification, is futile if the claim after it finds no task. When futile wake-ups in quick succession
-	// outnumber useful ones by maxFutileWakes, the worker turns notifications off and polls for pollingPeriod, as during a stream. Futile
-	// wake-ups come from tasks that are rate-limited, delayed or of types that the worker does not handle. Notifying it of such tasks would
-	// serialize their producers' commits for nothing.
+	// A wake-up is a signal on claimPacer.wake, usually caused by a notification. It is futile if the claim that follows finds no task.
+	// That happens when the new tasks are rate-limited, delayed or of types that the worker does not handle. Notifying the worker of such
+	// tasks serializes their producers' commits for no benefit. So when futile wake-ups in quick succession outnumber useful ones by
+	// maxFutileWakes, the worker turns notifications off and polls for pollingPeriod, as during a stream.
 	maxFutileWakes = 8
 	// The worker also switches to polling once a series of futile wake-ups has lasted for maxFutileTime. maxFutileWakes alone could take
 	// too long to reach, because each claim is slow while it waits behind the producers' commits.
@@ -35,20 +35,20 @@ type claimPacer struct {
 	streaming       bool
 	found           time.Time // when a claim last returned tasks
 	registeredUntil time.Time // until this time, the worker is certainly registered for notifications
-	recheck         bool      // the last claim registered for notifications; the next one looks for tasks enqueued before it
+	recheck         bool      // the last claim registered for notifications, so the next one must check for tasks enqueued before that
 	pause           time.Duration
 
-	wokenSoon   bool // a wake-up ended the last wait less than idleAfter after that wait began
+	wokenSoon   bool // the worker's last wait was ended by a wake-up and lasted less than idleAfter.
 	futileWakes int
 	futileSince time.Time
 	pollUntil   time.Time
 }
 
-// polling reports whether the worker has turned notifications off because they brought no tasks.
+// polling reports whether the worker has turned notifications off because of too many futile wake-ups; see maxFutileWakes.
 func (p *claimPacer) polling() bool { return time.Now().Before(p.pollUntil) }
 
-// countWake updates the count of futile wake-ups after a claim that returned this many tasks, and switches to polling at maxFutileWakes or
-// maxFutileTime. It counts a claim only if it followed an early wake-up (wokenSoon).
+// countWake updates the count of futile wake-ups after a claim. tasks is the number of tasks that the claim returned. A claim is counted
+// only if p.wokenSoon is set. When maxFutileWakes or maxFutileTime is reached, countWake switches the worker to polling.
 func (p *claimPacer) countWake(tasks int) {
 	switch {
 	case !p.wokenSoon || p.noListen:
@@ -100,13 +100,14 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 	registered := p.noListen || p.recheck || start.Before(p.registeredUntil)
 	pause := jitter(p.pause)
 	if tasks == 0 {
-		// The empty claim registered the worker for 3 * p.poll (see waitFor). Rely on only half of that time, because
-		// pgqueue._register_waiter does not extend a registration that is recent.
+		// A claim that finds no task registers the worker for notifications for 3 * p.poll (see waitFor). However, pgqueue._register_waiter
+		// leaves a recent registration unchanged, so the registration may end sooner. To be safe, rely on only half of that time.
 		p.registeredUntil = start.Add(3 * p.poll / 2)
 	} else {
 		registered = registered && (p.noListen || time.Until(p.registeredUntil) > pause)
 	}
-	// Only enqueues after the registration send a notification, so claim once more to find those that came just before it.
+	// An enqueue sends a notification only if the worker is already registered. So after registering, claim once more to find the tasks
+	// that were enqueued just before the registration.
 	p.recheck = !registered && tasks == 0
 	if !registered {
 		return

@@ -11,8 +11,9 @@ func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := newSignal()
 		p := claimPacer{wake: wake, poll: 2 * time.Second, pause: 2 * time.Second}
-		woken := false // by a notification that arrives during the next poll
-		// look simulates a poll that takes a millisecond. It returns the pause that follows, and the wait that the poll announced.
+		woken := false // set to true to simulate a notification during the next call of look
+		// look simulates a claim that takes a millisecond and returns the given number of tasks. It returns how long the pacer paused
+		// afterwards, and the claim's wait_for argument.
 		look := func(tasks int) (pause, waitFor time.Duration) {
 			waitFor = *p.waitFor()
 			begun := time.Now()
@@ -58,9 +59,9 @@ func TestPace(t *testing.T) {
 func TestPacePollsAfterFutileWakes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		idle  time.Duration // before each wake-up
+		idle  time.Duration // how long the worker is idle before each wake-up
 		claim time.Duration
-		tasks []int // what the claims find, repeated
+		tasks []int // the number of tasks that each successive claim returns; the list repeats
 		polls bool
 	}{
 		"always futile": {time.Millisecond, 0, []int{0}, true},

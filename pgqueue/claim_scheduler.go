@@ -55,15 +55,18 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 	return t
 }
 
-// claim makes one claim for each source in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends. The
-// database calls use the context in the parameter claiming, which outlasts ctx, because a cancelled claim may still commit.
+// claim makes one claim for each source in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends.
+//
+// The database calls use the context claiming, which outlasts ctx. A call in progress is not cancelled with ctx, because it could still
+// commit, and the worker would not learn which tasks it had claimed.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
 	for _, s := range t.sources {
 		if t.w.slots.taken() >= t.w.config.Concurrency || ctx.Err() != nil {
 			break
 		}
-		// Skip a batch type whose last claim was empty, but only if another round follows soon, so that its tasks are not delayed long.
+		// Skip a type with a batch handler if its last claim was empty (see emptyClaimSkipFactor). Do so only when another round of claims
+		// will follow soon, so that the type's tasks are not delayed for long.
 		if (c.more || p.streaming) && time.Now().Before(s.skipUntil) {
 			continue
 		}
@@ -147,14 +150,14 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))
 		return err
 	}
-	// Exceeding MaxBytes wastes work: the database claims the excess tasks and then unclaims them. So if this batch used over half of
-	// MaxBytes, limit the next claim to twice as many tasks.
+	// Exceeding MaxBytes wastes work: the database claims the excess tasks and then returns them to the queue. So if this batch used over
+	// half of MaxBytes, limit the next claim to twice the number of tasks in this batch.
 	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
 	c.tasks += result.tasks
-	// More tasks may be due even if the batch was not full. It may have been cut short by MaxBytes, or by the limit on how many tasks that
-	// were running in a crashed worker may run together.
+	// More tasks may be due even if the batch was not full. MaxBytes may have cut it short. The database also limits how many tasks that
+	// were interrupted by a worker crash can run together (see pgqueue._isolate_suspects).
 	c.more = true
 	return err
 }
