@@ -1,6 +1,7 @@
--- Inserts rows in group_check, which ask maintenance (_sweep_groups) to check these tasks after this transaction has committed.
--- p_as_member: if true, maintenance records each task's state in the groups that it is a member of. If false, it decides the group that
--- each task waits for.
+-- Inserts a row in group_check for each of the tasks p_task_ids. Maintenance (_sweep_groups) processes the rows after this transaction has
+-- committed.
+-- p_as_member: if true, maintenance records each task's state in the groups that the task is a member of. If false, each ID identifies a
+-- group, and maintenance checks whether the wait for that group's members is over (see _decide_group).
 create or replace function pgqueue._defer_group_check(p_namespace text, p_task_ids uuid[], p_as_member boolean)
 returns void
 language plpgsql

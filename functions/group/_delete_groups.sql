@@ -1,5 +1,6 @@
--- Deletes the rows in group_member and group_check of the groups p_group_ids, for which no task waits any more. It skips member rows that
--- another transaction has locked, for example to record a member's outcome, and adds a row to group_check so that maintenance deletes them.
+-- Deletes the rows in group_member and group_check of the groups p_group_ids. The caller must know that no task waits for these groups.
+-- Locked rows are skipped: another transaction may be recording a member's outcome, for example. If a group has members left, the function
+-- inserts a new row in group_check, so that maintenance deletes them later.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql

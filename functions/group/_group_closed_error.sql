@@ -1,5 +1,6 @@
--- Returns an error receipt if a group is sealed or does not exist. Otherwise it returns null, and holds a lock that keeps seal_group
--- waiting until this transaction ends.
+-- Checks that a group accepts new members. If the group does not exist or seal_group has closed it, the function returns a receipt that
+-- carries an error (see _error_receipt). Otherwise it returns null and locks the task that waits for the group, which blocks seal_group
+-- until this transaction ends.
 create or replace function pgqueue._group_closed_error(p_namespace text, p_group_id uuid)
 returns pgqueue.receipt
 language plpgsql

@@ -1,8 +1,10 @@
--- Reads a group's progress from a single snapshot. pending: whether any member has not finished. failed_id: the first member, in joining
--- order, that ended without success, or null.
+-- Reads a group's progress from a single snapshot.
+-- pending: whether any member has not finished.
+-- failed_id: of the members that ended without success, the one that joined first. It is null if there is none.
 --
--- The state of an UNTRACKED member (see _insert_members) is read from its task. If there are over 100 such members, or one of them was
--- deleted or superseded, the group counts as pending until maintenance has recorded their states.
+-- An UNTRACKED member has no outcome recorded in group_member yet (see _insert_members), so its state is read from its task. The group
+-- counts as pending if it has over 100 such members, or if the task of one was deleted or replaced by another task (task.superseded_by).
+-- Maintenance records the states of those members later.
 create or replace function pgqueue._group_progress(p_namespace text, p_group_id uuid, out pending boolean, out failed_id uuid)
 returns record
 language plpgsql

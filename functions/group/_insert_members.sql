@@ -1,9 +1,11 @@
 -- Inserts members into group_member, normally in the state PENDING.
--- p_reused: for each member, whether its task already existed and the enqueue left it unchanged. A member needs the flag task.grouped,
--- which makes its outcome update group_member. But setting the flag on an existing task would lock its row and block its outcome. So such a
--- task joins as UNTRACKED, and maintenance later sets the flag and records the task's state. If the task is already deleted, its status
--- comes from its row in unique_window.
--- p_parent_ids, p_ordinals: for members that are children, their parent and their item number in spawn_children.
+--
+-- A task's outcome updates group_member only if the flag task.grouped is set. Setting that flag on an existing task would lock its row, and
+-- its worker could not report an outcome until this transaction ends. So an existing task joins in the state UNTRACKED, and maintenance
+-- later sets the flag and records the real state. If the task is already deleted, its final status is read from unique_window.
+--
+-- p_reused: for each member, whether its task already existed and the enqueue left it unchanged.
+-- p_parent_ids, p_ordinals: for each member that is a child task, its parent's ID and its position among the items of spawn_children.
 create or replace function pgqueue._insert_members(
 	p_namespace text, p_members pgqueue._membership[], p_reused boolean[],
 	p_parent_ids uuid[] default null, p_ordinals integer[] default null)
@@ -22,8 +24,9 @@ declare
 	v_statuses pgqueue.task_status[];
 begin
 	if true = any (p_reused) then
-		-- An enqueue with a window key can return a task that LATEST has superseded. Add that task's follower instead, and lock the
-		-- follower with _pin_tasks, so that it is not deleted before this transaction commits, even if it finishes.
+		-- An enqueue with a window key can return a task that was discarded in favor of a newer task with the same active key (see LATEST
+		-- in docs/uniqueness.md). That newer task, the follower, joins the group instead. _pin_tasks locks the follower, so that it cannot
+		-- be deleted before this transaction commits, even if it finishes.
 		loop
 			select array_agg(row(i.group_id, i.joined_at, coalesce(t.superseded_by, i.task_id))::pgqueue._membership order by i.ordinal),
 				array_agg(t.superseded_by) filter (where t.superseded_by is not null)
@@ -70,7 +73,8 @@ begin
 	select p_namespace, i.group_id, i.task_id, i.joined_at, coalesce(i.state, 'PENDING'), i.name, i.status
 	from rows from (unnest(v_states, v_names, v_statuses), unnest(p_members)) i (state, name, status)
 	where i.task_id <> i.group_id
-	order by i.group_id, i.task_id, i.joined_at, i.state desc -- one order for all callers, so that they cannot deadlock
+	-- All callers insert rows in the same order, so that concurrent inserts cannot deadlock.
+	order by i.group_id, i.task_id, i.joined_at, i.state desc
 	on conflict do nothing;
 end
 $$;

@@ -17,8 +17,8 @@ begin
 	end if;
 	begin
 		perform pgqueue._set_lock_timeout(coalesce(p_lock_timeout, v_lock_timeout));
-		-- This also locks a settled task: if the transaction that held the lock has ended the task, the caller needs the lock to decide
-		-- whether to revive it.
+		-- Unlike the first query, this one also locks a settled task. The transaction that held the lock may have discarded the task
+		-- because a member failed, and the caller then needs the lock to decide whether to make the task READY again.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
 			-- The task was archived or claimed. PostgreSQL may have locked the claimed row although it no longer matches, so roll back this

@@ -1,6 +1,7 @@
--- Sets large_group on a group's task, which the caller has locked, if the group has more than 10,000 members. To find that no member is
--- pending, a scan must skip the dead index entries of all members that have ended. For a large group only maintenance does that scan, which
--- keeps the work of an outcome bounded.
+-- Sets large_group on the task that waits for a group, if the group has more than 10,000 members. The caller must have locked that task.
+--
+-- A member's outcome normally checks whether any other member is still pending. That scan may have to skip a dead index entry for every
+-- member that has ended. If large_group is set, outcomes leave the scan to maintenance, so that their cost stays bounded.
 create or replace function pgqueue._mark_if_large(p_namespace text, p_group_id uuid)
 returns void
 language plpgsql

@@ -1,8 +1,9 @@
--- Whether a group is known to have no member, not even one that committed after this transaction's snapshot. The caller has locked the
--- group's task, which prevents further joins.
+-- Returns true if a group is certain to have no members, including members that were added after this transaction's snapshot. The caller
+-- must have locked the task that waits for the group, which prevents other transactions from adding members.
 --
--- To detect invisible members, it scans the index and then checks that PostgreSQL's per-transaction count of index entries read has not
--- grown. That count includes the entries of invisible rows. Where it is unavailable (track_counts off, or Citus), it returns false.
+-- To detect members that the snapshot cannot see, the function scans the index and checks whether pg_stat_get_xact_tuples_returned has
+-- increased. That counter includes the index entries of invisible rows. If the counter is unavailable (with track_counts off, or on Citus),
+-- the function returns false.
 create or replace function pgqueue._never_joined(p_namespace text, p_group_id uuid)
 returns boolean
 language plpgsql

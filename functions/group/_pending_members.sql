@@ -1,6 +1,7 @@
--- Counts the PENDING members of a group, up to p_limit. It scans the members in joining order, in both directions from p_changed_member,
--- the member that just ended. Members tend to end in that order, so pending members are usually close by, with few dead index entries in
--- between.
+-- Counts the PENDING members of a group, up to p_limit. p_changed_member identifies the group and the member that has just ended.
+--
+-- The scan starts at that member and runs forward, then backward, in order of joined_at. Members tend to end in the order in which they
+-- joined, so this usually finds pending members without reading many dead index entries.
 create or replace function pgqueue._pending_members(p_namespace text, p_changed_member pgqueue._membership, p_limit integer)
 returns bigint
 language plpgsql

@@ -1,9 +1,9 @@
--- Copies the current state of these tasks to their rows in group_member, and returns the memberships that changed. It also sets
--- task.grouped on UNTRACKED members that have not succeeded, so that their later outcomes are recorded too. In the groups of a superseded
--- task, it replaces that task by its follower.
+-- Copies the current state of the tasks p_task_ids to their rows in group_member, and returns the memberships that changed. It also sets
+-- task.grouped on those that lack it and have not succeeded, so that their later outcomes are recorded too (see _insert_members). If a task
+-- has superseded_by set, the task named there replaces it in its groups (see _transfer_memberships).
 --
--- It changes about p_limit rows at most and skips locked ones, leaving the rest to maintenance. It is idempotent. A task's rows are written
--- only under that task's lock, so an older state never overwrites a newer one.
+-- The function changes at most about p_limit rows and skips locked ones, leaving the rest to maintenance. It is idempotent. It records a
+-- task's state only while it holds the lock on that task, so an older state never overwrites a newer one.
 create or replace function pgqueue._record_members(p_namespace text, p_task_ids uuid[], p_limit integer)
 returns pgqueue._membership[]
 language plpgsql
@@ -26,8 +26,8 @@ declare
 begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as deleted, array_agg(t.superseded_by) as followers,
 		count(t.superseded_by) as superseded,
-		-- The state to record, which is FAILED for a deleted task. It is null, which records nothing, for a task that is superseded, or
-		-- that exists but was not locked by the subquery t below.
+		-- states holds the state to record for each task, which is FAILED for a deleted task. A null element means that nothing is
+		-- recorded, because the task has superseded_by set, or because it exists but the subquery t below did not lock it.
 		array_agg(case when e.id is null or t.status is not null
 			and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged

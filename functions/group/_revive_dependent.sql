@@ -1,8 +1,8 @@
--- Revives a group's task that was discarded because a member did not succeed, if that member is pending again or has succeeded since.
--- Returns whether it revived the task, or null after a lock timeout.
--- p_waits: the task's wait reasons, which name that member.
--- p_by_retry: true if an operator's retry caused this call. Lock waits, such as for the task's active key, then use the session's
--- lock_timeout. Otherwise they time out after 10 ms.
+-- Makes the task that waits for the group p_group_id READY again, after it was discarded because a member did not succeed. It does so only
+-- if that member is now pending or has succeeded. Returns whether the task was made READY, or null after a lock timeout.
+-- p_waits: the task's wait reasons (see _waits). One of them names the member that did not succeed.
+-- p_by_retry: true if an operator's retry caused this call. The function then waits for locks, such as that of the task's active key, for
+-- up to the session's lock_timeout. Otherwise it waits for up to 10 ms.
 create or replace function pgqueue._revive_dependent(p_namespace text, p_group_id uuid, p_waits text[], p_by_retry boolean)
 returns boolean
 language plpgsql
@@ -20,8 +20,9 @@ begin
 	select m.state into v_state
 	from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_group_id and m.task_id = v_member;
-	-- The task stays discarded while the member is recorded as FAILED or UNTRACKED. It also stays discarded if it no longer waits for its
-	-- members, unless an operator is retrying: _revive removes that wait when it declines to revive a task.
+	-- The task stays discarded while the member is recorded as FAILED or UNTRACKED. It also stays discarded if an earlier call of _revive
+	-- declined to make it READY, which _revive records by removing the wait for the members from the task's wait reasons. An operator's
+	-- retry overrides this second rule.
 	if v_state in ('FAILED', 'UNTRACKED') or not p_by_retry and not pgqueue._waits_for_members(p_group_id, p_waits) then
 		return false;
 	elsif p_by_retry then

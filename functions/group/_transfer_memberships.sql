@@ -1,5 +1,7 @@
--- Replaces a superseded task by its LATEST follower in up to p_limit groups, and returns the follower's new memberships. Returns null, and
--- changes nothing, if it found no unlocked membership or conflicted with another transaction.
+-- Replaces the task p_task_id by p_follower_id in up to p_limit of the groups that it is a member of. The follower is the newer task with
+-- the same active key, in whose favor p_task_id was discarded (see LATEST in docs/uniqueness.md).
+-- Returns the follower's new memberships. If the task has no unlocked rows in group_member, or there is a conflict with another
+-- transaction, the function changes nothing and returns null.
 create or replace function pgqueue._transfer_memberships(p_namespace text, p_task_id uuid, p_follower_id uuid, p_limit integer)
 returns pgqueue._membership[]
 language plpgsql
@@ -32,7 +34,8 @@ begin
 	end if;
 	return v_moved;
 exception when lock_not_available or serialization_failure then
-	-- A concurrent transaction changed these memberships or added the follower to one of the groups. The caller leaves them to maintenance.
+	-- A concurrent transaction changed these rows of group_member, or added p_follower_id to one of the groups. Maintenance repeats the
+	-- transfer later.
 	return null;
 end
 $$;

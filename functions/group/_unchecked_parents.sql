@@ -1,5 +1,6 @@
--- Returns the IDs of the parents that may be due for a wake-up which maintenance has not processed yet: their children, or the group of
--- their children, have a row in group_check, or a child is UNTRACKED.
+-- Returns the IDs of the parent tasks whose wait for their children may be over, although maintenance has not checked that yet. A parent is
+-- included if group_check has a row for one of its children or for a group of its children, or if one of its children is UNTRACKED (see
+-- _insert_members).
 create or replace function pgqueue._unchecked_parents(p_namespace text)
 returns uuid[]
 language plpgsql

@@ -18,7 +18,7 @@ declare
 	v_open constant text := pgqueue._group_wait(seal_group.group_id, 'open');
 	v_waits text[];
 begin
-	-- "for update" waits for the enqueues that are joining the group.
+	-- FOR UPDATE waits for the transactions that are adding members, which hold a FOR KEY SHARE lock on this row (see _group_closed_error).
 	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
 	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = seal_group.group_id and t.status = 'READY'

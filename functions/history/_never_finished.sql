@@ -1,6 +1,6 @@
--- Whether a namespace is known to have nothing to archive or count, because none of its tasks has ever finished. Maintenance, which visits
--- every namespace, then does not need to lock the archiving job. This function reads at most 1000 tasks, and returns false if there may be
--- more.
+-- Returns true if no task of the namespace has ever finished, so that there is nothing to archive or to add to the statistics.
+-- _archive_step, which runs for every namespace, then avoids the cost of calling _lock_job. The function reads at most 1000 tasks, and
+-- returns false if it reaches that limit.
 create or replace function pgqueue._never_finished(p_namespace text)
 returns boolean
 language plpgsql

@@ -1,7 +1,8 @@
--- Returns the names of the fields in which a request differs from the request that opened a window, or null if they are unknown. The window
--- stores only that first request's fingerprint (p_fingerprint), so the first request is rebuilt from the window's task (p_task_id) and
--- checked against the fingerprint. The result is null if the task is pruned or does not match the fingerprint, for example because a LATEST
--- request replaced its payload.
+-- Returns the names of the fields in which p_request differs from the first request that used its window key.
+--
+-- unique_window stores only a hash of the first request (p_fingerprint). So the function rebuilds that request from its task (p_task_id),
+-- and verifies the result against the hash. It returns null if the task has been pruned or does not match the hash, for example because a
+-- later enqueue replaced the task's payload.
 create or replace function pgqueue._differing_fields(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
 returns text[]
 language plpgsql

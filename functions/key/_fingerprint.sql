@@ -1,9 +1,9 @@
--- Hashes a request. Two requests with one window key count as the same if their fingerprints are equal. The start time is hashed as it was
--- given: run_after as an instant, and delay as a duration. The hash is stored in unique_window, so a change to this function must keep the
--- hash of every request that an earlier version accepted.
+-- Returns the hash, or fingerprint, of an enqueue request. Two requests with the same window key count as identical if their fingerprints
+-- are equal. The start time is hashed as it was given: run_after as an instant, and delay as a duration. Fingerprints are stored in
+-- unique_window, so a change to this function must not change the hash of any request that an earlier version accepted.
 --
--- The policy (attempts, backoff, timeout, lease, expiry) is left out, because a difference there is reported as policy_drift and is not a
--- conflict. The trace context in the metadata is left out too, because it differs each time a request is repeated.
+-- The policy (attempts, backoff, timeout, lease, expiry) is not hashed, because a repeated request may have a different policy. Its receipt
+-- then has policy_drift set. The trace context in the metadata is not hashed either, because it differs each time a request is repeated.
 create or replace function pgqueue._fingerprint(p_request pgqueue._request)
 returns bytea
 language sql
@@ -21,7 +21,7 @@ select pgqueue._sha256(jsonb_build_array(
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), p_request.payload,
 	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}')
 		else p_request.metadata end)
-	-- Newer fields are hashed only if set, so that older fingerprints stay valid. The prefix U+0001, which no fairness key contains, tells
-	-- a sequence key from a fairness key.
+	-- The fairness key and sequence key are hashed only if set, so that the fingerprints stored by versions without these fields stay
+	-- valid. The sequence key gets the prefix U+0001, which no fairness key contains, so that the two kinds of key cannot hash alike.
 	|| to_jsonb(array_remove(array[p_request.fairness_key, E'\x01' || p_request.sequence_key], null)))
 $$;

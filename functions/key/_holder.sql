@@ -1,6 +1,6 @@
--- Returns the task that the active key with the hash p_key points to, pending or not, with the receipt that a duplicate gets. Returns no
--- row if the key has no row in unique_lock. The column pending is true for a READY or RUNNING task even if it has expired, so callers must
--- check expires_at.
+-- Looks up an active key by its hash p_key. Returns the task that the key's row in unique_lock points to, whether or not that task is
+-- pending, and the receipt for an enqueue that reuses the task. Returns no row if unique_lock has none for the key.
+-- The column pending is true for a READY or RUNNING task even if the task has expired, so callers must check expires_at.
 create or replace function pgqueue._holder(p_namespace text, p_key uuid)
 returns table (task_id uuid, pending boolean, receipt pgqueue.receipt, expires_at timestamptz)
 language sql

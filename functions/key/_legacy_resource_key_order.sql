@@ -1,6 +1,8 @@
--- For _matches_legacy_fingerprint: returns a request's resource keys merged with the keys that its type's templates (p_declared) yield, in
--- the order that schema versions up to 13 produced.
--- Do not change the query: the order comes from the hash table of its UNION, whose size depends on the row estimates.
+-- Returns a request's resource keys together with those that its task type declares, in the order that schema versions up to 13 produced.
+-- _matches_legacy_fingerprint needs that order. p_declared holds the task type's keys, in which a JSON path in braces is replaced by a
+-- value from the payload.
+-- Do not change the query. The order is that of the hash table for its UNION, and the size of that table depends on the planner's row
+-- estimates.
 create or replace function pgqueue._legacy_resource_key_order(p_declared text[], p_request pgqueue._request)
 returns text[]
 language sql

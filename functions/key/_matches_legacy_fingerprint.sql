@@ -1,6 +1,9 @@
--- Whether a window whose fingerprint (p_fingerprint) differs from the request's was in fact opened by the same request, under schema
--- version 13 or earlier. Those versions did not sort the resource keys if the type declared any. So the request is hashed again with its
--- keys in the old order: first as _legacy_resource_key_order computes it, then as stored in the window's task (p_task_id).
+-- Returns true if p_fingerprint, which is stored for a window key, is the hash that schema version 13 or earlier computed for p_request.
+-- The caller has found that it differs from the request's current hash.
+--
+-- Those versions did not sort the resource keys before hashing if the task type declared resource keys of its own. So the function hashes
+-- the request again with its keys in the old order. It first tries the order from _legacy_resource_key_order, and then the order stored in
+-- the window key's task (p_task_id).
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
 returns boolean

@@ -13,8 +13,9 @@ declare
 	v_expires_at timestamptz;
 begin
 	loop
-		-- Lock the row with a no-op update, which creates a new row version. A concurrent release_stale at REPEATABLE READ cannot see the
-		-- retry and considers the key stale. The new row version makes release_stale skip the row or fail, instead of deleting the row.
+		-- Lock the row with a no-op update, because that creates a new row version. A concurrent release_stale at REPEATABLE READ cannot
+		-- see that the task is being retried, so it considers the key unused and would delete the row. The new row version makes
+		-- release_stale skip the row or fail instead.
 		update pgqueue.unique_lock l
 		set task_id = l.task_id
 		where l.namespace = p_namespace and l.key = p_key
