@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// lookupTimeout bounds the search for a namespace's node.
+// lookupTimeout limits how long locator.lookUp may take to find and reach the Citus node that stores a namespace.
 const lookupTimeout = 10 * time.Second
 
 // location is a reachable Citus node.
@@ -41,7 +41,9 @@ func (l *locator) current() *location {
 	}
 	if due := l.due.Load(); due != nil && time.Now().After(*due) && l.due.CompareAndSwap(due, nil) {
 		if time.Since(*due) > l.router.refresh+lookupTimeout {
-			l.set(nil) // the client was idle, and the node may have left the cluster since
+			// The last lookup is old, because no calls were made for a while. The node may have left the cluster since, so use the
+			// coordinator until the new lookup finishes.
+			l.set(nil)
 		}
 		l.router.background(func() { l.refresh(l.router.alive) })
 	}

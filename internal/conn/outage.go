@@ -14,14 +14,15 @@ const (
 	outageQuietPeriod = time.Minute
 )
 
-// Outage logs a recurring failure when it begins, at growing intervals while it lasts, and when it ends, however many calls notice it.
+// Outage logs a recurring failure without logging every failed call. It writes one line when the failures begin, reminders at growing
+// intervals while they last, and one line when they end.
 type Outage struct {
 	Log        *slog.Logger
-	Lost, Back string // log messages for the start and the end
+	Lost, Back string // log messages for the start and the end of an outage
 
 	mu      sync.Mutex
 	since   time.Time // when the first failed call began; zero if there is no outage
-	failed  time.Time // when the latest call failed
+	failed  time.Time // time of the most recent failure
 	endedAt time.Time // when the previous outage ended
 	logged  bool      // this outage has been logged
 	next    time.Time // the earliest time at which a failure is logged again

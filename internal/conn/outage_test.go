@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// L16: an outage of 17 s logs three lines, however many calls notice it. A long outage logs less and less often, and a flapping connection
-// does not fill the log either.
+// L16: an outage of 17 s logs at most three lines, regardless of how many calls fail. A long outage is logged at growing intervals, and a
+// flapping connection does not flood the log.
 func TestL16_LinesOfAnOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		away, between time.Duration
@@ -35,7 +35,7 @@ func TestL16_LinesOfAnOutage(t *testing.T) {
 						for range 3 {
 							outage.Fail(begun, errors.New("refused"))
 						}
-						outage.Succeed(hanging) // its response predates the first failure
+						outage.Succeed(hanging) // this call began before the failures, so its success must not end the outage
 					}
 					outage.Succeed(time.Now())
 					outage.Fail(hanging, errors.New("timeout"))

@@ -11,9 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings, which prefix sets. prefix is called once, with a DB
-// that only records statements and returns no results. The recorded statements are sent before each statement of f, in the same round trip
-// and transaction, so a transaction pooler keeps them on one session.
+// DoPrefixed is like [DB.Do] with the purpose [Statement], for statements that depend on transaction-local settings. The function prefix
+// sets those settings. It is called once, with a DB that only records statements and returns no results. The recorded statements are then
+// sent before each statement of f, in the same round trip and transaction, so that a transaction pooler runs them on the same session.
 func (d *DB) DoPrefixed(ctx context.Context, prefix, f func(gen.DB) error) error {
 	var first recorder
 	if err := prefix(&first); err != nil {

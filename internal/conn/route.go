@@ -23,16 +23,16 @@ func ConfigureFailover(config *pgxpool.Config) {
 }
 
 const (
-	// stallTimeout is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
+	// stallTimeout is how long a call may take before failoverRoute.probe checks for a new primary. It is also the pause between probes.
 	stallTimeout = time.Second
 	// sparePoolLifetime is how long calls bypass a pool that is stuck on an unresponsive host.
 	sparePoolLifetime = 5 * time.Minute
 )
 
-// failoverRoute directs the calls of all clients and workers of one pool to the current primary.
+// failoverRoute directs calls to the current primary. All clients and workers that were created from the same pool share one failoverRoute.
 //
-// The pool belongs to the application and cannot be reconfigured. If it is stuck on an unresponsive host, calls use a temporary spare pool
-// with the same hooks.
+// That pool belongs to the application and cannot be reconfigured. If it is stuck connecting to an unresponsive host, calls use a temporary
+// spare pool with the same connection hooks.
 type failoverRoute struct {
 	pool    *pgxpool.Pool
 	tracker *tracker
@@ -80,7 +80,7 @@ func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
 
 func (r *failoverRoute) move() {
 	r.movedAt.Store(new(time.Now()))
-	r.pool.Reset() // also closes the connections that the tracker has never seen
+	r.pool.Reset() // unlike the tracker, Reset also closes the connections that pgqueue has never used
 	r.rerouted.send()
 	r.failover.send()
 }
@@ -90,8 +90,9 @@ func (r *failoverRoute) move() {
 func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
-	// pgxpool reuses the most recently released connection first, and each health check reverses that order. So HealthCheckPeriod must
-	// exceed MaxConnIdleTime, or all connections would be reused in turn and none would be idle for long enough to be closed.
+	// pgxpool reuses the most recently released connection first, so surplus connections stay idle until they are closed. But each health
+	// check reverses that order, which puts the idle connections back into use. HealthCheckPeriod must therefore exceed MaxConnIdleTime, or
+	// no connection would stay idle for long enough to be closed.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
 	r.tracker.configure(config)
@@ -144,7 +145,7 @@ func (r *failoverRoute) attempt(ctx context.Context, pool *pgxpool.Pool, f func(
 	defer func() {
 		done.Store(true)
 		if watchdog.Stop() && err != nil && ctx.Err() != nil && pool == r.pool {
-			stalled() // the caller gave up before stallTimeout
+			stalled() // ctx ended before the watchdog fired, so a stall would otherwise go undetected
 		}
 	}()
 	conn, err := r.acquire(ctx, pool)
@@ -248,8 +249,8 @@ func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration)
 	})
 }
 
-// backoff sleeps for 100 ms after the first of several consecutive failures, and twice as long after each further one, up to 10 s. A
-// failover ends the sleep early. It returns false if ctx has ended.
+// backoff sleeps before a retry, and returns false if ctx has ended. failures is the number of consecutive failures so far. The sleep lasts
+// 100 ms after the first failure and doubles with each further one, up to 10 s. A failover ends the sleep early.
 func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
 		failures = 1 // the failover that just happened may have caused the last failure, so retry soon

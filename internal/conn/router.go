@@ -17,7 +17,7 @@ import (
 // Router keeps pools for the nodes of a Citus cluster.
 type Router struct {
 	configure   func(*pgxpool.Config) // adjusts a node's pool; may be nil
-	refresh     time.Duration         // how often a namespace in use is looked up again
+	refresh     time.Duration         // interval between lookups of the node that stores a namespace, while the namespace is in use
 	coordinator *workerPools
 	alive       context.Context
 	stop        context.CancelFunc
@@ -43,7 +43,8 @@ func NewRouter(pool *pgxpool.Pool, refresh time.Duration, configure func(*pgxpoo
 // Serves reports whether the router was created for pool.
 func (r *Router) Serves(pool *pgxpool.Pool) bool { return r.coordinator.application == pool }
 
-// Close waits for running calls and closes the router's connections, but not the pool that it was given. Later calls use that pool.
+// Close waits for running calls and closes the router's connections. It does not close the pool that was passed to NewRouter, and later
+// calls use that pool.
 func (r *Router) Close() {
 	r.mu.Lock()
 	r.stop()
@@ -65,7 +66,7 @@ func (r *Router) background(f func()) {
 	}
 }
 
-// node returns the pools of a node, which it creates on first use.
+// node returns the pools for the Citus node at address, creating them on first use.
 func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*workerPools, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -22,8 +22,10 @@ const (
 
 // session describes the server session behind a connection.
 type session struct {
-	server   string // the postmaster's start time, which identifies the server
-	cluster  string // system_identifier: same on a primary and its standbys, different per Citus node; empty if the role cannot read it
+	server string // the postmaster's start time, which identifies the server
+	// cluster is the server's system_identifier, or empty if the role may not read it. A primary and its standbys have the same identifier,
+	// whereas each Citus node has its own.
+	cluster  string
 	address  string
 	writable bool
 	pooled   bool // the connection goes through a pooler
@@ -32,8 +34,8 @@ type session struct {
 	aborted bool
 }
 
-// replaces reports whether s, a session on a new primary, makes the session old obsolete. A session through the same pooler stays usable,
-// because the pooler reconnects its own server sessions.
+// replaces reports whether the connection of old must be closed, given that s is a session on a new primary. If old uses the same pooler as
+// s, its connection stays usable, because the pooler itself reconnects to the new primary.
 func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
@@ -58,8 +60,8 @@ func newTracker(onMove func()) *tracker {
 	return &tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
 }
 
-// track makes sure that conn is closed when its server is replaced, and reports whether conn has already been closed for that reason. It
-// queries the server only the first time it sees a connection.
+// track registers conn, so that the tracker closes it when another server becomes the primary. It reports whether the tracker has already
+// closed conn for that reason. It queries the server only the first time it sees a connection.
 func (t *tracker) track(ctx context.Context, conn *pgconn.PgConn) (aborted bool, err error) {
 	t.mu.Lock()
 	s, known := t.sessions[conn]
@@ -70,7 +72,7 @@ func (t *tracker) track(ctx context.Context, conn *pgconn.PgConn) (aborted bool,
 	return s.aborted, err
 }
 
-// check is like track, but always queries the server, and reports whether it accepts writes.
+// check registers conn as track does, but always queries the server. It reports whether the server accepts writes.
 func (t *tracker) check(ctx context.Context, conn *pgconn.PgConn) (writable bool, err error) {
 	s, err := t.identify(ctx, conn)
 	if err != nil {

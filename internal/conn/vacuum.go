@@ -10,9 +10,12 @@ import (
 // addition, the session's role must be allowed to vacuum the table, the table's autovacuum_enabled option must not be off, and no other
 // vacuum may be running on it.
 //
-// The inserts must also amount to at least 20% of all rows. A vacuum reads whole indexes, and removes nothing while an old snapshot is
-// open, so the table can keep growing. Vacuuming a larger table less often keeps the cost per task constant. The counts come from the
-// server's statistics, so all workers agree on when a vacuum is due. On Citus the counts stay at zero, so it is never due.
+// The inserts must also amount to at least 20% of all rows. A vacuum reads whole indexes, so its cost grows with the table, and the table
+// keeps growing while an old snapshot prevents the removal of dead rows. Vacuuming a larger table less often keeps the cost per task
+// constant.
+//
+// The counts are read from the server's statistics, so all workers agree on when a vacuum is due. On Citus the counts stay at zero, so a
+// vacuum is never due.
 const vacuumDue = `
 select case when s.inserted >= $1 and s.dead >= $1 and s.inserted >= (s.live + s.dead) / 5 then
 	(pg_catalog.pg_has_role(c.relowner, 'usage') or pg_catalog.pg_has_role(d.datdba, 'usage') or case
@@ -29,8 +32,8 @@ cross join lateral (
 ) s (inserted, live, dead)
 where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
 
-// Vacuum vacuums task_live if the query vacuumDue, with minRows as its threshold, returns true, and reports whether it did. It needs a DB
-// from ForWorker. This is done in Go because SQL functions cannot run VACUUM.
+// Vacuum vacuums task_live if a vacuum is due, and reports whether it did so. The query vacuumDue decides that, with minRows as its
+// parameter $1. d must have been returned by ForWorker. Vacuum is implemented in Go because SQL functions cannot run VACUUM.
 func (d *DB) Vacuum(ctx context.Context, minRows int) (due bool, err error) {
 	const vacuum = "vacuum (skip_locked, truncate false) pgqueue.task_live" //sql:connection
 	err = d.route.use(ctx, d.pools.poolFor(Worker), func(conn *pgxpool.Conn) error {

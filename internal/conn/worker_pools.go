@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// workerPools holds the connections that all workers of one pool share: pools for their own calls, and the listeners. Sharing keeps the
-// number of sessions low when a process runs many workers.
+// workerPools holds the connections that are shared by all workers created from the same application pool. These are two pools for the
+// workers' own database calls, and the LISTEN connections. Sharing keeps the number of sessions low when a process runs many workers.
 type workerPools struct {
 	application *pgxpool.Pool // the application's pool
 	pool        *pgxpool.Pool // the workers' own pool
@@ -27,8 +27,8 @@ var sharedWorkerPools = struct {
 	of map[*pgxpool.Pool]*workerPools
 }{of: make(map[*pgxpool.Pool]*workerPools)}
 
-// maxWorkerConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot
-// until it is closed, which can take 15 s, and calls must not have to wait for a free slot meanwhile.
+// maxWorkerConnections is the maximum size of each of the workers' pools. It is far more than the workers use at one time, because a dead
+// connection occupies its pool slot until pgx has closed it, which can take 15 s. Calls must not have to wait for a free slot meanwhile.
 const maxWorkerConnections = 1000
 
 // connect returns the shared workerPools for an application's pool, creating them if needed, and counts one more worker as using them.
@@ -57,8 +57,8 @@ func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) 
 	if err != nil {
 		return nil, err
 	}
-	// Claims get their own pool, because a session's first claim spends about 10 ms on compiling and planning. In a shared pool, other
-	// calls would keep taking the sessions that have already done that.
+	// Claims get their own pool, because a session's first claim spends about 10 ms on compiling PL/pgSQL and planning queries. In a shared
+	// pool, other calls would often occupy the sessions that have already done that work, and claims would repeat it on new sessions.
 	claims, err := route.newPool(ctx, maxWorkerConnections, warm)
 	if err != nil {
 		pool.Close()
@@ -78,7 +78,7 @@ func (l *workerPools) poolFor(p Purpose) *pgxpool.Pool {
 	}
 }
 
-// disconnect releases one worker's use of the pools, and closes the connections after the last one.
+// disconnect undoes one call of connect. It closes the pools if no other worker uses them.
 func (l *workerPools) disconnect() {
 	sharedWorkerPools.Lock()
 	l.workers--
@@ -92,7 +92,8 @@ func (l *workerPools) disconnect() {
 	}
 }
 
-// close closes the workers' pools. It waits at most a second, because a dead connection takes 15 s to close.
+// close closes the workers' pools. pgx can take 15 s to close a dead connection, so close waits at most a second and lets the rest finish
+// in the background.
 func (l *workerPools) close() {
 	closed := make(chan struct{})
 	go func() {

@@ -14,7 +14,7 @@ import (
 	"sync"
 )
 
-// These limits keep the JSON of a copied error well below the maximum size of a step's result, because it is stored as one.
+// A copied error is stored as the result of a step. These limits keep its JSON well below the maximum size of such a result.
 const (
 	maxErrors       = 40
 	maxMessageBytes = 2000
@@ -31,16 +31,17 @@ type Error struct {
 	// type error holds an index into Causes. Fields is nil if the original cannot be restored.
 	Fields map[string]json.RawMessage `json:"fields"`
 	Causes []*Error                   `json:"causes,omitempty"`
-	// Matches are the targets for which errors.Is was true on the original, but that match neither this error nor any of its Causes.
+	// Matches holds the targets for which errors.Is returned true on the original, although they equal neither this error nor any of its
+	// Causes. This happens if the original has a custom Is method, for example.
 	Matches []*Error `json:"matches,omitempty"`
-	// Types holds the results of errors.As on the original, by the target's type.
+	// Types maps the name of a target type to the result that errors.As returned for it on the original error.
 	Types map[string]bool `json:"types,omitempty"`
 
 	unrestorable func(errorType string)
 }
 
-// Recorder wraps an error and notes what errors.Is and errors.As find in it. Copy includes these results, because those that come from the
-// error's custom Is and As methods cannot be derived from its fields. It is safe for concurrent use.
+// Recorder wraps an error and records the results of errors.Is and errors.As on it. Copy includes these results in the copy, because the
+// behavior of custom Is and As methods cannot be derived from the error's fields. A Recorder is safe for concurrent use.
 type Recorder struct {
 	Err error
 
@@ -61,7 +62,8 @@ func (r *Recorder) Is(target error) bool {
 	return true
 }
 
-// As calls errors.As on Err. It records the result if that is true, or if target points to an interface.
+// As calls errors.As on Err and returns the result. It records every true result, and records a false result only if target points to an
+// interface.
 func (r *Recorder) As(target any) bool {
 	found := errors.As(r.Err, target)
 	r.mu.Lock()
@@ -75,8 +77,8 @@ func (r *Recorder) As(target any) bool {
 	return found
 }
 
-// standardTargets are the sentinel errors that Is methods in the standard library match. Copy always tests for them, because a handler may
-// first ask for one in a later run, when only the copy is left.
+// standardTargets are the sentinel errors that Is methods in the standard library match. Copy always tests the original error against them.
+// A later run of the handler may call errors.Is with one of them for the first time, and by then only the copy exists.
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
 // Copy returns a copy of Err with the results recorded so far. After the first call, it returns nil unless there are new results.
@@ -127,15 +129,15 @@ func copyTree(err error, budget *int) *Error {
 			e.Causes, copied = append(e.Causes, copyTree(cause, budget)), append(copied, cause)
 		}
 	}
-	// Skip the fields of errors from errors.New and fmt.Errorf: their types are unexported, so errors.As cannot ask for them.
+	// Skip the fields of errors from errors.New and fmt.Errorf. Their types are unexported, so they cannot be the target of errors.As.
 	if t := reflect.TypeOf(err); t != reflect.TypeFor[*Error]() && !strings.HasPrefix(e.Type, "*errors.") && !strings.HasPrefix(e.Type, "*fmt.") {
 		e.Fields, e.Methods = encodeFields(err, copied), hasOtherMethods(err)
 	}
 	return e
 }
 
-// hasOtherMethods reports whether err has methods other than Error, Unwrap and Is. It only counts them, because listing methods by
-// reflection would stop the linker from removing unused ones from every program.
+// hasOtherMethods reports whether err has methods other than Error, Unwrap and Is. It counts the methods instead of listing them, because a
+// call of reflect.Type.Method would stop the linker from removing unused methods from any program that imports this package.
 func hasOtherMethods(err error) bool {
 	others := reflect.TypeOf(err).NumMethod() - 1
 	for _, common := range []reflect.Type{
@@ -148,11 +150,12 @@ func hasOtherMethods(err error) bool {
 	return others > 0
 }
 
-// Decode parses the JSON of an Error. The result later calls unrestorable if errors.As asks it for a type that the original may have had,
-// but that cannot be restored from the copy.
+// Decode parses the JSON of an Error. If errors.As is later called on the result with a type that the original error may have matched, but
+// that cannot be restored from the copy, the result calls unrestorable with the name of that type.
 func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
 	e := &Error{}
-	if json.Unmarshal(text, e) != nil { // stored by another client in its own format, so use the whole text as the message
+	// A client in another language may have stored the error in its own format. In that case, use the whole text as the message.
+	if json.Unmarshal(text, e) != nil {
 		e = &Error{Message: string(text)}
 	}
 	e.prepare(func(errorType string) {

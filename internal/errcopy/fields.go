@@ -66,9 +66,9 @@ func encodeField(field reflect.Value, causes []error) json.RawMessage {
 	return text
 }
 
-// plain reports whether a type contains no pointers, interfaces, functions or channels. Those may lead to objects that other goroutines are
-// changing, which are not safe to read. depth is the nesting level so far, and too deeply nested slices, arrays and maps count as not
-// plain.
+// plain reports whether a type contains no pointers, interfaces, functions or channels. Such values may refer to objects that other
+// goroutines are changing, so they are not safe to read. depth is the current nesting level. A slice, array or map at maxDepth or deeper is
+// not plain.
 func plain(t reflect.Type, depth int) bool {
 	const maxDepth = 5
 	switch t.Kind() {

@@ -8,8 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// Size returns octet_length(text::jsonb::text) for valid JSON without duplicate keys. That form has a space after each comma and colon,
-// minimal escapes and no exponents. If a number does not fit PostgreSQL's numeric, Size returns it as bad.
+// Size returns what octet_length(text::jsonb::text) returns in PostgreSQL. text must be valid JSON without duplicate keys. PostgreSQL
+// prints jsonb with a space after each comma and colon, with minimal escapes and without exponents. If a number in text does not fit the
+// type numeric, Size stops and returns that number in bad.
 func Size(text []byte) (size int, bad []byte) {
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {

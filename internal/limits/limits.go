@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// Replace sets a key's limits with DeclareScope. removed describes the limits that the key had and options omits, such as "the rate of 5 in
-// 1m". changed is false if the key already had exactly the limits in options.
+// Replace replaces all limits of a resource key with those in options, by calling DeclareScope. removed describes each limit that the key
+// had but that options omits, for example "the rate of 5 in 1m". changed is false if the key already had exactly the limits in options.
 func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOptions) (removed []string, changed bool, err error) {
 	old, err := c.DeclaredScope(ctx, options.Key)
 	if err != nil {
@@ -32,8 +32,9 @@ func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOption
 
 func equal[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Close calls CloseScope to close a resource key for the duration length, or to reopen it if length is 0. changed is false if that had no
-// effect: the key to reopen had not itself been closed, or the key to close was already closed for longer.
+// Close calls CloseScope to close a resource key, so that no task with that key starts for the duration length. A length of 0 reopens the
+// key. changed is false if the call had no effect. That happens when reopening a key that was not closed directly, or when closing a key
+// that is already closed until a later time.
 func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Duration) (changed bool, err error) {
 	before, err := c.DeclaredScope(ctx, key)
 	if err != nil {
@@ -49,8 +50,8 @@ func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Durat
 	return after.ClosedUntil == nil || !after.ClosedUntil.Equal(*before.ClosedUntil), err
 }
 
-// Blocking returns the resource key that keeps a task from starting, or nil. A task's waits_for names that key only after a claim has tried
-// to start the task. So for a due task that seems unblocked, Blocking checks each of its keys.
+// Blocking returns the resource key that keeps a task from starting, or nil if there is none. task.WaitsFor names that key only after a
+// claim has tried to start the task. So if the task is due and WaitsFor is nil, Blocking checks each of the task's resource keys.
 func Blocking(ctx context.Context, c *pgqueue.Client, task *pgqueue.TaskInfo) (*resource.Key, error) {
 	var names []string
 	recorded, waits := resource.WaitedFor(task.Status, task.WaitsFor)

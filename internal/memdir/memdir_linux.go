@@ -6,8 +6,10 @@ import (
 )
 
 // Path returns an in-memory directory for the data of a temporary PostgreSQL server. Every test creates a database, which is many times
-// faster there than on most disks. It returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not
-// world-writable or has under 2 GiB free. Containers get only 64 MB by default.
+// faster in memory than on most disks.
+//
+// Path returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not world-writable or has under 2 GiB
+// free. The latter is common in containers, where /dev/shm has only 64 MB by default.
 func Path() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {
