@@ -1,8 +1,9 @@
 -- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
 -- It samples the first 100 claimable tasks of each queue, and the first 100 without a fairness key in the queue's highest priority.
 --
--- A worker that has not declared its queues might serve any queue, so it is unknown whether tasks that only such a worker can run will be
--- claimed. They get at most one finding, with severity OK, which diagnose shows instead of the check's ok_message (see _checks).
+-- A worker need not declare its queues when it opens its lease. If only such workers can run a due task, this function cannot determine
+-- whether the task will be claimed. It reports the longest-waiting such case in a finding with severity OK, which diagnose shows instead of
+-- the check's usual success message (ok_message in _checks).
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -30,7 +31,8 @@ begin
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
-				order by t.priority desc -- the scan of task_claim_idx returns tasks of equal priority in index order
+				-- No further sort key is needed: within a priority, the sample follows the order of task_claim_idx.
+				order by t.priority desc
 				limit 100)
 				union all
 				-- Within a priority, task_claim_idx puts tasks without a fairness key after all tasks with a key, due or not. The sample

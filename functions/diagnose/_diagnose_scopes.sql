@@ -1,5 +1,8 @@
--- Reports the three resource keys that block the most tasks, among those with a task that has been due for five minutes. It reads at most
--- 10,000 keys, 1,000 tasks per key and 50,000 tasks in total. A key with free capacity is reported only if wake_step is not being called.
+-- Reports the three resource keys that block the most tasks. A key qualifies only if one of its blocked tasks has been due for five
+-- minutes. The function reads at most 10,000 keys, 1,000 tasks per key and 50,000 tasks in total.
+--
+-- If a key has free capacity, wake_step will wake its tasks. Such a key is therefore reported only if wake_step has not run for about a
+-- minute.
 create or replace function pgqueue._diagnose_scopes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

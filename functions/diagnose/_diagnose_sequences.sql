@@ -1,5 +1,6 @@
--- Reports the three halted sequences whose halting tasks are oldest and, if more than three sequences are halted, how many are. It also
--- reports one task that is next in its sequence, but has waited over two minutes for maintenance to unblock it.
+-- Reports up to three halted sequences, choosing those that are halted by the oldest tasks. If more sequences are halted, it also reports
+-- their total number. Finally, it reports one task that is next in its sequence, but has waited over two minutes for maintenance to unblock
+-- it.
 create or replace function pgqueue._diagnose_sequences(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

@@ -1,6 +1,9 @@
--- Reports tasks that cannot start without intervention, up to three for each cause: a dependency cycle, a wait for tasks that have ended, a
--- wait for a free resource key, and a retried task that waits for a member of its group that has not succeeded. It reads at most 10,000
--- tasks per kind of wait, and 1,000 resource keys.
+-- Reports tasks that cannot start without intervention, up to three for each of these causes:
+-- - The task is in a dependency cycle.
+-- - The task still waits for other tasks, although they have ended.
+-- - The task still waits for a resource key, although the key has free capacity.
+-- - The task was retried, but waits for a member of its group that has not succeeded.
+-- The function reads at most 10,000 tasks for each kind of dependency (see _dependent_tasks), and at most 1,000 resource keys.
 create or replace function pgqueue._diagnose_stuck(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

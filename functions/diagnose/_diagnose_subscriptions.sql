@@ -1,5 +1,6 @@
--- Reports two problems of an enabled subscription to the queue. The subscription can omit some of the queue's tables, as it does after an
--- upgrade that adds a table. Or its initial copy of a table can be blocked, because the subscriber's table already has rows.
+-- Reports two problems of an enabled logical replication subscription to pgqueue's tables:
+-- - The subscription omits some of the tables, as it does after an upgrade that adds a table.
+-- - The initial copy of a table is blocked, because the subscriber's table already has rows.
 create or replace function pgqueue._diagnose_subscriptions(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql
@@ -20,8 +21,8 @@ begin
 	if not found then
 		return;
 	end if;
-	-- Visit the queue's tables that are not subscribed to, and those whose initial copy has not committed, which is the case while
-	-- srsubstate is 'i' (initialize) or 'd' (copying data).
+	-- Visit each pgqueue table that is not subscribed to, or whose initial copy has not committed yet. In the second case, srsubstate is
+	-- 'i' (initialize) or 'd' (copying data).
 	for v_table in
 		select t.id, t.id::text as name, r.srrelid is null as missing
 		from pgqueue._queue_tables() t

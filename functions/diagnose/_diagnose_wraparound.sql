@@ -1,7 +1,10 @@
--- Reports any database whose oldest transaction ID is 1.5 billion transactions old, and the tables of this database that have reached 80%
--- of the age at which autovacuum is forced to freeze them. By default, an ordinary vacuum freezes a table from 75% of that age, so a
--- reported table has not been vacuumed since it passed 75%. The check of tables omits shared catalogs: they are small, and only a superuser
--- can vacuum them.
+-- Reports two signs of approaching transaction ID wraparound:
+-- - Any database whose oldest unfrozen transaction ID is at least 1.5 billion transactions old.
+-- - Tables of this database whose age has reached 80% of autovacuum_freeze_max_age, the age at which the server forces a vacuum.
+--
+-- With default settings, any vacuum freezes a table whose age exceeds 75% of that limit (vacuum_freeze_table_age). A table that reaches 80%
+-- has therefore not been vacuumed since it passed 75%. Shared catalogs are left out of the second check, because they are small and only a
+-- superuser can vacuum them.
 create or replace function pgqueue._diagnose_wraparound()
 returns setof pgqueue.finding
 language sql

@@ -1,4 +1,4 @@
--- Returns a row for each violated invariant of active keys, windows and resource keys, for check_invariants.
+-- Returns a row for each violated invariant of active keys, window keys and resource keys, for check_invariants.
 create or replace function pgqueue._key_violations(p_namespace text, p_now timestamptz)
 returns setof pgqueue.violation
 language plpgsql
@@ -15,8 +15,8 @@ begin
 	) l on true
 	where t.namespace = p_namespace and t.status in ('READY', 'RUNNING') and t.lock_key is not null
 		and (t.id = any (l.task_id || l.beside)) is not true
-		-- Exempt a READY task that has expired, or will have by its due time. An enqueue may take an expired task's active key while that
-		-- task is still READY (see _take_expired_key).
+		-- Exempt an expired READY task, because an enqueue may have taken its active key (see _take_expired_key). A task whose due time is
+		-- at or after its expiry can never start, so it counts as expired too.
 		and not (t.status = 'READY' and pgqueue._past_expiry(t.expires_at, greatest(p_now, t.run_after)))
 	union all
 	select p_namespace, 'a key points to a task that was enqueued under it', t.id,

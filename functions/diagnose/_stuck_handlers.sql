@@ -1,6 +1,8 @@
--- Returns the tasks of live workers that are still RUNNING after their timeout or cancellation. No index separates running from finished
--- tasks, so reading all tasks of a lease is expensive, and is done only with p_thorough. Otherwise the function reads the tasks that
--- workers have passed to report_stuck, plus a bounded sample of each lease's tasks, because not every worker calls report_stuck.
+-- Returns the tasks of live workers that are still RUNNING after their timeout or cancellation.
+--
+-- Finding all RUNNING tasks of a lease is expensive, because the index on lease_id also returns the lease's finished tasks. The function
+-- does that only if p_thorough is true. Otherwise it checks the tasks that workers have passed to report_stuck. Not every worker calls
+-- report_stuck, so it also checks a bounded sample of each lease's tasks.
 create or replace function pgqueue._stuck_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
 returns setof pgqueue.stuck_handler
 language plpgsql

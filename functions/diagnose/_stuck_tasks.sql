@@ -1,5 +1,6 @@
--- Returns due tasks that still wait although what they wait for has ended: either all members of their group, or their predecessor (the
--- task that they follow under LATEST). p_limit: see _dependent_tasks.
+-- Returns due tasks that are still blocked although the tasks that they wait for have ended. Such a task waits either for the members of
+-- its group, or for its predecessor: the task that held its active key when it was enqueued (see _supersede).
+-- p_limit: bounds the number of tasks that are read (see _dependent_tasks).
 -- overdue: if true, maintenance would unblock the task, but is stalled or not running. If false, maintenance has missed the task, which is
 -- a bug.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)

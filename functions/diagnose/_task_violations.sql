@@ -1,4 +1,5 @@
--- Returns a row for each violated invariant of a task's own columns, its lease, the history and the counts, for check_invariants.
+-- Returns a row for each violated invariant of tasks, for check_invariants. It checks each task's own columns and its lease, the archived
+-- tasks in task_history, and the stored task counts (see _miscounted).
 create or replace function pgqueue._task_violations(p_namespace text)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,4 +1,5 @@
--- Returns a row for each violated invariant of wait reasons and lanes, for check_invariants.
+-- Returns a row for each violated invariant of waiting tasks, for check_invariants. It checks the columns that record why a task is blocked
+-- (waits_for and also_waits_for), and the column lane (see _lane).
 create or replace function pgqueue._wait_violations(p_namespace text, p_now timestamptz)
 returns setof pgqueue.violation
 language plpgsql
@@ -17,7 +18,8 @@ begin
 		format('its lane is %s, its key %s, and it is due at %s', t.lane, coalesce(t.fairness_key, 'none'), t.run_after)
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.status = 'READY' and t.lane <> pgqueue._lane(t.fairness_key, false)
-		-- The clock may have been set back, so also accept a task that was due when it was created or requeued.
+		-- If the clock was set back, a task that was correctly treated as due can appear not to be due yet. So also count a task as due if
+		-- it was due when it was created or requeued.
 		and t.lane <> pgqueue._lane(t.fairness_key, t.run_after <= greatest(p_now, t.created_at, t.requeued_at))
 	union all
 	select p_namespace, 'a READY task waits only for a resource key of its own', t.id,

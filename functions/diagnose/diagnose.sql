@@ -67,8 +67,8 @@ begin
 			|| array(select f from pgqueue._diagnose_replication() f)
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
-	-- A finding with severity OK is a caveat that replaces the check's ok_message. Keep at most one such finding per check, and none if the
-	-- check has found a problem.
+	-- A finding with severity OK is a caveat, and is shown instead of the check's usual success message (ok_message in _checks). Keep at
+	-- most one such finding per check, and none if the check has found a problem.
 	v_found := array(
 		select row(f.check_name, f.severity, f.namespace, f.description, f.remedy)::pgqueue.finding
 		from (

@@ -1,7 +1,8 @@
--- Whether the task p_task_id or the window with the hash p_window was changed after this transaction's snapshot, at REPEATABLE READ or
--- SERIALIZABLE. Either argument may be null. The function tries to lock the rows, which fails with a serialization error if they were
--- changed. If it gets the locks, it raises and catches the private error code PQP00 to roll back the subtransaction, so that no lock is
--- kept.
+-- Returns whether a task or a window key was changed after this transaction's snapshot, at REPEATABLE READ or SERIALIZABLE. p_task_id is
+-- the task's ID, and p_window is the window key's hash (unique_window.key). Either may be null.
+--
+-- The function tries to lock the rows, which fails with a serialization error if they were changed. If it gets the locks, it releases them
+-- by rolling back its subtransaction: it raises and catches the private error code PQP00.
 create or replace function pgqueue._changed_since_snapshot(p_namespace text, p_task_id uuid, p_window uuid default null)
 returns boolean
 language plpgsql

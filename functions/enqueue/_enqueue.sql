@@ -1,11 +1,13 @@
 -- Enqueues one request and returns its receipt. It validates the request (see _resolve), takes its window key and its active key, locks its
--- sequence, and inserts the task. If a key leads to an existing task, the receipt is for that task instead. A rejection is returned in the
--- receipt, not raised. p_wait: whether to wait for a key that another transaction has locked; null means true.
+-- sequence, and inserts the task. If either key shows that the request duplicates an existing task, the receipt is for that task instead. A
+-- rejection is returned in the receipt, not raised.
+-- p_wait: whether to wait for a key that another transaction has locked; null means true.
+-- p_guarded: true if _guarded_enqueue has wrapped this call in an exception block.
+-- p_fixed_snapshot: set by _guarded_enqueue if the isolation level is above READ COMMITTED, so that reads may be out of date.
 --
--- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
--- lock_timeout, with wait => false), it calls _guarded_enqueue, which calls this function again, inside an exception block and with
--- p_guarded set. In that second call, p_fixed_snapshot is true if the isolation level is above READ COMMITTED, where reads may be out of
--- date. A call on a standby also goes to _guarded_enqueue, which raises an error.
+-- An exception block costs a subtransaction, so this function has none. But errors must be caught if the isolation level is above READ
+-- COMMITTED, lock_timeout is set, or p_wait is false. In those cases this function delegates to _guarded_enqueue, which calls it again
+-- inside an exception block. On a standby it also delegates to _guarded_enqueue, which raises an error.
 --
 -- PL/pgSQL compiles each expression again in every transaction that reaches it, so even a simple expression added here can slow down every
 -- enqueue. Measure changes with bench/instructions.
@@ -87,9 +89,11 @@ begin
 		end if;
 	end loop;
 
-	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited. An ID contains its
-	-- creation time, so generate the ID now if there is none yet, or if it was generated at least a millisecond ago. A preassigned
-	-- r.task_id is kept. If this call has already taken keys (v_id_time is set), update their rows with the new ID and time.
+	-- This call may have waited for a key while another task held it. The new task's creation time must be later than that task's, so read
+	-- the clock again.
+	-- A task ID contains the creation time in milliseconds. Generate the ID now if there is none yet, or if it is at least a millisecond
+	-- old, but keep a preassigned r.task_id. If this call has already taken keys (v_id_time is set), store the new ID and time in their
+	-- rows.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -100,8 +104,8 @@ begin
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
 		if r.sequence_key is not null then
 			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
-			-- _lock_sequences may have waited for another producer. If a millisecond has passed, renew the time, the ID and the keys' rows
-			-- as above.
+			-- _lock_sequences may have waited for another producer. If a millisecond has passed, the time in v_id is out of date. Read the
+			-- clock and generate the ID again, and store both in the rows of the request's keys.
 			if pgqueue._now() - v_now >= interval '1 millisecond' then
 				v_now := pgqueue._now();
 				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -115,8 +119,9 @@ begin
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
 			r.run_after := coalesce(r.run_after, r.batch_time);
-			-- Claims find new tasks by the time in their IDs or by requeued_at. A preassigned ID, as in a batch, contains a time before
-			-- this insert, so set requeued_at.
+			-- A claim that resumes from a saved index position finds new tasks by the time in their IDs, or by requeued_at (see
+			-- _add_arrivals). A preassigned ID, as in a batch, contains a time before this insert, so the claim could miss the task unless
+			-- requeued_at is set.
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);

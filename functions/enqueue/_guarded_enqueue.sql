@@ -1,8 +1,10 @@
--- Calls _enqueue in an exception block and returns its receipt. It is used where a concurrent transaction can make _enqueue fail: a key
--- that changed after the snapshot at REPEATABLE READ or SERIALIZABLE, and a lock wait that exceeds lock_timeout or that p_wait forbids. The
--- block rolls back the call's writes and the error is returned in the receipt, so the caller's transaction stays usable. If the task that
--- holds the active key was updated after the snapshot, but _fresh_read finds that the same task still holds the key, that task's receipt is
--- returned instead of the error.
+-- Calls _enqueue in an exception block and returns its receipt. It is used where a concurrent transaction can make _enqueue fail:
+-- - At REPEATABLE READ or SERIALIZABLE, a key may have changed after the snapshot.
+-- - A wait for a lock may exceed lock_timeout, or be forbidden because p_wait is false.
+-- The block then rolls back the writes of _enqueue, and the error is returned in the receipt. The caller's transaction stays usable.
+--
+-- One error can be avoided. If the holder of the active key was updated after the snapshot, _fresh_read looks up the key's current holder.
+-- If that is still the same task, its receipt is returned instead of the error.
 create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql
@@ -30,7 +32,8 @@ begin
 			end if;
 			v_receipt := pgqueue._enqueue(p_namespace, p_request, p_wait, true, v_fixed_snapshot);
 			if v_receipt.error_code = '40001' then
-				raise sqlstate 'PQP00'; -- rolls back a window key that was taken before the race was detected
+				-- _enqueue detected a conflict with another transaction, but may already have taken the window key. Roll that back.
+				raise sqlstate 'PQP00';
 			elsif not p_wait then
 				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			end if;

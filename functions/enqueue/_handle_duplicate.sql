@@ -1,10 +1,14 @@
--- For _enqueue: handles a request whose active key is held by a pending task. p_holder: that task, as a receipt. p_id: the ID for a new
--- task. p_fixed_snapshot: see _enqueue. It returns one of these:
--- - The holder's receipt: REUSED, or REPLACED if _supersede gave it the payload of a LATEST request. If the request has a window key, the
---   caller has opened the window for p_id, and this function points it to the holder instead.
--- - CREATED: the active key went to p_id, and the caller must insert that task as the holder's follower.
--- - A race error, if the holder was changed after this transaction's snapshot.
--- - Null, if the holder has changed or was deleted meanwhile. The caller must read the key again.
+-- Handles a request whose active key is held by a pending task, for _enqueue. p_holder: that task, as a receipt. p_id: the ID to use if a
+-- new task is needed. p_fixed_snapshot: see _enqueue. The result is one of these:
+-- - A REUSED receipt for the holder, which is unchanged.
+-- - A REPLACED receipt for the holder. The request has on_duplicate = 'LATEST', and _supersede has given the holder the request's payload.
+-- - A CREATED receipt. _supersede has transferred the active key to p_id. The caller must insert that task, and make it wait for the old
+--   holder to end.
+-- - An error receipt (see _race_error), if the holder was changed after this transaction's snapshot.
+-- - Null, if the holder was changed or deleted during this call. The caller must read the key again.
+--
+-- If the request has a window key, the caller has already pointed that key to p_id. For REUSED and REPLACED, this function points it to the
+-- holder instead.
 create or replace function pgqueue._handle_duplicate(
 	p_namespace text, p_request pgqueue._request, p_holder pgqueue.receipt, p_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt
