@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// DB is what *pgx.Conn, pgx.Tx and *pgxpool.Pool have in common.
+// DB is the interface through which this package runs queries. *pgx.Conn, pgx.Tx and *pgxpool.Pool implement it.
 type DB interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
@@ -27,8 +27,8 @@ type args struct {
 	longest int // length of the longest array argument, used to preallocate the result, which usually has one row per element
 }
 
-// add appends a named argument, with a cast to its SQL type. The cast tells the server the type in those query modes in which pgx does not
-// describe the statement first.
+// add appends a named argument, with a cast to its SQL type. The cast is needed in pgx's query modes exec and simple_protocol, which send
+// arguments without first asking the server for their types.
 func (a *args) add(name, cast string, value any) {
 	if len(a.values) > 0 {
 		a.text.WriteString(", ")
@@ -49,8 +49,8 @@ func optionalSlice[S ~[]E, E any](a *args, name, cast string, value S) {
 	}
 }
 
-// encode converts a value to a form that pgx sends the same way whether or not it knows the parameter's type. Without the type, pgx would
-// send JSON and UUIDs as bytea.
+// encode converts a value to a form that pgx sends correctly in every query mode. In the modes that do not ask the server for the parameter
+// types, pgx would otherwise send JSON and UUIDs as bytea.
 func (a *args) encode(value any) any {
 	switch v := value.(type) {
 	case uuid.UUID:
@@ -87,8 +87,8 @@ func (a *args) encode(value any) any {
 	return value
 }
 
-// Interval formats a duration as an SQL interval. It avoids a plain microsecond count, which PostgreSQL 14
-// limits to 32 bits.
+// Interval formats a duration as an SQL interval of the form HH:MM:SS.ffffff. It does not use the form "N microseconds", because PostgreSQL
+// 14 limits N to 32 bits.
 func Interval(d time.Duration) string {
 	sign, us := "", d.Microseconds()
 	if us < 0 {
@@ -186,7 +186,7 @@ func (n nullUUID) Scan(source any) error {
 }
 
 func query(ctx context.Context, db DB, columns, function string, a *args) pgx.Rows {
-	// The caller gets the error from rows.Err.
+	// The error can be ignored here, because pgx also reports it through rows.Err, which the caller checks.
 	rows, _ := db.Query(ctx, "select "+columns+" from "+function+"("+a.text.String()+") as r", a.values...)
 	return rows
 }

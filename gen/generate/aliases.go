@@ -20,7 +20,8 @@ type alias struct {
 	// doc is the first paragraph of the doc comment. It starts with name.
 	doc string
 	// fields has comments for the target's fields, by Go field name. An entry overrides the comment that the field's column has in the
-	// database. A field with no comment in the database needs an entry, and so every field of a Params struct does.
+	// database. An entry is required for each field that has no comment in the database. That includes every field of a Params struct,
+	// because SQL function arguments cannot have comments.
 	fields map[string]string
 }
 

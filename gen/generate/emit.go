@@ -118,8 +118,9 @@ func (e emitter) structType(s structType) {
 	e.linef("func %s(r *%s) []any {\nreturn []any{\n%s,\n}\n}", targetsOf(s.name), s.name, strings.Join(fill(targets), "\n"))
 }
 
-// target returns the Go expression to pass to Scan in order to fill field, whose type is t. A NULL enum is scanned as "", JSON as raw
-// bytes, and a UUID directly, because pgx would convert it through a string.
+// target returns the Go expression to pass to Scan in order to fill field, whose type is t. A nullable enum is scanned as a label, which
+// turns NULL into "". JSON is scanned as raw bytes. A UUID is scanned as its 16 bytes, because pgx would otherwise convert it through a
+// string, which is slower.
 func target(field string, t goType) string {
 	if t.empty {
 		return "(*label)(&" + field + ")"

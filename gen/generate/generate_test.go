@@ -49,7 +49,8 @@ func TestGenerated(t *testing.T) {
 		"\tID    uuid.UUID\n\tState State\n\tWas   State\n\t// For people.\n\tNote     *string\n\tBody     json.RawMessage\n" +
 			"\tOwnerIDs []uuid.UUID\n\tNumber   int\n",
 		`"r.id, r.state, r.was, r.note, r.body, r.owner_ids, r.number"`,
-		"(*[16]byte)(&r.ID), &r.State, (*label)(&r.Was), ", // scanning NULL into a non-null enum must fail
+		// Only Was is nullable and scanned as a label. State is scanned directly, so that an unexpected NULL causes an error.
+		"(*[16]byte)(&r.ID), &r.State, (*label)(&r.Was), ",
 		"type FindParams struct {\n\tName  string\n\tState State\n\n\tBodies []json.RawMessage\n\tMaxAge *time.Duration\n}",
 		"// Find calls pgqueue.find.\n//\n// Finds.\n//\n// A second paragraph.\nfunc Find(ctx context.Context, db DB, p FindParams) ([]Item, error) {",
 		`a.add("state", "pgqueue.state", p.State)`,

@@ -265,7 +265,8 @@ func neverNull(comment string) (doc string, columns []string) {
 
 var nullElementsLine = regexp.MustCompile(`(?m)^Null elements: (.*)\.$`)
 
-// nullElements returns the array arguments whose elements may be null, as the function's comment names them.
+// nullElements returns the names of f's array arguments whose elements may be null. The SQL function's comment lists them in a line of the
+// form "Null elements: a, b."
 func nullElements(f functionRow) ([]string, error) {
 	match := nullElementsLine.FindStringSubmatch(f.Comment)
 	if match == nil {

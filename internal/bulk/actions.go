@@ -20,12 +20,14 @@ const (
 
 func statuses(all ...pgqueue.TaskStatus) []pgqueue.TaskStatus { return all }
 
-// failingStates returns the states of tasks whose last attempt was unsuccessful.
+// failingStates returns the states of tasks whose last attempt was unsuccessful. They include states.Retrying, which selects READY tasks
+// that are waiting for a retry.
 func failingStates() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying)
 }
 
-// idleStatuses returns the statuses of tasks that are not running, but can still run, if necessary after an operator's retry.
+// idleStatuses returns the statuses of tasks that are not running but may run later: READY, and the statuses from which an operator can
+// retry a task.
 func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }

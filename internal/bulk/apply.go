@@ -16,7 +16,7 @@ const interruptGrace = 10 * time.Second
 
 // Options control [Plan.Apply].
 type Options struct {
-	// Selection describes the filter for the audit log. It is empty if the operator named the tasks.
+	// Selection describes, for the audit log, the filter that selected the tasks. It is empty if the operator gave task IDs instead.
 	Selection string
 	// Concurrency limits the concurrent database calls. If it is 0 or 1, the tasks are processed one call at a time, in order.
 	Concurrency int
@@ -101,7 +101,8 @@ func (r *run) report(result Result) {
 	}
 }
 
-// each makes the plan call do once per task. If the database rejects a task, that becomes the task's Result; other errors stop the action.
+// each sets p.do to a function that processes one task at a time by calling the argument do. If the database rejects a task, the rejection
+// is reported in that task's Result. Any other error stops the action.
 func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	p.do = func(ctx context.Context, ids []pgqueue.TaskID) ([]Result, error) {
 		result, err := do(ctx, ids[0])
@@ -116,8 +117,8 @@ func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	}
 }
 
-// inChunks makes the plan call do with up to size tasks at a time, oldest first. The calls run one after another, so that the action uses
-// only one of the database server's cores and leaves the others for the workers' queries.
+// inChunks configures the plan to pass up to size tasks at a time to the function do, oldest first. The calls run one after another, so
+// that the action uses only one of the database server's cores and leaves the others for the workers' queries.
 func (p *Plan) inChunks(size int, do func(context.Context, []pgqueue.TaskID) ([]Result, error)) {
 	p.rounds, p.chunkSize, p.ordered, p.do = [][]pgqueue.TaskID{oldestFirst(p.ids)}, size, true, do
 }

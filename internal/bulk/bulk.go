@@ -12,9 +12,10 @@ import (
 
 // Action is something that an operator can do to tasks.
 type Action struct {
-	// From are the statuses that the action accepts.
+	// From lists the statuses that a task may have for the action to accept it.
 	From []pgqueue.TaskStatus
-	// Default are the states to select if the operator's filter names none.
+	// Default lists the states to select if the operator's filter names none. A state is a task status, or a subset of READY such as
+	// states.Retrying.
 	Default []pgqueue.TaskStatus
 
 	// awaited is the default for a filter's AwaitedSignal, and applies only if the filter names no states. It selects the tasks that wait

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Outcome says what an action did to a task.
+// Outcome describes what an action did to a task.
 type Outcome int
 
 const (
@@ -45,7 +45,8 @@ type Result struct {
 	WaitingTasks              int64
 	// CopyID is the task that Copy enqueued, or the existing task that already holds the copy's key.
 	CopyID *pgqueue.TaskID
-	// Replaced means that Signal replaced a stored signal's value, or that Copy replaced the payload of a waiting LATEST task.
+	// Replaced means that Signal replaced a stored signal's value, or that Copy replaced the payload of the READY task that holds the
+	// copy's active key (see pgqueue.Replaced).
 	Replaced bool
 	// Resumed means that after changing a signal or step, the action also retried the task or ended its backoff; see SignalOptions.Retry.
 	Resumed bool
