@@ -23,8 +23,8 @@ declare
 begin
 	select c.position::jsonb into v_state from pgqueue.chore c where c.namespace = p_namespace and c.name = 'snapshot';
 	-- Count the rows deleted so far. A finished task's row is deleted twice: from task_live when it is archived, and from task_history when
-	-- it is pruned. c.finished counts the tasks that were archived, and c.kept those still in task_history. So c.finished - c.kept tasks
-	-- were pruned, and the total is 2 * c.finished - c.kept.
+	-- it is pruned. c.finished counts all finished tasks, and c.kept those still in task_history. So about c.finished rows were deleted
+	-- from task_live and c.finished - c.kept from task_history, for a total of 2 * c.finished - c.kept.
 	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
 	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
 	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then
