@@ -1,8 +1,10 @@
--- Returns the error receipt (40001) for an enqueue that conflicted with another transaction on a key. p_cause: key_taken, holder_changed,
--- window_changed, sequence_changed, lock_timeout or busy (see docs/errors.md). p_error: PostgreSQL's own message, if there was one.
--- p_fresh_read_key: the active key, if _guarded_enqueue may look up its holder with _fresh_read instead of failing. It is null for a LATEST
--- request and for one with a window key, because those need a write and _fresh_read can only read. p_holder_id: for holder_changed, the
--- task that held the key in this transaction's snapshot, if known.
+-- Returns a receipt with the error 40001, for an enqueue that conflicted with another transaction on a key.
+--
+-- p_cause: key_taken, holder_changed, window_changed, sequence_changed, lock_timeout or busy (see docs/errors.md).
+-- p_error: PostgreSQL's own message, if there was one.
+-- p_holder_id: for holder_changed, the task that held the key in this transaction's snapshot, if known.
+-- p_fresh_read_key: the active key, if _guarded_enqueue may look up the key's holder with _fresh_read instead of failing. It is null if the
+-- request has a window key or on_duplicate = LATEST, because such a request needs a write and _fresh_read can only read.
 create or replace function pgqueue._race_error(p_cause text, p_task_name text, p_active_key text, p_error text default null,
 	p_holder_id uuid default null, p_fresh_read_key text default null)
 returns pgqueue.receipt

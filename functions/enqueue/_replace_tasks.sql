@@ -1,8 +1,10 @@
 {{- $start := `case when i.start is null then i.kept_start
 				else greatest(least(i.start, pgqueue._add_delay(t.created_at, i.at_most)), i.earliest) end` -}}
--- Applies LATEST requests to the READY tasks that hold their active keys: overwrites their payloads and options, and deletes their saved
--- steps. Returns the receipts of the replaced tasks, or null if there are none. It skips a holder that is not READY, has expired or is
--- locked. The requests' active keys must be distinct, and the caller must have locked their rows in unique_lock.
+-- Applies requests with on_duplicate = LATEST to the READY tasks that hold their active keys. The function overwrites each holder's payload
+-- and options, and deletes its saved steps. It skips a holder that is not READY, has expired or is locked. Returns the receipts of the
+-- replaced tasks, or null if there are none.
+--
+-- The requests' active keys must be distinct, and the caller must have locked the keys' rows in unique_lock.
 -- p_generations: a new value of task.generation for each request. A task receives only the signals of its current generation, so signals
 -- sent for the old payload do not reach the handler of the new payload.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
@@ -54,9 +56,10 @@ begin
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
-			-- requeued_at tells claims that the task's entry in the claim index has moved. Leave requeued_at unchanged if the request gives
-			-- no start time and the queue, priority, lane and due time stay the same, so that the update is HOT. Always set it for a task
-			-- that had an expiry: before this transaction commits, claims may see the old expiry pass and move past the task's entry.
+			-- Setting requeued_at lets claims find a task that has moved within task_claim_idx (see "Positions" in README.md). To allow a
+			-- HOT update, keep the old value if the request gives no start time and the task's indexed columns stay the same.
+			-- Always set requeued_at if the task had an expiry. The old expiry may pass before this transaction commits. Claims would then
+			-- skip the task as expired, and might not scan that part of the index again.
 			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
@@ -75,15 +78,15 @@ begin
 			perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_row.queue, v_now, v_row.run_after) q;
 		end if;
 		if v_row.awaits is not null or pgqueue._is_wait(v_row.waits_for, 'key') then
-			-- If the request gives the task a group (awaits), the task now waits for that group. This replaces any 'member' reason, with
-			-- which a retried task waits for one failed member. _set_waits also drops a wait for a resource key, because the task's
-			-- resource keys were just replaced.
+			-- If the request makes the task wait for a group (awaits), add that wait reason. Remove any 'member' reason, which makes a
+			-- retried task wait for a failed member of its group (see _member_wait). _set_waits also removes any wait for a resource key.
+			-- That wait is out of date, because the task's resource keys were just replaced.
 			v_waits := pgqueue._waits(v_row.waits_for, v_row.also_waits_for);
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, v_row.id, v_waits || pgqueue._group_wait(v_row.id, v_row.awaits));
 		elsif pgqueue._is_wait(v_row.waits_for, 'pause') and v_row.waits_for <> pgqueue._pause_wait('fairness', v_row.fairness_key) then
-			-- The task is blocked by a pause, but not by one on the request's fairness key. The request may have moved it off a paused key,
-			-- so check again which pauses apply to it.
+			-- The task is blocked by a pause of its type, or of a fairness key that the request does not name. The request may have changed
+			-- the task's fairness key, so check again which pauses apply to the task.
 			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v_row.id], v_now) a, unnest(a.woken) q;
 		end if;
 	end loop;

@@ -1,10 +1,12 @@
--- Handles a LATEST request whose active key is held by the pending task p_holder_id, and returns a receipt. A READY holder gets the
--- request's payload and options (REPLACED). If the holder has started, the key goes to the new ID p_id, and the caller must insert that
--- task as the holder's follower (CREATED). Null means that the holder may have changed, and the caller must read the key again.
+-- Handles a request with on_duplicate = LATEST whose active key is held by the pending task p_holder_id. There are three possible results:
+--   - A REPLACED receipt: the holder was READY, and now has the request's payload and options.
+--   - A CREATED receipt: the holder has started, and the key now belongs to the new task ID p_id. The caller must insert that task as the
+--     holder's follower, which starts only after the holder has settled.
+--   - Null: the holder may have changed, and the caller must read the key again.
 --
--- Claims and outcomes must not wait for producers, nor producers for them, so a holder whose row is locked is treated as if it had started.
--- The exception is a holder that waits for a predecessor, a group or its sequence. It cannot have started, and a follower would bypass
--- those dependencies, so this function waits for the holder's row lock and then returns null.
+-- If the holder's row is locked, the function treats the holder as started, so that producers and workers do not wait for each other.
+-- The exception is a holder that is waiting for an earlier task with the same key, for a group or for its turn in a sequence. Such a holder
+-- cannot have started, and a follower would bypass its dependencies. So the function waits for the holder's row lock and then returns null.
 create or replace function pgqueue._supersede(p_namespace text, p_request pgqueue._request, p_holder_id uuid, p_id uuid)
 returns pgqueue.receipt
 language plpgsql

@@ -1,6 +1,7 @@
--- For _enqueue: if the request's window is open, returns the receipt of the window's task or an error receipt (see _window_receipt).
--- Otherwise it opens the window for p_task_id, by inserting or updating its row in unique_window, and returns null.
--- p_fixed_snapshot: see _enqueue.
+-- Checks the request's window key for _enqueue. If the key is already in use and has not expired, the function returns the receipt of the
+-- task that was enqueued with it, or an error receipt (see _window_receipt). Otherwise it assigns the key to p_task_id, by inserting or
+-- updating the key's row in unique_window, and returns null.
+-- p_fixed_snapshot: true if the isolation level is above READ COMMITTED (see _enqueue).
 create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql

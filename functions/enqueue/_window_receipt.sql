@@ -1,8 +1,12 @@
--- Returns the receipt for a request whose window is open, or null if the window is not open. The receipt is for the window's task, which
--- may be settled or pruned. It is an error receipt if a different request opened the window (PQ001), if another task holds the request's
--- active key (PQ002), or if the window or the active key's holder changed after this transaction's snapshot (40001). A request with
--- window_key_only gets neither PQ001 nor PQ002, and a LATEST request never gets PQ002.
--- p_state: the request's keys, as read by _key_states. p_fixed_snapshot: see _enqueue.
+-- Returns the receipt of the task that was enqueued earlier with the request's window key, even if that task is settled or pruned. Returns
+-- null if the window key is unused or has expired. The receipt carries an error instead in these cases:
+--   - PQ001: the window key was used for a different request.
+--   - PQ002: the request's active key is held by a task other than the window key's task. This is no error if on_duplicate is LATEST.
+--   - 40001: the window key or the active key's holder changed after this transaction's snapshot.
+-- A request with window_key_only gets neither PQ001 nor PQ002.
+--
+-- p_state: the state of the request's keys, as read by _key_states.
+-- p_fixed_snapshot: true if the isolation level is above READ COMMITTED (see _enqueue).
 create or replace function pgqueue._window_receipt(
 	p_namespace text, p_request pgqueue._request, p_state pgqueue._key_state, p_fixed_snapshot boolean)
 returns pgqueue.receipt

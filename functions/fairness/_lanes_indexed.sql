@@ -1,6 +1,7 @@
--- Whether task_claim_idx has the column lane. An upgrade installs the new functions before it adds that column to the index, so claims must
--- also work with the old index. The function is declared immutable so that plans contain its result as a constant. Replacing the index
--- invalidates the plans that used the result.
+-- Returns whether the index task_claim_idx includes the column "lane". An upgrade installs the new functions before it adds that column to
+-- the index, so claims must also work with the old index.
+-- The function is declared immutable so that the planner evaluates it once and stores the result in the plan. That is safe, because
+-- replacing the index invalidates those plans.
 create or replace function pgqueue._lanes_indexed()
 returns boolean
 language plpgsql

@@ -8,9 +8,9 @@ coalesce(
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
--- Locks up to p_limit due tasks of one queue and priority in one round of weighted round robin, starting with the lane after p_lane. Each
--- lane contributes up to (p_turns * its weight - p_served) tasks. The query is evaluated lazily, so it visits and locks no more rows than
--- it needs.
+-- Locks up to p_limit due tasks of one queue and priority, in one round of weighted round robin over the lanes (see _lane). The round
+-- starts with the lane after p_lane. In one turn, a lane contributes as many tasks as its weight, so in this round it contributes up to
+-- (p_turns * weight - p_served) tasks. The query is evaluated lazily, so it visits and locks no more rows than it needs.
 --
 -- p_heads: the lanes to visit and where to start in each, or null to find them by a loose index scan.
 -- p_turns: how many turns each lane gets in this round.
@@ -18,9 +18,10 @@ coalesce(
 -- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
 -- p_task_names, p_suspect_floor: restrict which tasks may be claimed (see _claim_queue).
 --
+-- The results are:
 -- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
--- lane, served: the new round-robin cursor: the lane of the last task, and how many tasks that lane has contributed in its current turn
--- (null if the turn is complete).
+-- lane: the lane of the last task in ctids.
+-- served: how many tasks that lane has contributed in its current turn, or null if the turn is complete.
 -- heads: where to continue in the lanes that contributed as many tasks as they were allowed, and so may have more tasks.
 -- total_weight: the sum of the weights of the lanes in heads.
 create or replace function pgqueue._lock_round(
@@ -35,8 +36,9 @@ declare
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_start constant text := case when p_lane = {{ template "unkeyed lane" }} then '' else p_lane end;
 begin
-	-- The scan visits the lanes of fairness keys after p_lane, then the lane of tasks without a key, and then wraps around to the keys'
-	-- lanes up to p_lane. The index lookup that finds a key's lane also locks its first task.
+	-- Each fairness key has its own lane (see _lane). The scan first visits the keys' lanes that sort after p_lane, then the lane of tasks
+	-- without a fairness key, and then wraps around to the keys' lanes up to p_lane. The index lookup that finds a key's lane also locks
+	-- the lane's first task.
 	with recursive scanned (step, lane, run_after, id, row_id, last_lane) as (
 		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text {{ template "end of key lanes" }} collate "C"
 		where p_heads is null
@@ -46,8 +48,8 @@ begin
 			case when n.lane is null then v_start else s.last_lane end
 		from scanned s
 		left join lateral (
-			-- "is true" keeps the due time out of the index conditions. A scan tests those on all remaining entries of an index page
-			-- before it returns a row, whereas a filter stops at the first match.
+			-- "is true" makes the test of run_after a filter instead of an index condition. PostgreSQL tests an index condition on all
+			-- remaining entries of an index page before it returns a row, but evaluates a filter only until the first match.
 			select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
 			where t.lane > case when s.lane = {{ template "unkeyed lane" }} then '' else s.lane end and t.lane <= s.last_lane

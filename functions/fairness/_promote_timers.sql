@@ -12,13 +12,17 @@
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 {{- end -}}
 -- Moves due tasks from the timer lane to the lanes of their fairness keys (see _lane), and returns their IDs, or null if it moved none.
--- p_rotation: the claim's round-robin cursor, which also names the queue and priority. p_limit: how many tasks the claim still needs.
--- p_since: the due time at which to start reading the timer lane. p_task_names, p_suspect_floor: see _claim_queue.
+-- p_rotation: the claim's round-robin cursor (see _take_rotation), which also names the queue and priority.
+-- p_limit: how many tasks the claim still needs.
+-- p_since: the due time at which to start reading the timer lane.
+-- p_task_names, p_suspect_floor: see _claim_queue.
 --
--- Moved tasks stay locked until the caller commits, and other claims cannot take them. So the function ranks the oldest p_limit + 100 due
--- tasks in round-robin order, and moves only the first p_limit, which this claim could take. If the timer lane has more due tasks than were
--- ranked, it also moves the oldest 1000 unranked ones (or p_limit, if larger), so that claims reach the fairness keys further back in the
--- lane. In that case it moves the 100 most recently due tasks too, so that they do not wait for the whole backlog to be moved.
+-- Moved tasks stay locked until the caller commits, and other claims cannot take them meanwhile. So the function normally moves only tasks
+-- that this claim could take: it sorts the oldest p_limit + 100 due tasks in round-robin order, and moves the first p_limit.
+--
+-- If the timer lane has more due tasks than were sorted, the function also moves two sets of the remaining tasks:
+--   - The oldest 1000 (or p_limit, if larger), so that claims reach the fairness keys whose tasks are further back in the timer lane.
+--   - The 100 that became due most recently, so that they do not have to wait until the whole backlog has been moved.
 create or replace function pgqueue._promote_timers(
 	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_since timestamptz)

@@ -1,6 +1,9 @@
--- Saves a round-robin cursor in the table pgqueue.rotation. The caller has reserved the cursor with _take_rotation. The cursor's row is
--- updated, or a row is inserted if the cursor is new or _prune_rotations has locked or deleted the old row. used_at, rounded to 50 ms, is
--- part of the primary key, so that a lookup under an old snapshot reads only the row versions of the last 50 ms.
+-- Saves a round-robin cursor, which the caller has reserved with _take_rotation, in the table pgqueue.rotation. The function updates the
+-- cursor's row. It inserts a row instead if the cursor is new, or if _prune_rotations has locked or deleted the old row.
+--
+-- A long-running transaction can keep many dead versions of this row. To keep lookups fast, used_at is part of the primary key and is
+-- rounded down to a multiple of 50 ms. A lookup starts at the highest used_at, so it reads only the versions that were written in the
+-- latest 50 ms interval.
 create or replace function pgqueue._save_rotation(p_namespace text, p_rotation pgqueue.rotation, p_now timestamptz)
 returns void
 language plpgsql

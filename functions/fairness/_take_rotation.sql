@@ -1,13 +1,15 @@
 {{- /* A value of rotation.served that ends any lane's turn: a turn has as many tasks as the lane's weight, which is at most 100. */ -}}
 {{- define "turn complete" }}100{{ end -}}
 -- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
--- row of the table pgqueue.rotation, and says which lane was served last. If no such row exists, the result is a new cursor whose used_at
--- is null.
+-- row of the table pgqueue.rotation that records from which lane (see _lane) a task was last claimed. If no such row exists, the result is
+-- a new cursor whose used_at is null.
 --
 -- Concurrent claims use different cursors, which are numbered by rotation.slot. Each claim takes the lowest number that is not reserved.
--- Each cursor cycles through all lanes, so the fairness keys get their shares however the claims are spread over the cursors. The
--- reservation is an advisory lock, because even SKIP LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock
--- keys per slot, which bounds the number of locks that a claim from many queues takes.
+-- Every cursor cycles through all lanes, so each fairness key gets its share no matter which cursors the claims use.
+--
+-- The reservation is an advisory lock, because even SKIP LOCKED can block on a row that is being updated concurrently (see "Skipping locked
+-- rows" in README.md). Queue names are hashed to 64 advisory lock keys per slot. That limits the number of locks that one claim takes when
+-- it reads many queues.
 create or replace function pgqueue._take_rotation(p_namespace text, p_queue text, p_priority integer, p_task_names text[])
 returns pgqueue.rotation
 language plpgsql
@@ -40,7 +42,9 @@ begin
 	elsif v_cursor.limited_task_id is not null then
 		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id
 			limit 1) is not null then
-			v_cursor.served := {{ template "turn complete" }}; -- a resource key blocked the lane's last task, so move on to the next lane
+			-- The last task that was claimed with this cursor had resource keys, and is now blocked. End the turn of that task's lane, so
+			-- that the claim continues with the next lane.
+			v_cursor.served := {{ template "turn complete" }};
 		end if;
 	end if;
 	return v_cursor;

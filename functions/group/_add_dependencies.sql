@@ -1,7 +1,8 @@
--- Records the dependencies of an enqueue_many call. The field "after" of an item lists earlier items, whose tasks become members of the
--- group that this item's task waits for. An item whose receipt is REUSED gets no new members. The function calls _mark_if_large for groups
--- that may have become large, and asks maintenance to check the groups whose members may all have finished already. Raises an error if an
--- item waits for a rejected item. p_receipts: the receipts of p_items, in the same order.
+-- Records the dependencies of an enqueue_many call. The field "after" of an item lists earlier items. Their tasks become members of the
+-- group that this item's task waits for, unless this item's receipt is REUSED. Raises an error if "after" lists a rejected item.
+-- The function also calls _mark_if_large for groups that may have become large, and asks maintenance to check the groups whose members may
+-- all have finished already.
+-- p_receipts: the receipts of p_items, in the same order.
 create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql
@@ -30,8 +31,9 @@ begin
 			filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
 	into v_row
 	from (
-		-- earlier_references is the number of "after" references in all earlier items. Adding it to joined_at keeps a group's members in
-		-- order, even if several LATEST items resolve to the same task and so add to the same group.
+		-- earlier_references is the number of "after" references in all earlier items. It is added to each member's joined_at, in
+		-- microseconds, so that joined_at increases across items. That keeps the members in order when several items add to one group,
+		-- which happens if items with on_duplicate = LATEST resolve to the same task.
 		select r.item, r.ordinal, r.task_id, r.disposition, sum(n.named) over (order by r.ordinal) - n.named as earlier_references
 		from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) r (item)
 		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)

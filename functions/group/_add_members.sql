@@ -1,6 +1,6 @@
--- Adds the tasks of these receipts to an open group. It skips error receipts and tasks that are already members. Raises an error if the
--- group is not open, or if one of the tasks comes later in the same sequence than the task that waits for the group, because the two would
--- wait for each other.
+-- Adds the tasks of p_receipts to a group, skipping receipts that carry an error and tasks that are already members. Raises an error unless
+-- the group is open, that is, created by open_group and not yet sealed. It also raises an error if a new member is behind the group's
+-- waiting task in the same sequence, because the two tasks would wait for each other.
 create or replace function pgqueue._add_members(p_namespace text, p_group_id uuid, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

@@ -1,16 +1,21 @@
--- Records the current states of the tasks p_member_ids in group_member. It then calls _decide_group for the groups in which a member's
--- state changed, and for the groups in p_group_ids. A group's task that is discarded or revived may be a member of other groups, so this
--- repeats, one level of the dependency graph at a time.
+-- Updates groups after their members have changed. The function records the current states of the tasks p_member_ids in group_member. It
+-- then calls _decide_group for the groups in which a member's state changed, and for the groups in p_group_ids. _decide_group may discard
+-- the task that waits for a group, or make it READY again. That task may itself be a member of other groups, so the function repeats these
+-- steps, one level of the dependency graph at a time.
 --
--- A call that leaves a group undecided may have missed a concurrent change, so it inserts a row in group_check, and maintenance decides the
--- group again after the commit. If several transactions race, maintenance sees all their changes by the time it processes the row of the
--- last one to commit. Maintenance itself needs no such row, because only one session runs it at a time.
+-- If _decide_group leaves a group undecided, it may have missed a concurrent transaction's change. So this function inserts a row in
+-- group_check, which makes maintenance check the group again after the commit. When maintenance processes the row of the last transaction
+-- to commit, it sees the changes of all of them. Maintenance itself needs no such row, because only one session runs it at a time.
 --
--- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (pgqueue.retry; p_group_ids has the retried task if it is blocked),
--- MAINTENANCE, or SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the
--- stalled session, so it does insert rows in group_check.
--- p_budget: how many memberships to process before leaving the rest to maintenance. Each level of the graph also uses up 4 of the budget.
--- woken: the queues to notify. unfinished: the budget ran out.
+-- p_caller is one of:
+--   - OUTCOME: members have ended.
+--   - SEAL: a call from seal_group.
+--   - RETRY: a call from pgqueue.retry. If the retried task is blocked, p_group_ids contains its ID.
+--   - MAINTENANCE: the session that runs maintenance.
+--   - SUBSTITUTE: a session that runs maintenance because the regular session has stalled (see _lock_job). The two sessions may run
+--     concurrently, so a substitute does insert rows in group_check.
+-- p_budget: how many rows of group_member to process before leaving the rest to maintenance. Each level of the graph counts as 4 more rows.
+-- woken: the queues to notify. unfinished: true if the budget ran out.
 create or replace function pgqueue._advance_groups(
 	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
 returns record
@@ -22,8 +27,9 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	-- How long _lock_group waits for a group's task. An outcome takes that lock against the lock order, so it waits only briefly. A retry
-	-- uses the session's lock_timeout (null), and other callers do not wait ('0'). After one group was BUSY, no caller waits again.
+	-- How long _lock_group may wait to lock the task that waits for a group. OUTCOME waits only briefly, because it already holds locks on
+	-- other tasks and could deadlock (see "Lock order" in README.md). RETRY uses the session's lock_timeout (null), and other callers do
+	-- not wait ('0'). Once _decide_group has returned BUSY, the rest of this call does not wait.
 	v_group_timeout text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
 	v_changed pgqueue._membership[];
 	v_member pgqueue._membership;
@@ -33,11 +39,12 @@ declare
 begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
 		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- Above READ COMMITTED, leave the work to maintenance: rows added to group_member after the snapshot are invisible, and writing a
-		-- row that changed after the snapshot would fail the caller's transaction. RETRY is the exception: it inserts the rows in
-		-- group_check too, but also does the work now.
-		-- For every caller, the visible memberships of a member that was superseded under LATEST move to its follower immediately,
-		-- because the follower may finish and be deleted before maintenance runs.
+		-- Above READ COMMITTED, leave the work to maintenance by inserting rows in group_check. Rows added to group_member after the
+		-- snapshot are invisible here, and writing a row that changed after the snapshot would fail the caller's transaction. A RETRY call
+		-- inserts those rows too, but also does the work now.
+		--
+		-- One update is never deferred. If a member was superseded by a newer task with the same active key (on_duplicate = LATEST), the
+		-- newer task replaces it in its groups now. Otherwise the newer task could finish and be deleted before maintenance runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

@@ -1,5 +1,6 @@
 -- Copies the outcomes of deleted tasks to their rows in group_member, and asks maintenance to check the groups in which a member's state
--- changed. If the task that waits for a group has succeeded, it can never run again, so only the state is stored and no result or error.
+-- changed. If the task that waits for a group has already succeeded, it will never run again to read the members' results and errors. For
+-- such a group, the function stores only each member's state.
 create or replace function pgqueue._copy_member_outcomes(p_namespace text, p_tasks pgqueue.member_result[])
 returns void
 language plpgsql

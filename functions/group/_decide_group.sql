@@ -1,13 +1,18 @@
--- Decides from the states of a group's members whether the task that waits for them is unblocked, discarded, revived or keeps waiting, and
--- updates that task. If no task has the group's ID, as when the members are the children of a step, the function calls _wake_parent
--- instead.
+-- Checks the states of a group's members, and updates the task that waits for them. That task has the same ID as the group. It is
+-- unblocked, discarded, left waiting, or made READY again after an earlier discard (see _revive_dependent). If no task has the group's ID,
+-- as when the members are the children of a step, the function calls _wake_parent instead.
 --
--- p_changed_member: the group, and a member that just changed. p_caller, p_lock_timeout: see _advance_groups and _lock_group.
--- p_retried: an operator has just retried the group's task. If a required member has not succeeded, the task then waits for that member
--- instead of being discarded again.
--- verdict: DONE if the group was decided. BUSY if a lock or an old snapshot prevented a decision, so that the call must be repeated.
--- UNDECIDED otherwise, for example if members are pending.
--- changed: the task's status changed, which affects the groups that it is a member of. woken: the queues to notify.
+-- p_changed_member: the group, and a member that just changed.
+-- p_caller: see _advance_groups. p_lock_timeout: see _lock_group.
+-- p_retried: true if an operator has just retried the waiting task. If a required member has not succeeded, the task then waits for that
+-- member instead of being discarded again.
+--
+-- verdict is one of:
+--   - DONE: no member is pending, and the waiting task was updated accordingly.
+--   - BUSY: a lock or an outdated snapshot prevented a decision, so the call must be repeated.
+--   - UNDECIDED: any other case, for example if members are pending.
+-- changed: true if the waiting task's status changed, which affects the groups that it is a member of.
+-- woken: the queues to notify.
 create or replace function pgqueue._decide_group(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, p_retried boolean,
 	out verdict text, out changed boolean, out woken text[])
@@ -22,9 +27,9 @@ declare
 	v_member text;
 	v_progress record;
 	v_end record;
-	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending,
-	-- each outcome locks the group's task, and the last transaction to get that lock sees all changes. For callers other than OUTCOME, the
-	-- number is 0.
+	-- The task that waits for the group is locked when at most this many members are pending. Transactions that end the last members
+	-- concurrently cannot see each other's changes, so each could conclude that a member is still pending. The lock serializes them, and
+	-- the last one to get it sees all changes. Only OUTCOME calls need this margin, so the number is 0 for other callers.
 	v_serialize_below constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
@@ -56,8 +61,9 @@ begin
 			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);
 		end if;
 		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then
-			-- Either a lock was not available, or this transaction has called seal_group above READ COMMITTED, which can set
-			-- pgqueue.sealed_in_snapshot, because members that joined after the snapshot are invisible.
+			-- Either a lock was not available, or seal_group has set pgqueue.sealed_in_snapshot. That setting means that this transaction
+			-- sealed a group above READ COMMITTED. It cannot see members that joined after its snapshot, so it must leave the decision to
+			-- maintenance.
 			verdict := 'BUSY';
 			return;
 		end if;
