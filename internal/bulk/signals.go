@@ -12,18 +12,18 @@ import (
 
 // SignalOptions control [Signal].
 type SignalOptions struct {
-	// Replace overwrites a task's stored signal if its value differs. A task that has not received the signal is left unchanged (but see
-	// Named), so that a broad filter cannot send it an event that never happened.
+	// Replace overwrites a task's stored signal if its value differs. A task that has not received the signal is left unchanged, so that a
+	// broad filter cannot report an event that never happened to that task. See Named for the one exception.
 	Replace bool
-	// Named says that the operator gave the tasks' IDs instead of a filter. Only then does Replace also send the signal to a task whose
-	// wait for it has timed out.
+	// Named is true if the operator selected the tasks by ID instead of with a filter. Only then does Replace also send the signal to a
+	// task that has timed out waiting for it.
 	Named bool
 	// Retry makes a task run again after its signal was sent: a FAILED or LOST task is retried, and a READY one has its backoff ended.
 	Retry bool
 }
 
-// Signal returns an action that sends a signal. By default a filter selects the tasks that wait for the signal, or with Replace the tasks
-// that are FAILED, LOST or RETRYING.
+// Signal returns an action that sends a signal to tasks. By default, a filter selects only the tasks that wait for that signal. With
+// options.Replace, the default is the tasks whose last attempt was unsuccessful (FAILED, LOST or RETRYING).
 func Signal(name string, value json.RawMessage, options SignalOptions) Action {
 	a := Action{From: append(idleStatuses(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
 	send := sendSignal
@@ -85,7 +85,7 @@ func (o SignalOptions) replaceSignal(ctx context.Context, c *pgqueue.Client, s p
 	return Result{Replaced: true}, err
 }
 
-// TimeOut ends waits for a signal as if their deadline had passed. An empty name means any signal.
+// TimeOut returns an action that ends tasks' waits for the named signal, as if their deadlines had passed. An empty name means any signal.
 func TimeOut(name string) Action {
 	const unchanged = "its wait has already timed out"
 	a := repair(statuses(pgqueue.Ready), unchanged, func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
@@ -95,12 +95,14 @@ func TimeOut(name string) Action {
 	return a
 }
 
-// DeleteSignal removes a stored signal or timeout, so that the task waits for it again. For retry, see [SignalOptions].
+// DeleteSignal returns an action that removes a task's stored signal, or the record that its wait timed out, so that the task waits for the
+// signal again. The retry argument has the same effect as [SignalOptions.Retry].
 func DeleteSignal(name string, retry bool) Action {
 	return deletion("signal", name, retry, (*pgqueue.Client).DeleteSignal)
 }
 
-// DeleteStep removes a saved step, so that it runs again. For retry, see [SignalOptions].
+// DeleteStep returns an action that removes a task's saved step, so that the step runs again. The retry argument has the same effect as
+// [SignalOptions.Retry].
 func DeleteStep(name string, retry bool) Action {
 	return deletion("step", name, retry, (*pgqueue.Client).DeleteStep)
 }

@@ -12,16 +12,17 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Step is an element of get_checkpoint's steps.
+// Step is a stored step of a task, in the JSON form that the SQL function get_checkpoint returns.
 type Step struct {
 	Kind   gen.StepKind    `json:"kind"`
 	State  gen.StepState   `json:"state"`
 	Result json.RawMessage `json:"result"`
-	// Signals names the signals that an await_any_signal step waits for. Once the step is DONE, it holds only the one that was received.
+	// Signals names the signals that an await_any_signal step waits for. Once the step is DONE, Signals holds only the signal that was
+	// received.
 	Signals []string `json:"signals"`
 }
 
-// Wait is a sleep or a wait for signals or children.
+// Wait describes what a handler is waiting for: the end of a sleep, a signal or its child tasks.
 type Wait struct {
 	Kind   gen.StepKind
 	Name   string
@@ -33,7 +34,7 @@ type Wait struct {
 	Until    gen.ChildCondition
 }
 
-// State is what earlier attempts have stored.
+// State holds the steps and progress that earlier attempts of a task have stored.
 type State struct {
 	Generation uuid.UUID
 	Steps      map[string]Step
@@ -56,13 +57,14 @@ type Store interface {
 	Children(ctx context.Context, wait string) ([]gen.ChildTask, error)
 }
 
-// IsSuspension reports whether a handler's error comes from a sleep or wait, and not from Snooze. Package pgqueue assigns this variable.
+// IsSuspension reports whether a handler's error was returned by a sleep or a wait, which suspends the task. It is false for the error that
+// pgqueue.Snooze returns. Package pgqueue assigns this variable.
 var IsSuspension func(err error) bool
 
 // Run calls handler for task, a *pgqueue.Task that no worker is running, and keeps the task's steps in store. Package pgqueue assigns this
 // variable.
 var Run func(ctx context.Context, task any, store Store, handler func() error) error
 
-// Encode returns a value's JSON, or the error with which the client would reject it. what names the value in that error. Package pgqueue
-// assigns this variable.
+// Encode returns value as JSON, or the error with which the client would reject the value. The parameter "what" describes the value in the
+// error message. Package pgqueue assigns this variable.
 var Encode func(what string, value any) (json.RawMessage, error)

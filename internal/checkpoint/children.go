@@ -57,7 +57,8 @@ func (m *Memory) Spawned(name string) ([]*Child, bool) {
 	return slices.Clone(children), found
 }
 
-// Finish ends a child, and returns false if it has already succeeded. Ending an unsuccessful child again simulates its retry.
+// Finish records the outcome of a child. It returns false and changes nothing if the child has already succeeded. Calling Finish again for
+// an unsuccessful child simulates a retry of that child.
 func (m *Memory) Finish(child *Child, status gen.TaskStatus, result json.RawMessage, err *string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

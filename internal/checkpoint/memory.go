@@ -39,7 +39,7 @@ type Memory struct {
 	signals    map[string]json.RawMessage
 	sent       []string // the signals' names, in the order in which they were sent
 	children   map[string][]*Child
-	outcomes   map[string][]gen.ChildTask // the children's outcomes, by the name of the wait that saw them
+	outcomes   map[string][]gen.ChildTask // the children's states when each wait last checked them, by the wait's name
 	ended      int                        // number of times that a child has ended
 }
 
@@ -73,8 +73,8 @@ func (m *Memory) SaveError(_ context.Context, name string, failure json.RawMessa
 	return m.add(name, Step{Kind: gen.StepKindStep, State: gen.StepStateFailed, Result: failure})
 }
 
-// add stores a step. Like pgqueue._add_step, it keeps an existing step of that name unless that is a stored error, and fails if the task's
-// steps would exceed maxTotalBytes. The caller must hold m.mu.
+// add stores a step. Like the SQL function _add_step, it does not overwrite an existing step of that name, unless the existing step is
+// FAILED. It returns an error if the task's steps would exceed maxTotalBytes. The caller must hold m.mu.
 func (m *Memory) add(name string, step Step) error {
 	if old, exists := m.steps[name]; exists && old.State != gen.StepStateFailed {
 		return nil
@@ -146,7 +146,8 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
 	if _, started := m.deadlines[wait.Name]; !started {
-		// Add the wait to m.names, unless it is already there: DeleteErrors can reopen a wait for children, which then gets a new deadline.
+		// Set the deadline, and add the wait to m.names if it is new. A wait for children that DeleteErrors has reopened also needs a
+		// deadline, but is already in m.names.
 		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait {
 			m.names = append(m.names, wait.Name)
 		}
@@ -190,7 +191,7 @@ func (m *Memory) Signal(name string, value json.RawMessage) gen.SignalDispositio
 	return gen.SignalDispositionSent
 }
 
-// Advance moves the clock.
+// Advance moves the store's simulated clock forward by d.
 func (m *Memory) Advance(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

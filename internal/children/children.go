@@ -12,7 +12,7 @@ import (
 // maxShown bounds the children that a task's page lists for one step.
 const maxShown = 20
 
-// Step is one spawn_children call of a task. The embedded Group lists the children as its Members.
+// Step holds the children that one step of a task created by calling spawn_children. They are the Members of the embedded Group.
 type Step struct {
 	group.Group
 

@@ -22,9 +22,10 @@ func Available() bool { return os.Getenv(BinEnv) != "" }
 // Programs returns the binaries that clusters run.
 func Programs() devserver.Programs { return devserver.Programs{Dir: os.Getenv(BinEnv)} }
 
-// Cluster is a coordinator and its worker nodes, which listen on loopback. Their default databases form the cluster.
+// Cluster is a Citus coordinator and its worker nodes, which listen on the loopback interface. Citus is set up only in each server's
+// default database.
 type Cluster struct {
-	// Servers starts with the coordinator.
+	// Servers lists the coordinator first, then the worker nodes.
 	Servers  []*devserver.Server
 	settings map[string]string
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// autonomous runs each SELECT in a READ COMMITTED transaction of its own, during which the server never waits for the client while it holds
-// a lock. So a process that freezes or is cut off at any point of a call blocks no other session.
+// autonomous runs each SELECT in its own READ COMMITTED transaction, in such a way that the server never waits for the client while holding
+// a lock. So a client that freezes or loses its network connection during a call blocks no other session.
 //
-// An ordinary statement keeps its locks until the server has sent all rows and received the next message, and no server timeout covers
-// either wait. So the SELECT is declared as a cursor WITH HOLD, which runs its query during COMMIT. The rows are fetched afterwards, when
-// the locks are released. All statements go in one round trip with one Sync message, so a transaction pooler keeps them on one session.
+// An ordinary statement keeps its locks until the server has sent all rows and received the client's next message. No server timeout limits
+// either of these waits. So autonomous declares the SELECT as a cursor WITH HOLD, which makes the server run the query during COMMIT. The
+// rows are fetched afterwards, when the locks have been released. All statements are sent in one round trip with one Sync message, so a
+// transaction pooler runs them in the same session.
 type autonomous struct{ conn *pgx.Conn }
 
 const (
@@ -53,7 +54,7 @@ func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare b
 	if err := params.Build(a.conn.TypeMap(), nil, args); err != nil {
 		return nil, err
 	}
-	label := " -- " + sql // for pg_stat_activity and the server's log
+	label := " -- " + sql // shows the query in pg_stat_activity and the server's log during COMMIT, FETCH and CLOSE
 	batch := &pgconn.Batch{}
 	for _, s := range []struct {
 		sql              string
@@ -79,8 +80,8 @@ func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare b
 	return batch, nil
 }
 
-// readEnumsAsText marks the columns whose type pgx does not know as being in text format, so that pgx can scan them. Those types are enums
-// and void, whose binary form equals their text form.
+// readEnumsAsText sets the format of a column to text if its type is not registered with pgx, so that pgx can scan it. The only such types
+// in these queries are enums and void, whose binary form equals their text form.
 func (a autonomous) readEnumsAsText(fields []pgconn.FieldDescription) {
 	for i, field := range fields {
 		if _, known := a.conn.TypeMap().TypeForOID(field.DataTypeOID); !known {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// broadcast tells any number of goroutines about a recurring event. The zero value is ready to use.
+// broadcast notifies any number of goroutines of a recurring event. The zero value is ready to use.
 type broadcast struct {
 	mu     sync.Mutex
 	ctx    context.Context
@@ -31,7 +31,7 @@ func (b *broadcast) send() {
 	}
 }
 
-// until returns a child of ctx that is also canceled when the context event ends.
+// until returns a child of ctx that is canceled when either ctx or event is done.
 func until(ctx, event context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(event, cancel)

@@ -1,5 +1,6 @@
-// Package conn decides which connection a call uses, and how it runs there. It follows a failover, routes a namespace to its Citus node,
-// and keeps the pools and listeners of workers. Calls of the queue's functions go through [DB.Do].
+// Package conn chooses the connection and the kind of transaction for each database call. It switches to the new primary after a failover,
+// and routes a namespace's calls to the Citus node that stores the namespace. It also manages the workers' connection pools and LISTEN
+// connections. Calls of pgqueue's SQL functions go through [DB.Do].
 package conn
 
 import (
@@ -25,16 +26,16 @@ const (
 	Statement Purpose = iota
 	// Transaction is several statements on the application's pool.
 	Transaction
-	// Handler is a statement for a running task, on the application's pool. It runs through autonomous, so that it holds no lock while the
-	// server waits for this process.
+	// Handler is one statement that is run for a task's handler, on the application's pool. It holds no lock while the server waits for
+	// this process (see the type autonomous).
 	Handler
-	// Worker is like Handler, on the workers' own pool. It needs a DB from ForWorker.
+	// Worker is like Handler, but uses the pool that is reserved for workers. It requires a DB returned by [DB.ForWorker].
 	Worker
-	// Claim is like Worker, on the pool that is reserved for claims.
+	// Claim is like Worker, but uses the pool that is reserved for claims.
 	Claim
 )
 
-// Server describes the sessions of a pool.
+// Server describes the server that a pool connects to, and the settings of the pool's sessions.
 type Server struct {
 	Role    string
 	Standby bool
@@ -42,13 +43,13 @@ type Server struct {
 	readCommitted bool // the sessions default to READ COMMITTED, so a single statement needs no explicit transaction
 }
 
-// DB is an application's pool, as used for one namespace. It is safe for concurrent use.
+// DB runs the database calls of one namespace, using the application's connection pool. It is safe for concurrent use.
 type DB struct {
 	Server
 
 	route   *failoverRoute
-	pools   *workerPools // nil unless the DB comes from ForWorker
-	locator *locator     // nil without a Router
+	pools   *workerPools // nil unless the DB was returned by ForWorker
+	locator *locator     // finds the namespace's Citus node; nil unless Routed was called
 }
 
 // Open returns a DB for pool. It queries the server for the role, the default isolation level and whether it is a standby.
@@ -99,8 +100,8 @@ func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) 
 	return &own, own.pools.disconnect, nil
 }
 
-// Do runs f on the primary: on the namespace's Citus node if there is one, and otherwise on the pool's server. It calls f a second time
-// only if a read-only server rejected the first call, which therefore wrote nothing.
+// Do runs f with a connection to the primary server. It uses the namespace's Citus node if d routes calls to one (see [DB.Routed]), and
+// otherwise the pool's server. Do calls f a second time only if a read-only server rejected the first call, which therefore wrote nothing.
 func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
 	if at := d.locator.current(); at != nil {
 		start, sent := time.Now(), false
@@ -137,8 +138,8 @@ func (d *DB) Transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx)
 	return d.route.use(ctx, d.route.pool, func(conn *pgxpool.Conn) error { return pgx.BeginTxFunc(ctx, conn, options, f) })
 }
 
-// Backoff sleeps for a time that grows with failures, the number of consecutive failures. A failover ends the sleep early. It returns false
-// if ctx has ended.
+// Backoff sleeps for a time that grows with failures, the number of consecutive failures. A failover ends the sleep early. Backoff returns
+// false if ctx is done.
 func (d *DB) Backoff(ctx context.Context, failures int) bool { return d.route.backoff(ctx, failures) }
 
 // NextFailover returns a context that ends when the primary changes or restarts.
@@ -153,7 +154,7 @@ func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// pingTimeout is how long a server may take to answer Ping's trivial query before it counts as unavailable.
+// pingTimeout is how long a server may take to respond to Ping's trivial query before it counts as unavailable.
 const pingTimeout = 3 * time.Second
 
 // Ping returns an error if a worker cannot reach a writable server. It takes no lock, so it succeeds even if the queue is busy or blocked.

@@ -15,8 +15,9 @@ const deliveryTimeout = 2 * time.Second
 
 var errSharedSession = errors.New("the connection shares its server session")
 
-// checkDelivery warns, once per listener, if notifications cannot arrive on conn. It returns errSharedSession behind a transaction pooler,
-// where a LISTEN would stay in a session that other clients use.
+// checkDelivery tests whether notifications arrive on conn, and logs a warning if they do not. Each listener completes this test only once.
+// checkDelivery returns errSharedSession if conn goes through a transaction pooler, because a LISTEN would then remain active in a server
+// session that other clients use.
 func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	if l.checked {
 		return nil
@@ -44,9 +45,9 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkSession returns errSharedSession if conn goes through a transaction pooler rather than a session pooler. It finds that out without
-// LISTEN, by storing a token in the session and reading it from two connections. A pooler that shares sessions either gives that session to
-// a second connection, or gives this connection a different one.
+// checkSession returns errSharedSession if conn goes through a transaction pooler rather than a session pooler. To detect that without
+// running LISTEN, it stores a random token in a session setting on conn. It then reads the setting from conn and from a second connection.
+// If the second connection sees the token, or conn does not, the pooler shares sessions between connections.
 func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
 	limited, cancel := context.WithTimeout(ctx, listenCheckInterval)
@@ -71,14 +72,15 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	if err == nil || errors.Is(err, errSharedSession) {
 		return err
 	}
-	// A session pooler may have no second session available. That is fine as long as this connection has kept its own.
+	// The check with a second connection failed, perhaps because a session pooler had no free session. It is then enough that conn still
+	// sees its token.
 	limited, cancel = context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	return expect(limited, conn, true)
 }
 
-// notifySelf sends a test notification from the workers' pool, and reports whether it reaches conn. If sending fails, it returns true,
-// because that does not show a problem with conn.
+// notifySelf sends a test notification from the workers' pool, and reports whether it reaches conn. If the notification cannot be sent,
+// notifySelf returns true, because that failure is no evidence of a problem with conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
@@ -90,8 +92,8 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if notSent != nil {
 		return true, nil
 	}
-	// The server sends pending notifications before it finishes a statement. After this ping the notification should therefore be here
-	// already, so a busy server or client cannot make the wait below time out.
+	// The server sends pending notifications before it finishes a statement, so the notification should have arrived when Ping returns.
+	// Without the Ping, the wait below could time out merely because the server or this process is busy.
 	if err := conn.Ping(ctx); err != nil {
 		return false, err
 	}

@@ -16,8 +16,8 @@ import (
 // hostTimeout is how long a host may take to accept a connection before the next one is tried. pgxpool's default is two minutes.
 const hostTimeout = 3 * time.Second
 
-// trackTimeout bounds the tracker's query on a new connection, for which the pool sets no deadline. It is long because the query may have
-// to wait for a free session at a pooler.
+// trackTimeout limits the query with which tracker.track identifies the server of a new connection. The pool sets no deadline for that
+// query. The timeout is long because the query may have to wait for a free session at a pooler.
 const trackTimeout = 30 * time.Second
 
 // connectTimeout bounds a connection attempt whose hooks or DNS lookups hang.
@@ -43,7 +43,8 @@ func LimitHosts(config *pgx.ConnConfig) {
 	}
 }
 
-// configure makes a pool skip unresponsive hosts, and tracks all its connections. Existing hooks keep running.
+// configure changes config so that its pool skips unresponsive hosts and registers every new connection with t. The hooks that config
+// already has are still called.
 func (t *tracker) configure(config *pgxpool.Config) {
 	LimitHosts(config.ConnConfig)
 	before, after := config.BeforeConnect, config.AfterConnect
@@ -70,11 +71,12 @@ func (t *tracker) configure(config *pgxpool.Config) {
 	}
 }
 
-// preferLastHost reorders c's hosts so that the most recently reached one is tried first, and adds hooks that record which one c reaches.
-// That way only one connection attempt waits for an unresponsive host.
+// preferLastHost reorders c's hosts so that the host with the most recent successful connection is tried first. It also adds hooks that
+// record which host c connects to. So after one connection attempt has waited for an unresponsive host, later attempts start with the host
+// that worked.
 func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	if c.ValidateConnect == nil {
-		return // without target_session_attrs, the host reached last could be a standby
+		return // Keep the configured order. Without target_session_attrs, pgx accepts any server, so the most recently used host could be a standby.
 	}
 	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 	t.mu.Lock()
@@ -105,9 +107,9 @@ func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	})
 }
 
-// makeDialsAbortable stores a function on each connection made with c, with which the tracker can close all sockets dialed for it. When a
-// connection breaks, pgx dials again to send a cancel request. On an unresponsive host, that would hold the connection's slot in the pool
-// for 15 seconds.
+// makeDialsAbortable lets the tracker close all sockets that were dialed for a connection made with c. It stores a function for that
+// purpose in the connection's CustomData. This is needed because pgx dials again when a connection breaks, to send a cancel request. If the
+// host is unresponsive, that request would occupy the connection's slot in the pool for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
 	stop := bindSockets(c)
 	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
@@ -123,7 +125,7 @@ func bindSockets(c *pgx.ConnConfig) context.CancelFunc {
 		defer context.AfterFunc(alive, cancel)()
 		socket, err := dial(ctx, network, address)
 		if err == nil {
-			context.AfterFunc(alive, func() { _ = socket.Close() }) // it may be closed already
+			context.AfterFunc(alive, func() { _ = socket.Close() }) // the error is ignored because the socket may already be closed
 		}
 		return socket, err
 	}
@@ -141,9 +143,10 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 	}
 }
 
-// withConn opens a tracked connection outside any pool and runs f on it, with the BeforeConnect, AfterConnect and BeforeClose hooks of
-// config. Connecting, hooks included, may take connectTimeout or the sum of the hosts' timeouts, whichever is longer. withConn closes the
-// connection's sockets before it returns, even if the server does not respond: pgx alone would keep them for 15 seconds.
+// withConn opens a connection outside any pool, registers it with t and runs f on it. It calls the BeforeConnect, AfterConnect and
+// BeforeClose hooks of config. The time limit for connecting, including the hooks, is connectTimeout or the sum of the hosts' timeouts,
+// whichever is longer. withConn closes the connection's sockets before it returns, because pgx would keep them open for 15 seconds if the
+// server does not respond.
 func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
 	t.configure(config)
@@ -164,7 +167,7 @@ func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*
 		defer cancel()
 		err = errors.Join(err, conn.Close(closing))
 		select {
-		case <-conn.PgConn().CleanupDone(): // includes the cancel request for an interrupted query
+		case <-conn.PgConn().CleanupDone(): // pgx's cleanup includes sending the cancel request for an interrupted query
 		case <-closing.Done():
 		}
 	}()

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// stalledServer accepts logins and then answers nothing, like a pooler without a free server connection.
+// stalledServer accepts logins but never responds to a query, like a pooler without a free server connection.
 type stalledServer struct{ open, canceled atomic.Int32 }
 
 func (s *stalledServer) serve(socket net.Conn) error {

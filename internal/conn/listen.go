@@ -16,7 +16,7 @@ import (
 // listenCheckInterval is how often an idle listener checks that its connection still leads to a primary.
 const listenCheckInterval = 10 * time.Second
 
-// Subscription is a worker's interest in notifications.
+// Subscription describes which notifications a worker wants to receive, and how to deliver them.
 type Subscription struct {
 	Channel  string
 	Payloads []string
@@ -57,8 +57,9 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 	}
 }
 
-// listen adds s to the listener that is shared by all subscriptions with the same s.Direct, and removes it when ctx ends. The listener
-// starts with its first subscription and ends with its last. It connects with direct, or with the pool's settings if that is nil.
+// listen subscribes s to notifications until ctx ends. All subscriptions with the same s.Direct share one listener, which starts when the
+// first is added and stops when the last is removed. A new listener connects with the settings in direct, or with the pool's settings if
+// direct is nil.
 func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
 	sharedWorkerPools.Lock()
 	shared := l.listeners[s.Direct]
@@ -167,9 +168,9 @@ func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// next runs LISTEN for each subscribed channel that is not yet in channels, adds it there, and waits for a notification. It returns the
-// subscriptions that it waited for, and the notification. The notification is nil if the subscriptions change or listenCheckInterval passes
-// first.
+// next waits for a notification on conn. The map channels holds the channels that conn already listens on. Before waiting, next runs LISTEN
+// for each subscribed channel that is missing from the map, and adds it to the map. It returns the subscriptions that existed when it was
+// called, and the notification. The notification is nil if the subscriptions change or listenCheckInterval passes first.
 func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
 	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
