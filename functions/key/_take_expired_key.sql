@@ -1,13 +1,15 @@
 -- Transfers an active key to p_task_id from a pending holder that is past its expiry, without waiting for maintenance to discard the
--- holder.
--- taken: true if p_task_id got the key. Otherwise the caller must read the key again: it has changed concurrently, or it belongs to an
--- unexpired task, which is either the holder or one of the key's other pending tasks (unique_lock.beside).
--- running: an expired task with this key whose attempt may still be running, or null. The new task follows it, so that the two do not
--- overlap.
+-- holder. The function also examines the other pending tasks with this key, which unique_lock.beside lists. If the holder or one of those
+-- tasks has not expired, the first such task holds the key instead of p_task_id.
 --
--- An expired READY task gives up the key permanently. A concurrent claim that read the clock before the expiry could still start that task,
--- so this function postpones the task's run_after to its expiry, and the claim sees it as not yet due. If another transaction has locked
--- the task's row, the task is treated as running instead, as in _supersede.
+-- taken: true if p_task_id got the key. If it is false, an unexpired task holds the key or the key has changed concurrently, and the caller
+-- must read the key again.
+-- running: an expired task with this key whose attempt may still be running, or null. _enqueue makes the new task wait for that task to
+-- end, so that the two do not overlap.
+--
+-- An expired READY task loses the key permanently, so it must not start. But a concurrent claim that read the clock before the expiry could
+-- still start it. To prevent that, the function postpones the task's run_after to its expiry, so that such a claim sees the task as not yet
+-- due. If another transaction has locked the task's row, the function does not wait, and treats the task as running.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
 returns record
@@ -36,7 +38,8 @@ begin
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_id and t.status in ('READY', 'RUNNING');
 		continue when not found;
-		if not pgqueue._past_expiry(v_task.expires_at, v_now) then -- this includes a holder whose expiry LATEST has just extended
+		-- The caller saw the holder as expired, but a concurrent enqueue may have extended its expiry since (see _supersede).
+		if not pgqueue._past_expiry(v_task.expires_at, v_now) then
 			v_live := v_live || v_id;
 			continue;
 		elsif v_task.status = 'RUNNING' then

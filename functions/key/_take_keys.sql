@@ -1,9 +1,11 @@
--- Acquires active keys for the given task IDs, and returns the IDs that got theirs. An ID gets a key that is new or whose holder is settled
--- or deleted, unless another pending task inherits the key (see _transfer_key). If several IDs have the same key, the lowest gets it.
--- p_wanted: for each ID, whether it needs its key; null for all.
+-- Acquires active keys for the given task IDs, and returns the IDs that acquired their keys, or null if none did. An ID acquires its key if
+-- the key has no row yet. It also acquires a key whose holder is settled or deleted, unless another pending task inherits the key (see
+-- _transfer_key). If several IDs have the same key, only the lowest ID can acquire it.
+-- p_wanted: for each ID, whether to acquire its key. Null means all of them.
 --
--- One statement inserts or locks the row of every wanted key, in byte order. So concurrent calls cannot deadlock, even if rows are being
--- inserted and deleted. The rows stay locked, so the rest of the transaction never has to wait for these keys.
+-- A single statement inserts or locks the rows of all wanted keys, in the keys' byte order. Concurrent calls therefore lock in the same
+-- order and cannot deadlock, even while rows are being inserted and deleted. The rows stay locked, so the rest of the transaction never has
+-- to wait for these keys.
 create or replace function pgqueue._take_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql

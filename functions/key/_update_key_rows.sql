@@ -1,7 +1,10 @@
--- Points a request's rows in unique_lock and unique_window, which this transaction has locked, to p_task_id. It also restarts the window at
--- p_now and stores the request's policy_hash in it. It has two uses. One is to point a new window to an existing task. The other is to
--- renew the rows after a wait for a lock: the task's ID, which contains a time, and the window's start were chosen before the wait, but
--- must be accurate to a millisecond.
+-- Sets task_id to p_task_id in the rows of a request's active key (unique_lock) and window key (unique_window). This transaction must have
+-- locked the rows. The function also restarts the window at p_now, and stores the request's policy_hash in the window's row.
+--
+-- It is called in two situations:
+-- - The request's window key is new, but its active key has a holder. The window must then refer to that existing task.
+-- - An enqueue has waited for a lock since it wrote the rows. The window's start and the timestamp within the task's ID must be accurate to
+--   a millisecond, so the enqueue passes a new time and a new ID.
 create or replace function pgqueue._update_key_rows(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

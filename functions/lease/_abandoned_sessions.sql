@@ -1,10 +1,11 @@
--- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions), or
--- null if there is no lost lease. Such a transaction is recognized by its advisory lock on the last 64 bits of the lease's ID. p_closed:
--- also check the lost leases that were closed in the last hour, which takes a scan of the namespace's closed leases.
+-- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions).
+-- Returns null if there is no lost lease. Such a transaction is recognized by an advisory lock whose key is the last 64 bits of the lease's
+-- ID.
+-- p_closed: also check the lost leases that were closed in the last hour. This requires a scan of the namespace's closed leases.
 --
--- Only transactions that are at least half a lease length old count. Workers send a heartbeat every third of that length, so a frozen
--- worker's transaction began at most a third of a lease length after the last heartbeat. When the lease expires, that transaction is
--- therefore at least two thirds of a lease length old.
+-- Transactions younger than half the lease length are ignored. This does not exclude the transaction of a frozen worker. For example, with
+-- a 30-second lease, heartbeats are 10 seconds apart, so the worker froze at most 10 seconds after its last heartbeat. Its transaction
+-- began before it froze, and is therefore at least 20 seconds old when the lease expires.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -14,9 +15,11 @@ declare
 	v_ids uuid[];
 	v_lengths interval[];
 begin
-	-- _end_lease may have set lease.length to 0, in which case lost_at - renewed_at gives the original length. A lease is left without
-	-- expires_at, lost_at and closed_at if its worker called close_lease while one of its tasks was locked. Such a lease counts as lost a
-	-- minute after its last heartbeat.
+	-- Collect the IDs and lengths of the lost leases. _end_lease may have set lease.length to 0. The original length is then lost_at -
+	-- renewed_at, the time from the last heartbeat to the expiry.
+	--
+	-- If a worker calls close_lease while one of its tasks is locked, the lease's expires_at, lost_at and closed_at are all left null. Such
+	-- a lease counts as lost a minute after its last heartbeat.
 	select array_agg(l.id), array_agg(greatest(l.length, l.lost_at - l.renewed_at)) into v_ids, v_lengths
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.closed_at is null

@@ -1,9 +1,10 @@
--- For close_lease: locks a lease's row, and so waits for the claims in progress under that lease. It then waits until the lease's running
--- tasks, except those in p_keep, are no longer locked by other transactions, such as outcomes in progress. It leaves no task locked. Each
--- wait gives up after 500 ms, without an error.
+-- Waits for the transactions that are using a lease, on behalf of close_lease. First it locks the lease's row, which waits for the claims
+-- in progress under that lease. Then it waits for other transactions, such as those recording outcomes, to unlock the lease's running
+-- tasks, except the tasks in p_keep. It leaves no task locked. Each wait gives up after 500 ms, without an error.
 --
--- If p_keep is not empty, the wait for the lease uses the session's lock_timeout instead, and a timeout is an error. Such a caller wants to
--- release the tasks of a claim whose result it never received, and cannot see them until that claim has committed.
+-- If p_keep is not empty, the wait for the lease's row uses the session's lock_timeout instead, and a timeout is an error. A worker passes
+-- p_keep when it has lost the response to a claim and wants to release that claim's tasks. The wait must then succeed, because those tasks
+-- are not visible as running until the claim has committed.
 create or replace function pgqueue._await_lease(p_namespace text, p_lease_id uuid, p_keep uuid[])
 returns void
 language plpgsql
@@ -33,7 +34,8 @@ begin
 			limit 1
 			for no key update
 		) l;
-		raise lock_not_available; -- rolls back to release the locks, some of which are on tasks that have ended meanwhile
+		-- The locks were taken only in order to wait. Raise an error to roll back this block, which releases them.
+		raise lock_not_available;
 	exception when lock_not_available then
 		return;
 	end;

@@ -1,19 +1,19 @@
 -- Advances a lease through these states, as far as is safe without waiting for a lock:
 --
 --   open     expires_at is set.
---   ended    expires_at is null. It cannot be renewed or start a claim, but a claim in progress may still commit.
---   fenced   lease.length is also 0. The row was locked FOR UPDATE, so every claim under it had finished.
---   closed   closed_at is set. No task runs under it, and reap_lost no longer visits it.
+--   ended    expires_at is null. The lease cannot be renewed or used for a new claim, but a claim in progress may still commit.
+--   fenced   lease.length is also 0. This records that the row was locked FOR UPDATE, which proves that no claim is in progress.
+--   closed   closed_at is set. No task runs under the lease, and reap_lost skips it.
 --
 -- The function also deletes the lease once it is closed, if nothing needs the row any more (see _unused_leases).
 --
--- A claim locks the lease's row but does not update it. So if a claim commits after this transaction's snapshot, locking the row here
--- raises no serialization failure, and the claim's tasks would be overlooked. Above READ COMMITTED, a lease is therefore closed only if it
--- was fenced before the snapshot was taken. The setting pgqueue.fenced_in_snapshot lists the leases that this transaction fenced itself,
--- and so must not close.
+-- At REPEATABLE READ and SERIALIZABLE, this transaction cannot see the tasks of a claim that committed after its snapshot. Locking the
+-- lease's row does not reveal such a claim by a serialization failure, because claims lock the row without updating it. At these levels, a
+-- lease is therefore closed only if it was fenced before the snapshot was taken. The setting pgqueue.fenced_in_snapshot lists the leases
+-- that this transaction fenced itself, and so must not close.
 --
--- p_expired_by: do nothing if the lease expires after this time. p_force: end an open lease even if a task or a claim is still running
--- under it.
+-- p_expired_by: do nothing if the lease expires after this time.
+-- p_force: end an open lease even if a task or a claim is still running under it.
 create or replace function pgqueue._end_lease(
 	p_namespace text, p_lease_id uuid, p_now timestamptz, p_expired_by timestamptz, p_force boolean)
 returns void

@@ -1,5 +1,6 @@
--- Makes running tasks that the caller has locked READY again, without using up an attempt. _end_tasks discards a task instead if it was
--- cancelled, has expired or has a LATEST follower. statuses: the tasks' new statuses. woken: the queues to notify.
+-- Makes running tasks READY again, without using up an attempt. The caller has locked the tasks. _end_tasks discards a task instead if it
+-- was cancelled, has expired or has been superseded by a newer task with the same active key (see _supersede).
+-- statuses: the tasks' new statuses. woken: the queues that the caller should notify.
 create or replace function pgqueue._hand_back(
 	p_namespace text, p_task_ids uuid[], p_now timestamptz, out statuses pgqueue.task_status[], out woken text[])
 returns record

@@ -1,7 +1,10 @@
--- Returns whether an expired or ended lease has tasks that can be reclaimed now. If so, and the lease is not closed, it locks the lease's
--- row, so that a concurrent heartbeat waits until the caller's transaction ends. A heartbeat that has already locked the row gets 100 ms to
--- commit. If that heartbeat renews the lease in time, the result is false. If it takes longer, its session counts as stalled, and the
--- result is true although the row was not locked.
+-- Returns whether a lease has tasks that can be reclaimed now. The lease has expired or has been ended (see _end_lease). If it has such
+-- tasks and is not closed, the function locks the lease's row, so that a concurrent heartbeat waits until the caller's transaction ends.
+--
+-- If a heartbeat has already locked the row, the function waits up to 100 ms. If the heartbeat renews the lease and commits in that time,
+-- the result is false. If the wait times out, the heartbeat's session is assumed to be stalled, and the result is true although this
+-- function has not locked the row.
+--
 -- p_heartbeat_age: see _lock_running.
 create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_heartbeat_age interval)
 returns boolean
@@ -14,7 +17,8 @@ declare
 begin
 	begin
 		v_has_tasks := pgqueue._lock_running(p_lease.namespace, p_lease.id, p_heartbeat_age, 1, null) is not null;
-		-- Roll back to unlock the task, because the lock order forbids waiting for the lease while holding a task.
+		-- Roll back to unlock the task that _lock_running locked. Waiting for the lease's row while holding a task's lock could deadlock
+		-- (see "Lock order" in functions/README.md).
 		raise no_data_found;
 	exception when no_data_found then
 		if not v_has_tasks or p_lease.closed_at is not null then

@@ -1,10 +1,12 @@
--- Returns a lease row for each closed or deleted lease under which tasks are still RUNNING. Schema version 13 and manual changes can leave
--- such tasks. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The table lease is not changed.
+-- Returns a lease row for each closed or deleted lease under which tasks are still RUNNING. Such tasks can result from manual changes, or
+-- remain from schema version 13. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The function does
+-- not change the table pgqueue.lease.
 --
--- The search reads task_lease_idx only in the gaps between the IDs of unclosed leases, and stops after 5000 tasks. Those gaps are empty
--- once the closed leases' tasks are archived. Under an old snapshot, the gaps can still hold many dead index entries. So if a search reads
--- over 2000 entries and finds no running task, the function sets chore.due_at of the job 'orphans' a minute ahead. Until then, calls skip
--- the search and return no rows.
+-- The index task_lease_idx orders tasks by lease ID. The search reads only the ranges between the IDs of unclosed leases, and stops after
+-- 5000 tasks. These ranges are normally empty once the tasks of closed leases are archived. But while an old snapshot prevents vacuuming,
+-- they can hold many dead index entries, which make the search slow. So if a search reads over 2000 entries and finds no running task,
+-- calls in the next minute skip the search and return no rows. The end of that minute is stored in chore.due_at, in the row named
+-- 'orphans'.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

@@ -1,8 +1,8 @@
--- Reclaims up to p_limit running tasks of a lease that has expired or ended, and calls _end_lease if none is left. Returns the tasks' new
--- statuses.
+-- Reclaims up to p_limit running tasks of a lease that has expired or has been ended, and returns the tasks' new statuses. If the lease has
+-- no running task left, the function calls _end_lease.
 --
--- If the lease expired, the tasks' attempts count as lost (_reap_tasks). If its worker called close_lease before the expiry, the remaining
--- tasks are those that close_lease skipped because they were locked, and they are handed back without using up an attempt.
+-- If the lease expired, the tasks' attempts count as lost (see _reap_tasks). Otherwise the worker called close_lease before the expiry, and
+-- close_lease skipped these tasks because they were locked. They then return to the queue without using up an attempt (see _hand_back).
 create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
 returns pgqueue.task_status[]
 language plpgsql
@@ -36,8 +36,8 @@ begin
 		end loop;
 	end if;
 	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
-		-- If tasks were reclaimed, the worker's next heartbeat must fail. So pass p_force, which ends the lease even if the worker is
-		-- stalled in a claim now.
+		-- If tasks were reclaimed, the worker's next heartbeat must fail, so the lease must be ended. In that case the last argument,
+		-- p_force, is true. It ends the lease even if the worker has a claim in progress that has stalled.
 		begin
 			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then

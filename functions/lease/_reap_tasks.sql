@@ -1,14 +1,16 @@
 -- Reclaims running tasks of a lost lease, and returns their new statuses. The caller has locked the tasks. A LOST attempt is recorded for
 -- each. A task becomes READY, or LOST if it has no attempt left, unless _end_tasks discards it.
 --
--- Any of the tasks may have crashed the worker, so all become suspects: each gets a crash_limit, the maximum number of suspects, including
--- itself, that may run together under a lease that runs it. After a task's first crash its limit is 1000000, which restricts nothing. Each
--- further crash sets the limit to a quarter of the number of reclaimed tasks that were already suspects. If the task has only one attempt
--- left, the limit is 1. So the task that causes the crashes eventually runs and fails without other suspects.
+-- Any of the tasks may have crashed the worker, so each becomes a "suspect" and gets a crash_limit. While a suspect runs under a lease, at
+-- most crash_limit suspects, including itself, may run under that lease. Repeated crashes lower the limit, so the task that causes them
+-- eventually runs without other suspects and fails alone. The first rule that applies sets the limit, and quarters are rounded up:
 --
--- The lost attempt of a batch handler's task is refunded (it does not count), unless the task's limit was already 1. Every refund, even
--- after a first crash, sets the limit to a quarter of the smaller of two numbers: the task's previous limit, and the number of reclaimed
--- tasks that get a refund. So the limit falls each time, and refunds cannot repeat forever.
+-- - The task belongs to a batch handler, and its limit is not 1. Its lost attempt is refunded, which means that it does not count toward
+--   max_attempts. The limit becomes a quarter of the number of refunded tasks, or a quarter of the previous limit if that is smaller. The
+--   limit thus falls with every refund, so refunds cannot repeat forever.
+-- - The task has at most one attempt left. The limit becomes 1.
+-- - This is the task's first crash. The limit becomes 1000000, which restricts nothing.
+-- - Otherwise the limit becomes a quarter of the number of reclaimed tasks that were already suspects.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]
 language plpgsql
@@ -58,8 +60,8 @@ begin
 		where t.namespace = p_lease.namespace and t.ctid = r.row_id;
 	end if;
 	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
-	-- lease.suspects lists the suspects that were started under this lease. For _diagnose_crashes, replace it with the reclaimed tasks that
-	-- were already suspects before this crash.
+	-- lease.suspects lists the tasks started under this lease that were suspected of causing an earlier crash. Replace the list with only
+	-- those that were still running at this crash. _diagnose_crashes reports a task if it is the only one in the list.
 	if p_lease.suspects is not null then
 		perform from pgqueue.lease l where l.namespace = p_lease.namespace and l.id = p_lease.id for no key update skip locked;
 		if found then

@@ -33,13 +33,14 @@ begin
 		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
 	end if;
-	-- End the lease unless a task listed in v_keep is still running. Above READ COMMITTED, the snapshot may miss the claim of such a task,
-	-- so there the lease is ended only if v_keep is empty.
+	-- End the lease unless a task listed in v_keep is still running. At REPEATABLE READ and SERIALIZABLE, such a task may not be visible as
+	-- running, because its claim may have committed after the snapshot. At those levels, end the lease only if v_keep is empty.
 	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')
 		and not v_keep && pgqueue._running_tasks(v_namespace, close_lease.lease_id) then
 		perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now, 'infinity', true);
 	end if;
-	-- This worker may have turned notifications off while it was polling. Turn them on again for the workers that are waiting.
+	-- This worker may have turned off the notifications of new tasks while it was polling (see _set_polling). Turn them on again, because
+	-- other, idle workers depend on them.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, false) q;
 	return coalesce(cardinality(v_ids), 0)::bigint;

@@ -37,8 +37,8 @@ begin
 		raise exception using errcode = '22023',
 			message = format('length is %s, it must be from 100 milliseconds to 30 days, in whole milliseconds', v_length);
 	end if;
-	-- A worker that replaces its lease passes the same 'pgqueue_instance' again. The new lease then inherits the earliest opened_at of that
-	-- worker's open leases, so that the worker's reported uptime does not restart.
+	-- details.pgqueue_instance identifies a running worker, and stays the same when that worker replaces its lease. The new lease inherits
+	-- the earliest opened_at of the worker's open leases, so that the worker's reported uptime does not restart.
 	if open_lease.details ? 'pgqueue_instance' then
 		select min(l.opened_at) into v_opened_at
 		from pgqueue.lease l

@@ -1,5 +1,6 @@
--- Updates or deletes the rows p_ctids for _run_operation, and returns the number of changed rows. p_operation selects the table and the
--- change. The caller has locked the rows, unless its lock on the maintenance job already protects them.
+-- Updates or deletes the rows identified by p_ctids, on behalf of _run_operation, and returns the number of changed rows. p_operation
+-- selects the table and the change. The caller must keep other sessions from changing the rows, by locking either the rows themselves or
+-- the maintenance job that writes them (see _lock_job).
 create or replace function pgqueue._apply_by_ctid(p_namespace text, p_operation text, p_ctids tid[])
 returns bigint
 language plpgsql

@@ -1,7 +1,12 @@
--- Moves up to p_max finished tasks to task_history and adds them to the statistics. It also processes count_log and deletes expired
--- statistics. Returns whether more work is ready. It does nothing unless the archive job is due by p_due_by and can be locked (_lock_job).
--- While cleanup is deferred because of an old snapshot (_defer_cleanup), it only postpones the job, unless p_due_by is infinity.
--- p_isolate: see _run_batch. After an error that a row's data may have caused, the function calls itself again with p_isolate => true.
+-- Runs one step of the maintenance job 'archive', and returns whether more work is ready. The step moves up to p_max settled tasks to
+-- task_history and adds them to the statistics. It also adds the counts waiting in count_log (see _count_logged), and deletes expired
+-- statistics.
+--
+-- The function does nothing unless the job is due by p_due_by and can be locked (see _lock_job). While an old snapshot makes archiving
+-- pointless (see _defer_cleanup), it only postpones the job by a second. If p_due_by is infinity, it archives despite such a snapshot.
+--
+-- p_isolate: skip the rows that cause errors, instead of failing (see _run_batch). After an error that a row's data may have caused, the
+-- function calls itself again with p_isolate => true.
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer, p_isolate boolean default false)
 returns boolean
 language plpgsql
@@ -45,8 +50,8 @@ begin
 			+ coalesce(pg_column_size(t.progress), 0) as bytes
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
-			-- Leave a force-cancelled task in task_live for one lease length, so that renew_lease can still report the cancel to its
-			-- worker.
+			-- A task that was cancelled by force (see _force_cancel) is settled, but its handler may still be running. Leave the task in
+			-- task_live for one lease length, so that renew_lease can report the cancellation to the worker.
 			and (t.cancel_requested_at is null or (
 				select true
 				from pgqueue.lease l
@@ -67,14 +72,16 @@ begin
 	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then
-		-- Only the session that has locked the row named 'archive' in chore may write the statistics. A substitute for a stalled session
-		-- (see _lock_job) locks a row with another name, and has appended its counts to count_log instead.
+		-- Only the session that has locked the row 'archive' in the table chore may write the statistics. If that session stalls, another
+		-- session runs the job under a different row, such as 'archive 2' (see _lock_job). That other session skips this block, and
+		-- _run_batch has appended its counts to count_log instead.
 		v_more := true = any (array[v_more,
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	-- If work is left, make the job due no later than p_due_by, so that the same caller's next call runs it. p_due_by can lie in the past:
-	-- wake_step passes a time 10 minutes ago, to archive only when the job is that overdue.
+	-- If work is left, make the job due no later than p_due_by, so that the caller's next call runs the job again. v_now alone could be too
+	-- late, because p_due_by can be in the past. For example, wake_step passes the time 10 minutes ago, so that it archives only when the
+	-- job is 10 minutes overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at
 	where c.namespace = p_namespace and c.name = v_chore.name;

@@ -1,5 +1,6 @@
--- Adds the oldest rows of count_log to the totals and statistics, and deletes them from the log. Each row has an array of tallies (changes
--- to the counts), and one call takes about p_max tallies. Returns whether more may be left. The caller has locked the archive job.
+-- Adds the oldest rows of count_log to the tables task_count and statistic, and deletes those rows from the log. Each row has an array of
+-- tallies, which are changes to the task counts. One call processes about p_max tallies. Returns whether more rows may be left. The caller
+-- has locked the maintenance job 'archive' (see _lock_job).
 create or replace function pgqueue._count_logged(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
