@@ -14,8 +14,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// A handler's transaction can stay open for as long as its worker has a lease, so no timeout can protect other sessions from a frozen
-// worker's locks. Instead the transaction takes an advisory lock that identifies its lease, and is terminated when that lease is lost; see
+// This file releases the locks that a frozen worker holds in its handlers' transactions. A timeout cannot do that, because a healthy
+// handler may keep a transaction open for as long as its worker has a lease. Instead, each such transaction takes an advisory lock that
+// identifies the lease. When the lease is lost, the sessions that hold this advisory lock are terminated. See the SQL function
 // pgqueue.list_abandoned_sessions.
 
 // lockKey returns the advisory lock key that marks the lease's transactions: the last 8 bytes of the lease ID.
@@ -31,18 +32,22 @@ func (l *lease) bind(tx gen.DB) gen.DB {
 	return filtered{tx, "pg_catalog.pg_try_advisory_xact_lock_shared($%d::bigint) is not null", l.lockKey()}
 }
 
-// beforeCommit wraps tx for the last call of a transaction. It sets an idle timeout, so the server ends the session if the COMMIT does not
-// follow within one lease length. That unlocks the task even if only this connection is cut off and the worker keeps its lease.
+// beforeCommit wraps tx for the last statement before COMMIT. The wrapper sets idle_in_transaction_session_timeout, so the server ends the
+// session if the COMMIT does not arrive within one lease length. This releases the lock on the task's row if only this connection is cut
+// off. In that case the worker keeps its lease, so endAbandoned would not terminate the session.
 func (w *Worker) beforeCommit(tx gen.DB) gen.DB {
 	limit := fmt.Sprint(min(w.config.Lease.Milliseconds(), math.MaxInt32))
 	return filtered{tx, "pg_catalog.set_config('idle_in_transaction_session_timeout', $%d::text, true) is not null", limit}
 }
 
-// endAbandoned terminates the sessions whose open transaction belongs to a lost lease, and reports whether there were any. reap_lost tries
-// the same as the schema's owner, which may lack the privilege, so this uses the worker's own role. A failure is logged.
+// endAbandoned terminates the sessions whose open transaction belongs to a lost lease, and reports whether there were any. The SQL function
+// reap_lost also tries to terminate them, but it runs as the schema's owner, which may lack the privilege. endAbandoned uses the worker's
+// own database role instead. It logs errors rather than returning them.
 func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 	const waitMilliseconds = 500
-	for _, server := range []*conn.DB{w.db, w.db.Unrouted()} { // on Citus, handlers' transactions are on the coordinator
+	// On Citus, w.db may be routed to another node, while handlers open their transactions on the coordinator, so check both servers.
+	// Unrouted returns nil if w.db is not routed.
+	for _, server := range []*conn.DB{w.db, w.db.Unrouted()} {
 		if server == nil {
 			continue
 		}
@@ -61,9 +66,11 @@ func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 	return ended
 }
 
-// filtered wraps a DB, and appends a WHERE condition to each statement that package gen sends. The condition is there for its side effect,
-// which would otherwise need a statement and a round trip of its own. In condition, r is the called function's result and %d is the
-// parameter number of arg.
+// filtered wraps a DB, and appends a WHERE condition to each statement that package gen sends. The condition is used for its side effect,
+// such as taking a lock, which would otherwise need a separate statement and round trip.
+//
+// The field condition is a format string, in which %d is replaced by the number of the query parameter that holds arg. The condition can
+// use the alias r to refer to the result of the SQL function that the statement calls.
 type filtered struct {
 	db        gen.DB
 	condition string

@@ -9,12 +9,12 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Worker describes what a worker serves.
+// Worker describes the database, queues and task types that a worker claims tasks from.
 type Worker struct {
 	DB        gen.DB
 	Namespace string
 	Queues    []string
-	TaskNames []string // nil for all
+	TaskNames []string // nil means all task types
 }
 
 // Attempt describes how one attempt of a task ended. It is reported once the database has accepted that outcome.

@@ -28,8 +28,8 @@ var (
 	errTooLong = errors.New("it is longer than 292 years")
 )
 
-// Duration parses a length of time as Go (1h30m), PostgreSQL (90 minutes, 1 day 02:00:00) or ISO 8601 (PT90M) writes it.
-// A day is 24 hours and a week is 7 days. The result may be zero or negative.
+// Duration parses a duration in the format of Go (1h30m), PostgreSQL (90 minutes, 1 day 02:00:00) or ISO 8601 (PT90M). A day is 24 hours
+// and a week is 7 days. The result may be zero or negative.
 func Duration(text string) (time.Duration, error) {
 	d, err := readDuration(squeeze(text))
 	if err != nil {
@@ -38,7 +38,7 @@ func Duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// term is one amount with its unit, as written.
+// term is one component of a duration, such as "-90 minutes", split into its parts but not yet converted to a number.
 type term struct{ sign, amount, unit string }
 
 func readDuration(text string) (time.Duration, error) {
@@ -124,8 +124,8 @@ func splitTerms(text string) (terms []term, negative bool, err error) {
 	return terms, negative, nil
 }
 
-// splitUnitless returns the terms for the last part of a duration, if that part has no unit names. It must be a zero, or [days
-// ]hours:minutes:seconds.
+// splitUnitless returns the terms for the last part of a duration, if that part has no unit names. text must be a zero, or
+// hours:minutes:seconds with an optional number of days in front, as in "02:00:00" or "1 02:00:00".
 func splitUnitless(text string) ([]term, error) {
 	if m := bareTerm.FindStringSubmatch(text); m != nil {
 		if strings.Trim(m[1], "0.") != "" {

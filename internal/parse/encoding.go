@@ -12,13 +12,14 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
-	// invalidByte is never valid UTF-8. It is written in place of invalid UTF-16, so that the text stays invalid. Writing U+FFFD instead
-	// could make two different task keys equal.
+	// invalidByte never occurs in valid UTF-8. The conversion from UTF-16 writes it in place of each invalid character, so that invalid
+	// text stays invalid. Writing U+FFFD instead could turn two different invalid strings, such as two tasks' deduplication keys, into the
+	// same valid one.
 	invalidByte = 0xff
 )
 
-// Text reads all of a file as UTF-8, without its byte order mark. UTF-16 with a byte order mark is converted.
-// Invalid text stays invalid.
+// Text reads all of in and returns it as UTF-8, without a leading byte order mark. Input that starts with a UTF-16 byte order mark is
+// converted to UTF-8. Invalid characters are not repaired, so the result is then invalid UTF-8.
 func Text(in io.Reader) ([]byte, error) {
 	decoded, err := decode(in)
 	if err != nil {
@@ -51,7 +52,8 @@ type utf16Reader struct {
 	out   bytes.Buffer
 }
 
-// Read converts to UTF-8 only the input that has already arrived, so that a line from a pipe does not wait for the next one.
+// Read returns the input converted to UTF-8. Once it has a character to return, it converts only input that is already buffered, so that
+// reading one line from a pipe does not block until the next line arrives. A UTF-16 character takes at most 4 bytes.
 func (r *utf16Reader) Read(p []byte) (int, error) {
 	for r.out.Len() == 0 || r.in.Buffered() >= 4 {
 		if err := r.convert(); err != nil {

@@ -1,9 +1,9 @@
-// Package parse reads the values that people give to flags, files and web forms, with one parser for each kind.
+// Package parse parses the values that users enter in flags, files and web forms, such as durations, times and task IDs.
 //
-// A parser accepts every spelling that has one meaning, ignoring surrounding whitespace. It rejects an ambiguous spelling with an error
+// Each parser accepts any unambiguous way of writing a value, and ignores surrounding whitespace. It rejects ambiguous input with an error
 // that explains the ambiguity. Errors do not name the flag or field; the caller adds that.
 //
-// Cron expressions and the zones of schedules are parsed in SQL, so that all clients share them.
+// Cron expressions and the time zones of schedules are parsed in SQL instead, so that all clients use the same parser.
 package parse
 
 import (
@@ -17,10 +17,11 @@ import (
 	"github.com/google/uuid"
 )
 
-// errSyntax means that a text resembles no known spelling, so there is no more specific cause to report.
+// errSyntax means that the input matches no known format, so there is no more specific cause to report.
 var errSyntax = errors.New("unknown spelling")
 
-// withCause returns an error that says what was expected and, if it is known, why the text does not qualify.
+// withCause returns an error with the message expected, which describes valid input. It appends cause to the message, unless cause is
+// errSyntax.
 func withCause(expected string, cause error) error {
 	if errors.Is(cause, errSyntax) {
 		return errors.New(expected)
@@ -31,7 +32,7 @@ func withCause(expected string, cause error) error {
 // squeeze trims text and replaces each run of whitespace, including no-break spaces, with one space.
 func squeeze(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// ID parses a whole task ID, with or without hyphens or braces.
+// ID parses a complete (not abbreviated) task ID, with or without hyphens or braces.
 func ID(text string) (uuid.UUID, error) {
 	id, err := uuid.Parse(strings.TrimSpace(text))
 	if err != nil {
@@ -56,7 +57,8 @@ func Int(text string) (int, error) {
 	return JSONInt(text)
 }
 
-// JSONInt is [Int] for a JSON number, where a point is always a decimal point.
+// JSONInt is like [Int], but parses a JSON number, in which a point is always a decimal point. For example, JSONInt reads 1.000 as 1,
+// whereas Int rejects it because the point could be a thousands separator.
 func JSONInt(text string) (int, error) {
 	if !decimalNumber.MatchString(text) {
 		return 0, errNotWhole

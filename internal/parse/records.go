@@ -16,15 +16,17 @@ const maxBuffered = 64 << 20
 // ErrFormat is wrapped by the error for a file in the wrong format. Records yields that error before it has yielded any record.
 var ErrFormat = errors.New("the file is neither JSON Lines nor a JSON array")
 
-// Record is one entry of a file. The caller validates it: a line of JSON Lines can be any text.
+// Record is one entry of a file that [Records] reads. The caller must validate the field JSON, because the lines of a JSON Lines file are
+// returned even if they are not valid JSON.
 type Record struct {
 	JSON []byte
 	Line int // the number of the line on which the record starts
 	Item int // the record's position in the file, counted from 1; always 0 in JSON Lines
 }
 
-// Records reads JSON Lines, JSON arrays, or a sequence of indented objects as jq prints them, in the encodings of [Text]. JSON Lines are
-// streamed. For the other formats, the whole file's syntax is checked before the first record is yielded. An error ends the iteration.
+// Records returns an iterator over the records of a file. The file may contain JSON Lines, JSON arrays, or a sequence of indented objects
+// as jq prints them, in any encoding that [Text] accepts. JSON Lines are streamed. For the other formats, the whole file's syntax is
+// checked before the first record is yielded. An error ends the iteration.
 func Records(in io.Reader) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		if err := readRecords(in, func(r Record) bool { return yield(r, nil) }); err != nil {
@@ -57,7 +59,8 @@ func readRecords(in io.Reader, yield func(Record) bool) error {
 	return lines.err()
 }
 
-// readHead determines the format. It returns the first records of JSON Lines, or all records of another format.
+// readHead reads enough of the file to determine its format, and returns the records that it has read. For JSON Lines, these are the first
+// one or two records. For any other format, they are all the records in the file.
 func readHead(lines *lineReader) ([]Record, error) {
 	first, ok := lines.next()
 	if !ok {
@@ -98,7 +101,8 @@ func readHead(lines *lineReader) ([]Record, error) {
 
 func isObject(line []byte) bool { return line[0] == '{' && json.Valid(line) }
 
-// continues reports whether a first line opens a larger structure, so that an object on the next line is only a part of it.
+// continues reports whether line, the first line of a file, appears to begin a JSON value that spans several lines. An object on the second
+// line is then part of that value, and not a JSON Lines record. nextIndented is whether the second line is indented.
 func continues(line []byte, nextIndented bool) bool {
 	return nextIndented || bytes.ContainsAny(line[len(line)-1:], ",[{") || line[0] == '[' && !json.Valid(line)
 }
@@ -139,7 +143,8 @@ func splitDocument(text []byte, line int) ([]Record, error) {
 
 // JSONError returns the offset and cause of the first syntax error in text. The cause is empty for valid JSON.
 func JSONError(text []byte) (offset int, cause string) {
-	// The added NUL distinguishes a text that ends too early from one whose last byte is wrong.
+	// json.Unmarshal reports the same offset for truncated input as for an invalid last byte. Appending a NUL tells them apart: if text is
+	// truncated, the error is at the NUL, beyond the end of text.
 	var syntax *json.SyntaxError
 	if json.Valid(text) || !errors.As(json.Unmarshal(append(bytes.Clone(text), 0), new(json.RawMessage)), &syntax) {
 		return 0, ""

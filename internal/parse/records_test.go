@@ -35,7 +35,8 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(encoded)
 }
 
-// files gives each record as line/item:text.
+// files maps the contents of a file to the records that Records should return for it. The records are separated by spaces, and each is
+// written as Line/Item:JSON.
 var files = map[string]string{
 	"":                                "",
 	" [ ]\n":                          "",

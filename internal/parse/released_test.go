@@ -11,7 +11,8 @@ import (
 
 var durationPart = regexp.MustCompile(`^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(w|d|h|ms|m|s|us|µs|ns)`)
 
-// releasedDuration is the parser of schema 4. Whatever it accepts must keep its meaning.
+// releasedDuration is a copy of the duration parser that was released with schema version 4. Tests use it to check that Duration returns
+// the same value for every input that this parser accepts.
 func releasedDuration(text string) (time.Duration, error) {
 	bad := fmt.Errorf("%q is not a time span such as 500ms, 30s, 10m, 1h30m, 7d or 2w", text)
 	rest, negative := strings.CutPrefix(text, "-")

@@ -16,8 +16,8 @@ var statusAliases = map[string][]string{
 	"SCHEDULED":  {"DELAYED"},
 }
 
-// ambiguousStatuses maps words that could mean several statuses to their possible meanings. They are rejected, because a wrong guess could
-// retry or discard the wrong tasks.
+// ambiguousStatuses maps each word that could mean several statuses to a description of those meanings, for the error message. Status
+// rejects these words, because a wrong guess could make a command retry or discard the wrong tasks.
 var ambiguousStatuses = map[string]string{
 	"PENDING":  "READY or READY,RUNNING",
 	"ACTIVE":   "RUNNING or READY,RUNNING",

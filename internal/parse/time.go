@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	// timeRemark matches what may follow a complete time: pgqueue's "(5m ago)", JavaScript's "(Central European Time)",
-	// Java's "[Europe/Berlin]" and Go's monotonic clock reading.
+	// timeRemark matches a suffix that some programs print after a time: pgqueue's "(5m ago)", JavaScript's "(Central European Time)",
+	// Java's "[Europe/Berlin]" and Go's monotonic clock reading, such as "m=+0.01".
 	timeRemark = regexp.MustCompile(`(?: \([^()]*\)|\[[\w/+-]+\]| M=[+-][\d.]+)$`)
 	basicTime  = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)`)
 	// dateAndClock captures the date, hour, minute, second, fraction, AM or PM, and the rest.
@@ -23,8 +23,8 @@ var (
 	dateLayouts = []string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", "2-Jan-2006", "Jan 2 2006", "2 January 2006", "January 2 2006"}
 )
 
-// Time parses a date and time with a zone: RFC 3339, or as pgqueue, psql, Go or date(1) prints it. See [Zone] for zones.
-// The local zone's own abbreviation is accepted too.
+// Time parses a date and time that includes a time zone. It accepts RFC 3339 and the formats that pgqueue, psql, Go and date(1) print. The
+// zone can be any that [Zone] accepts, or the abbreviation of the local time zone.
 func Time(text string) (time.Time, error) {
 	at, err := readTime(squeeze(text), time.Local, false)
 	if err != nil {
@@ -33,7 +33,8 @@ func Time(text string) (time.Time, error) {
 	return at, nil
 }
 
-// FormatTime formats a time for people, to the millisecond, so that [Time] reads it back on a machine in another zone.
+// FormatTime formats t for display, to the millisecond. It writes the time zone unambiguously, so that [Time] parses the result as the same
+// instant even on a machine in another zone.
 func FormatTime(t time.Time) string {
 	const layout = "2006-01-02 15:04:05.000 "
 	name, offset := t.Zone()
@@ -43,13 +44,14 @@ func FormatTime(t time.Time) string {
 	return strings.TrimSuffix(t.Format(layout+"-07:00:00"), ":00")
 }
 
-// Moment is one end of a filter's time range: a positive age or a fixed time. The zero value means that this end is open.
+// Moment is the start or end of a time range in a search filter. It is either relative to now (a positive Age) or a fixed time (At). The
+// zero value means that the range is unbounded at this end.
 type Moment struct {
 	Age time.Duration
 	At  time.Time
 }
 
-// From returns m as a time: now minus Age if that is set, and otherwise At.
+// From returns m as an absolute time. That is now minus m.Age if m.Age is positive, and otherwise m.At.
 func (m Moment) From(now time.Time) time.Time {
 	if m.Age > 0 {
 		return now.Add(-m.Age)
@@ -107,7 +109,7 @@ func readTime(text string, local *time.Location, zoneOptional bool) (time.Time, 
 		}
 		return startOfDay(day, local), nil
 	}
-	year := lateYear.FindString(m[7]) // as in "Thu Jan 31 09:00:00 UTC 2030"
+	year := lateYear.FindString(m[7]) // the year may follow the time of day, as in "Thu Jan 31 09:00:00 UTC 2030"
 	day, err := readDate(m[1] + year)
 	if err != nil {
 		return time.Time{}, err
@@ -119,7 +121,7 @@ func readTime(text string, local *time.Location, zoneOptional bool) (time.Time, 
 	switch zone := strings.TrimSpace(strings.Replace(m[7], year, "", 1)); {
 	case zone != "":
 		return inNamedZone(day.Add(clock), offsetName.ReplaceAllString(zone, "$1"), local)
-	case remark != "": // as in "09:00 (UTC)"
+	case remark != "": // the zone is given only in parentheses or brackets, as in "09:00 (UTC)"
 		return inNamedZone(day.Add(clock), strings.Trim(remark, " ()[]"), local)
 	case zoneOptional:
 		return inZone(day.Add(clock), local)

@@ -81,8 +81,8 @@ func TestTimeOrAge(t *testing.T) {
 		"31 Jan 2024":          "2024-01-31 05:00:00",
 		"2024-01-31T09:00":     "2024-01-31 14:00:00",
 		"2024-01-31 09:00 CST": "2024-01-31 14:00:00",
-		"2024-03-10":           "2024-03-10 05:00:00", // midnight is skipped
-		"2024-11-03":           "2024-11-03 04:00:00", // midnight repeats
+		"2024-03-10":           "2024-03-10 05:00:00", // daylight saving time starts in Havana, so this day has no midnight
+		"2024-11-03":           "2024-11-03 04:00:00", // daylight saving time ends in Havana, so midnight occurs twice
 	} {
 		if got, err := TimeOrAge(text, havana); err != nil || got.From(now).UTC().Format(time.DateTime) != want {
 			t.Errorf("%q: got %v, %v, want %s", text, got, err, want)

@@ -39,8 +39,8 @@ func Zone(text string) (*time.Location, error) {
 		return time.FixedZone(name, minutes*60), nil
 	}
 	if m := namedOffset.FindStringSubmatch(name); m != nil {
-		// In GMT+1, the sign means east in ISO 8601 but west in POSIX. JavaScript's four-digit form, GMT+0100, is not a POSIX zone, so its
-		// sign is unambiguous.
+		// In GMT+1, the plus means east of Greenwich in ISO 8601 but west in POSIX, so reject that form unless the offset is zero.
+		// JavaScript's four-digit form, GMT+0100, is accepted because it is not a POSIX zone, so its sign is unambiguous.
 		javaScript := len(m[1]) == len("+0100") && !strings.Contains(m[1], ":")
 		if !javaScript && strings.Trim(m[1], "+-0:") != "" {
 			return nil, fmt.Errorf("POSIX and ISO 8601 give the sign in %q opposite meanings; write only the offset, such as +02:00", text)
@@ -71,7 +71,8 @@ func ianaCase(upper string) string {
 	return upper[:1] + strings.ToLower(upper[1:])
 }
 
-// digits returns the value of a few digits that a pattern has matched, or 0 for none.
+// digits returns the value of a short string of decimal digits, or 0 for an empty string. It does not validate text, which must come from a
+// regular expression match.
 func digits(text string) (n int) {
 	for _, c := range text {
 		n = n*10 + int(c-'0')

@@ -7,9 +7,14 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// countLinks looks up the failure task of each task in ids, and counts it in p.Compensated if it has started, or in p.Withdrawn if it is
-// still waiting. It also adds to p.rejected each task that the database will not retry: its failure task is running, or has started and
-// IgnoreFailureTask is not set, or it is itself the failure task of a task that has been retried.
+// countLinks looks up the failure task of each task in ids. A failure task is enqueued when another task fails permanently (see
+// docs/failures.md). countLinks increments p.Compensated for each failure task that has started, and p.Withdrawn for each that is still
+// waiting to start.
+//
+// It also adds a task to p.rejected if the database will reject its retry for one of these reasons:
+//   - Its failure task is running.
+//   - Its failure task has started, and IgnoreFailureTask is not set.
+//   - It is itself a failure task, and the task whose failure it handles has been retried.
 func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
 	links, err := p.client.FailureLinks(ctx, ids)
 	for _, link := range links {
@@ -25,7 +30,8 @@ func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
 	return err
 }
 
-// CountFailureTasks returns how many of the tasks are failure tasks whose failed task has not been retried.
+// CountFailureTasks returns how many of the tasks in ids are failure tasks, which are enqueued to handle the permanent failure of another
+// task (see docs/failures.md). A failure task is not counted if that other task has since been retried.
 func CountFailureTasks(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (n int, err error) {
 	links, err := c.FailureLinks(ctx, ids)
 	for _, link := range links {

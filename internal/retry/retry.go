@@ -1,5 +1,7 @@
-// Package retry plans the retry of a set of tasks for package bulk. Retrying a group member also revives (makes READY again) the tasks that
-// were discarded because it did not succeed, so the order of the retries matters.
+// Package retry plans the retry of a set of tasks for package bulk.
+//
+// The order of the retries matters. A task that waits for a group can be discarded because a member of the group did not succeed. Retrying
+// that member also makes the discarded task READY again.
 package retry
 
 import (
@@ -18,17 +20,21 @@ const (
 	concurrentReads = 4
 )
 
-// Plan is a retry of a set of tasks.
+// Plan describes the order in which to retry a set of tasks, and the expected effects. [Prepare] creates it.
 type Plan struct {
-	// Rounds contain every task. Finish each round before the next; the tasks of one round can be retried concurrently.
+	// Rounds holds all the tasks, divided into consecutive rounds. The caller must finish retrying one round before it starts the next. The
+	// tasks of one round can be retried concurrently.
 	Rounds [][]pgqueue.TaskID
-	// Superseded counts the tasks that were discarded in favor of a newer LATEST task, and whose retry would run the old payload.
+	// Superseded counts the tasks that were discarded because a newer task with the same active key replaced them (see LATEST in
+	// docs/uniqueness.md). Retrying such a task runs its outdated payload.
 	Superseded int
-	// Dependent counts the tasks that would wait for their group.
+	// Dependent counts the DISCARDED tasks that were waiting for a group, and that by default wait for it again after the retry.
 	Dependent int
-	// Compensated counts the tasks whose failure task has started. Retrying them needs RetryOptions.IgnoreFailureTask.
+	// Compensated counts the tasks whose failure task (see docs/failures.md) has started, and so may have undone their work. Retrying them
+	// requires RetryOptions.IgnoreFailureTask.
 	Compensated int
-	// Withdrawn counts the tasks whose failure task has not started yet. The retry would discard that failure task.
+	// Withdrawn counts the tasks whose failure task (see docs/failures.md) has not started yet. Retrying such a task discards its failure
+	// task.
 	Withdrawn int
 	// Expired counts the tasks that are past their expiry. Retrying them needs RetryOptions.IgnoreExpiry.
 	Expired int
@@ -39,8 +45,8 @@ type Plan struct {
 	rejected  map[pgqueue.TaskID]bool
 }
 
-// Rejects reports whether the database is expected to reject the task's retry because of its expiry or a failure task, judging by the state
-// that Prepare read.
+// Rejects reports whether the database is expected to reject the task's retry, based on the state that Prepare read. It considers only two
+// causes: the task's expiry, and a conflict with a failure task (see countLinks).
 func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 
 // task describes what a DISCARDED task was waiting for before the retry. The plan needs no such record for tasks in other states, which
@@ -48,8 +54,8 @@ func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 type task struct {
 	pgqueue.TaskExplanation
 
-	// depth is the number of planned retries that must come first: 0, or 1 + the depth of the planned group member that caused this task to
-	// be discarded. IgnoreMembers reverses that order.
+	// depth determines the task's round (see Plan.order). If the task was discarded because of a group member that is also in the plan,
+	// depth is that member's depth plus 1. Otherwise it is 0. Lower depths are retried first, or last with RetryOptions.IgnoreMembers.
 	depth int
 }
 
@@ -110,9 +116,11 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 	return found, err
 }
 
-// order divides the tasks into p.Rounds. A task that was discarded because of a group member comes after that member, whose retry makes the
-// task READY again. With IgnoreMembers the order is reversed: the task must get its own retry first, because if the member's retry made it
-// READY, it would wait for its members again.
+// order divides the tasks into p.Rounds. If a task was discarded because a member of its group did not succeed, the task is put in a later
+// round than that member. Retrying the member then makes the task READY again.
+//
+// RetryOptions.IgnoreMembers asks that the task run without waiting for the members, and reverses the order. If the member were retried
+// first, the task would become READY without that option, and would wait for the members again.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {
@@ -147,9 +155,9 @@ func (p *Plan) order(ids []pgqueue.TaskID) {
 type Result struct {
 	pgqueue.Retried
 
-	// WaitsFor is the first thing that the task waits for after the retry, or nil.
+	// WaitsFor is the first reason why the task cannot start after the retry, in the format that [waits.Parse] reads, or nil.
 	WaitsFor *string
-	// SupersededBy is the newer task that had superseded this one, or nil.
+	// SupersededBy is the newer task with the same active key that had caused this task to be discarded, or nil.
 	SupersededBy *pgqueue.TaskID
 }
 
@@ -176,16 +184,17 @@ func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) 
 func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgqueue.Retried, error) {
 	revived := pgqueue.Retried{TaskID: id}
 	if before.depth > 0 {
-		// The earlier retry of a group member has probably made this task READY again, so retry it only if it is still DISCARDED. By now it
-		// may have run and failed again, and must not be retried twice. With a retention of 0 it may have been deleted.
+		// The earlier retry of a group member has probably made this task READY again. Since then, the task may even have run and failed,
+		// and retrying it now would be a second retry. So retry it only if it is still DISCARDED. The task may also be missing, because a
+		// retention period of 0 deletes tasks on completion.
 		now, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 		if err != nil || len(now) == 0 || now[0].Status != pgqueue.Discarded {
 			return revived, err
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// Count the task as retried if it is no longer DISCARDED: an earlier retry can also have made it READY indirectly, through a chain of
-	// group members that are not in the plan.
+	// ErrInvalidState can mean that an earlier retry has already made this task READY, through a chain of group members that are not in the
+	// plan. Count the task as retried, unless its expiry or a failure task explains the error.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

@@ -1,7 +1,7 @@
 // Package slow sorts tests into three tiers:
 //
 //	go test -short ./...                           skips the tests that call Test or Long
-//	go test ./...                                  skips those that call Long, and runs generated tests on a sample
+//	go test ./...                                  skips those that call Long, and runs fewer generated cases (see Size)
 //	PGQUEUE_TEST_LONG=1 go test -count=1 ./...     runs everything at full size, as CI does
 package slow
 
@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// LongEnv is the environment variable that selects the long run when it is 1.
+// LongEnv is the name of an environment variable. Setting it to 1 runs all tests at full size, including those that call [Long].
 const LongEnv = "PGQUEUE_TEST_LONG"
 
 // Test skips t under -short. Use it in tests that take more than about half a second.
@@ -21,8 +21,8 @@ func Test(t testing.TB) {
 	}
 }
 
-// Long skips t unless LongEnv is 1. Use it in tests and cases that compute for seconds, provided that other tests check the same
-// guarantees.
+// Long skips t unless the environment variable [LongEnv] is 1. Use it in tests and subtests that need seconds of CPU time. Because they are
+// skipped by default, other tests must also cover the guarantees that they check.
 func Long(t testing.TB) {
 	t.Helper()
 	Test(t)

@@ -1,4 +1,5 @@
-// Package states lets the CLI and the web UI offer task statuses and wait states as one list.
+// Package states combines the task statuses with the states that explain why a READY task has not started, such as RETRYING. The CLI and
+// the web UI offer both kinds in one list.
 package states
 
 import (
@@ -7,20 +8,21 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The wait states, which say why a READY task has not started. They are typed as statuses so that one list can hold both, but no task has a
-// wait state as its status.
+// These wait states describe why a READY task has not started. They have the type TaskStatus only so that one list can hold both statuses
+// and wait states. A task's status is never one of these values.
 const (
 	Retrying  = pgqueue.TaskStatus(pgqueue.Retrying)
 	Scheduled = pgqueue.TaskStatus(pgqueue.Scheduled)
 	Blocked   = pgqueue.TaskStatus(pgqueue.Blocked)
 )
 
-// All are the states that find_tasks accepts.
+// All lists the states that the SQL function find_tasks can filter by.
 var All = []pgqueue.TaskStatus{
 	pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded, Retrying, Scheduled, Blocked,
 }
 
-// Within reports whether state is one of statuses. A wait state counts as READY, which is the status of its tasks.
+// Within reports whether state is one of statuses. Retrying, Scheduled and Blocked count as READY, because tasks in those states have the
+// status READY.
 func Within(state pgqueue.TaskStatus, statuses ...pgqueue.TaskStatus) bool {
 	if state == Retrying || state == Scheduled || state == Blocked {
 		state = pgqueue.Ready

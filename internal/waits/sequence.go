@@ -6,7 +6,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// countLimit is where explain_sequence stops counting.
+// countLimit is the highest count that the SQL function explain_sequence reports for the tasks ahead of or behind a task. The true number
+// may be higher.
 const countLimit = 10_000
 
 // Place describes a task's position in its sequence. ahead is true if other tasks come before it. The text then ends with the word "task",

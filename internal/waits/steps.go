@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// StepError returns the message of a step that has failed.
+// StepError returns the error message of a failed step, and true. It returns "", false if the step has not failed or its stored error
+// cannot be decoded.
 func StepError(s gen.TaskStep) (message string, failed bool) {
 	var stored struct {
 		Message string `json:"message"`
@@ -29,7 +30,7 @@ func StepValue(s gen.TaskStep) json.RawMessage {
 
 var childWaitStates = map[gen.StepState]string{gen.StepStateWaiting: "began", gen.StepStateDone: "ended", gen.StepStateTimedOut: "timed out"}
 
-// DescribeStep returns the text and time of a row of list_steps in a task's timeline.
+// DescribeStep returns the text and the time with which a task's timeline displays s, a row from the SQL function list_steps.
 func DescribeStep(s gen.TaskStep) (text string, at time.Time) {
 	format := "Step %q saved"
 	switch sleep := s.Kind == gen.StepKindSleep; {

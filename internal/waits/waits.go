@@ -1,4 +1,5 @@
-// Package waits parses the values of task_view.waits_for and explain_task, and describes them for the CLI and the web UI.
+// Package waits parses the reasons why a task is waiting, and describes them for the CLI and the web UI. The database reports these reasons
+// as strings such as "member ID", in the column task_view.waits_for and in the result of explain_task.
 package waits
 
 import (
@@ -9,32 +10,32 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Kind says what sort of thing a task waits for.
+// Kind identifies what a task waits for.
 type Kind int
 
-// The kinds, with the text that each is parsed from.
+// These are the values of Kind. Each comment shows the format of the waits_for value, and what the task waits for.
 const (
-	None         Kind = iota // null or empty
-	Unknown                  // a form from a newer schema
-	Key                      // key K
-	Task                     // task ID
-	Member                   // member ID
-	GroupOpen                // group ID open
-	GroupSuccess             // group ID success
-	GroupEnd                 // group ID end
-	Sleep                    // sleep NAME
-	Signal                   // signal NAME
-	Children                 // children NAME
-	Sequence                 // sequence K
-	Pause                    // pause type NAME, pause fairness KEY
+	None         Kind = iota // null or empty: the task waits for nothing
+	Unknown                  // an unrecognized format, such as one added by a newer schema version
+	Key                      // "key K": capacity under the limits of resource key K
+	Task                     // "task ID": the end of an older task with the same active key
+	Member                   // "member ID": a retry of a group member that did not succeed
+	GroupOpen                // "group ID open": the group to be sealed, which closes it to new members
+	GroupSuccess             // "group ID success": all members of the group to succeed
+	GroupEnd                 // "group ID end": all members of the group to end, successfully or not
+	Sleep                    // "sleep NAME": the end of the sleep step NAME
+	Signal                   // "signal NAME": the arrival of the signal NAME
+	Children                 // "children NAME": its child tasks (NAME is the name of a step)
+	Sequence                 // "sequence K": the earlier tasks with sequence key K
+	Pause                    // "pause type NAME" or "pause fairness KEY": the paused task type or fairness key to be resumed
 )
 
 // Reason is one thing that a task waits for.
 type Reason struct {
 	Kind Kind
-	// Key is the resource key or the sequence key, for those kinds.
+	// Key is the resource key if Kind is Key, or the sequence key if Kind is Sequence.
 	Key string
-	// ID is the task, member or group, for the kinds that name one.
+	// ID identifies the task, group member or group that is waited for. It is zero if the waits_for value contains no ID.
 	ID uuid.UUID
 
 	text string
@@ -90,13 +91,13 @@ func ParseAll(waitsFor []string) []Reason {
 	return reasons
 }
 
-// OfGroup reports whether the reason is the task's group or one of its members.
+// OfGroup reports whether the task waits for its group or for one of the group's members.
 func (r Reason) OfGroup() bool {
 	return r.Kind == Member || r.Kind == GroupOpen || r.Kind == GroupSuccess || r.Kind == GroupEnd
 }
 
-// HasTimeout reports whether the task waits for a signal or for children. Its due time is then the deadline of that wait, which run_now
-// does not change.
+// HasTimeout reports whether the task waits for a signal or for child tasks. During such a wait, the task's due time is the time at which
+// the wait times out. The SQL function run_now does not change that time.
 func (r Reason) HasTimeout() bool { return r.Kind == Signal || r.Kind == Children }
 
 // NamesOtherTask reports whether ID is a task other than the waiting one.
@@ -122,8 +123,8 @@ func (r Reason) String() string {
 	}
 }
 
-// Describe says what a READY task waits for, or which group member caused a task to be discarded. In other cases it returns "": a task that
-// has ended waits for nothing, and keeps its waits_for value only in case it is retried.
+// Describe returns a phrase that explains what a READY task waits for, or which group member caused a task to be discarded. In all other
+// cases it returns "". A settled task can still have a waits_for value, but that value applies only if the task is retried.
 func (r Reason) Describe(status gen.TaskStatus) string {
 	switch {
 	case r.Kind == Member && status != gen.TaskStatusReady:
