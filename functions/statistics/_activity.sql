@@ -1,7 +1,8 @@
--- Returns the task counts that queue_activity sums up, by queue, type and time interval of width p_step. They come from the table statistic
--- and, for events that are not in its rows, from count_log and the tasks themselves. The same combination can appear in several rows.
--- measure: created, successful or unsuccessful for a plain count, whose bucket is 0. For waited and ran, the row counts the tasks whose
--- wait or run time falls into that histogram bucket (see _bucket).
+-- Returns the task counts that queue_activity sums up, by queue, type and time interval of width p_step. It reads them from the table
+-- statistic where it can. Events that those rows do not cover are counted from count_log and from the tasks themselves, so the caller must
+-- add up rows that differ only in the column "tasks".
+-- If measure is 'created', 'successful' or 'unsuccessful', the row is a plain count and bucket is 0. If measure is 'waited' or 'ran', the
+-- row counts the tasks whose wait or run time falls into the histogram bucket given by the column "bucket" (see _bucket).
 create or replace function pgqueue._activity(
 	p_namespace text, p_now timestamptz, p_since timestamptz, p_step interval, p_queue text, p_name text)
 returns table (queue text, name text, at timestamptz, measure text, bucket integer, tasks bigint)
@@ -23,7 +24,8 @@ begin
 		order by p.seconds desc
 	loop
 		return query
-		-- Counts are encoded like histogram elements, as 1000 * count + bucket, with bucket 0.
+		-- A histogram element is 1000 * count + bucket (see _bucket). The three plain counts are multiplied by 1000 below, so that they can
+		-- be decoded in the same way, with bucket 0.
 		select s.queue::text, s.name::text, date_bin(p_step, s.at, 'epoch'), m.measure, (m.element % 1000)::integer,
 			sum(m.element / 1000)::bigint
 		from pgqueue.statistic s

@@ -1,4 +1,4 @@
--- Sums the elements of a histogram that have the same bucket. An element is 1000 * count + bucket (see _bucket).
+-- Merges the elements of a histogram that have the same bucket, by adding their counts. An element is 1000 * count + bucket (see _bucket).
 create or replace function pgqueue._merge_buckets(p_elements bigint[])
 returns bigint[]
 language plpgsql

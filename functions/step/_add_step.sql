@@ -49,8 +49,8 @@ begin
 	end loop;
 	perform pgqueue._check_step_limits('steps', v_count, v_total);
 	if v_zero_retention then
-		-- With a retention of 0, completing the task deletes it. If the completing transaction's snapshot does not include this step, the
-		-- step is left behind, so ask maintenance to delete it in that case.
+		-- With a retention of 0, a task is deleted together with its steps when it completes. If the completing transaction's snapshot does
+		-- not include this step, the step outlives its task. Ask maintenance to check for that and delete the step.
 		perform pgqueue._defer_step_check(p_namespace, p_task_id);
 	end if;
 	return true;

@@ -1,11 +1,11 @@
--- Begins or checks a sleep, or a wait for a signal or children, which is stored as the step p_name. If the wait is over, it stores and
--- returns DONE or TIMED_OUT. Otherwise it sets the task's suspended_in, and returns WAITING with the delay for which the worker must snooze
--- the task. The task keeps running until that snooze.
+-- Begins or checks a sleep, a wait for a signal or a wait for child tasks. The wait is stored as the step p_name. If the wait is over, the
+-- function stores and returns DONE or TIMED_OUT. Otherwise it returns WAITING and a delay, and sets task.suspended_in to mark the task as
+-- suspended. The task stays RUNNING until the worker snoozes it for that delay.
 --
--- p_length: the duration of the sleep, or the timeout.
--- p_signals: for await_any_signal, the names of the signals, any of which ends the wait. They can still be sent after it has timed out. If
--- p_signals is null, a SIGNAL wait is for the signal named p_name, which can no longer be sent after a timeout.
--- p_group_id, p_until: for a wait for children, their group and the condition.
+-- p_length: the duration of the sleep, or the timeout of the wait.
+-- p_signals: for await_any_signal, the names of the signals, any of which ends the wait. These signals can still be sent after the wait has
+-- timed out. If p_signals is null, a SIGNAL wait is for the signal named p_name, which cannot be sent after a timeout.
+-- p_group_id, p_until: for a wait for children, the children's group and the condition that ends the wait.
 create or replace function pgqueue._await(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval,
 	p_signals text[] default null, p_group_id uuid default null, p_until pgqueue.child_condition default null)

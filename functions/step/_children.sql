@@ -1,8 +1,9 @@
--- Returns the children in the group of one spawn_children step, with a row for each item that was passed to that call. It reads each
--- child's status from the table pgqueue.task, because group_member.state can lag behind. A superseded child is shown as READY until its
--- follower has replaced it in the group.
--- p_results: whether to include the results. ended_at: null for a pending child.
--- result_lost: the child succeeded, but was deleted without its result being copied to the group.
+-- Returns the child tasks that one spawn_children call added to the group p_group_id, with a row for each item of that call. Each child's
+-- status is read from pgqueue.task, because group_member.state can lag behind. A child that was discarded in favor of a newer task with the
+-- same active key (task.superseded_by) is reported as READY until the newer task has replaced it in the group.
+-- p_results: whether to include the children's results.
+-- ended_at: null for a pending child.
+-- result_lost: true if the child succeeded, but was deleted without its result being copied to the group.
 create or replace function pgqueue._children(p_namespace text, p_group_id uuid, p_results boolean)
 returns table (
 	ordinal integer, task_id uuid, name text, status pgqueue.task_status, ended_at timestamptz,

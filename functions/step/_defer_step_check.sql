@@ -1,5 +1,5 @@
--- Inserts a row in step_check. After the commit, maintenance (_sweep_steps) then resumes the task if its wait is over, or deletes its steps
--- and signals if the task was deleted.
+-- Asks maintenance to check a task after this transaction commits, by inserting a row in step_check. _sweep_steps then resumes the task if
+-- its wait is over, or deletes its steps and signals if the task was deleted.
 create or replace function pgqueue._defer_step_check(p_namespace text, p_task_id uuid)
 returns void
 language plpgsql

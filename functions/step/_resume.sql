@@ -1,5 +1,6 @@
--- Makes a suspended task due now if one of its waits is decided (see _open_waits), and otherwise no later than the earliest deadline of its
--- waits. The caller has locked the task. Returns the queues to notify.
+-- Makes a suspended task due as soon as its handler can continue. That is now if a signal or child outcome has ended one of its waits (see
+-- "decided" in _open_waits), and otherwise the earliest deadline of its waits. The task is never postponed. Returns the queues to notify.
+-- The caller must have locked the task.
 create or replace function pgqueue._resume(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns setof text
 language plpgsql
@@ -9,8 +10,8 @@ declare
 	v_due timestamptz;
 	v_queue text;
 begin
-	-- A wait can be undecided past its deadline, because an uncommitted signal blocks its timeout (see _time_out). The task is then due in
-	-- a second, so that it is not claimed and snoozed in a busy loop.
+	-- A wait can still be open after its deadline, because _time_out cannot record the timeout while a sender's transaction is uncommitted.
+	-- Make the task due in one second in that case, so that it is not claimed and snoozed in a busy loop.
 	select min(case when w.decided then p_now when w.deadline > p_now then w.deadline else p_now + interval '1 second' end) into v_due
 	from pgqueue._open_waits(p_namespace, p_task_id) w;
 	if v_due is null then

@@ -1,6 +1,6 @@
--- Records that the wait for a signal has timed out, by inserting the signal's row with a null value, which keeps it from being sent later.
--- It does nothing if the signal was already sent. If a sender's transaction is still open after 50 ms, it gives up, and the wait stays
--- undecided.
+-- Records that the wait for a signal has timed out, by inserting the signal's row with a null value. That row prevents the signal from
+-- being sent later. The function does nothing if the signal was already sent. If an uncommitted transaction is sending the signal, the
+-- function waits for that transaction to end. After 50 ms it gives up, and returns without recording the timeout.
 create or replace function pgqueue._time_out(p_namespace text, p_task_id uuid, p_generation uuid, p_name text, p_now timestamptz)
 returns void
 language plpgsql

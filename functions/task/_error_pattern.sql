@@ -1,6 +1,6 @@
 -- Normalizes an error text so that errors with the same cause get the same text, by replacing the variable parts with #. Unlike
--- _error_kind, it keeps status codes, and replaces an ID that mixes letters and digits as a whole. _error_kind cannot change, because the
--- error filter of find_tasks in released versions depends on its results.
+-- _error_kind, it keeps status codes, and replaces an entire ID of mixed letters and digits with a single #. The two functions are separate
+-- because the results of _error_kind must not change: callers pass them to find_tasks as its error filter.
 create or replace function pgqueue._error_pattern(p_error text)
 returns text
 language plpgsql
@@ -16,7 +16,7 @@ begin
 	v_text := regexp_replace(v_text,
 		'[\w.+-]+@[\w-]+\.[\w.-]*\w|\?[\w.%-]+=[^ "'']*' -- email addresses and query strings
 		'|[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}'
-		'|\m(?:[a-z]+_)+(?=[A-Za-z0-9]{8})[a-z]*[A-Z0-9]\w*', -- prefixed IDs, which need not contain a digit
+		'|\m(?:[a-z]+_)+(?=[A-Za-z0-9]{8})[a-z]*[A-Z0-9]\w*', -- IDs with a prefix, such as cus_NffrFeUf, even if they contain no digit
 		'#', 'g');
 	-- Enclose status codes, with the words that identify them, in U+0001. The loop below masks only the text outside these markers.
 	v_text := regexp_replace(v_text,

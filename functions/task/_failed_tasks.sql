@@ -1,8 +1,10 @@
--- Returns up to p_limit FAILED and LOST tasks, and up to p_limit superseded or expired tasks whose last attempt failed, preferring recent
--- ones. p_since, p_task_name and p_queue are optional filters. truncated: more tasks match.
+-- Returns up to p_limit FAILED and LOST tasks, preferring recent ones. It also returns up to p_limit tasks that failed an attempt and were
+-- then discarded instead of retried (see _unretried_failure). p_since, p_task_name and p_queue are optional filters. The output "truncated"
+-- is true if more tasks match.
 --
--- In task_history, each combination of queue, type and status gets an equal share of p_limit. The unused part of a share goes to the
--- combinations with more tasks. So many failures of one type do not hide those of other types.
+-- When reading task_history, the function divides what remains of p_limit equally among the combinations of queue, type and status. This
+-- prevents a type with many failures from hiding the other types. If a combination does not use its whole share, the rest is divided among
+-- the combinations with more tasks.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],
 	out truncated boolean)

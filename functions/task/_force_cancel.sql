@@ -1,6 +1,6 @@
--- Locks a task for a forced cancel, and records its attempt as DISCARDED if it is RUNNING. The caller then ends the task. It raises PQ009
--- after waiting 2 seconds for the lock, because a stuck handler may never end a transaction in which it called the function guard, which
--- locks the task.
+-- Locks a task for a forced cancel and, if the task is RUNNING, records its attempt as DISCARDED. The caller then ends the task.
+-- Raises PQ009 if the lock is not available within 2 seconds. The wait is limited because a stuck handler may hold the lock indefinitely,
+-- by calling pgqueue.guard in a transaction that it never ends.
 create or replace function pgqueue._force_cancel(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

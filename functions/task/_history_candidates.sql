@@ -1,7 +1,7 @@
--- Returns the IDs of the archived tasks that find_tasks must check, newest first, if an index narrows them down to a small set: at most
--- v_max_by_key tasks by active key, or at most v_max_by_type tasks by queue, type and status. Otherwise it returns null, and the search
--- scans by ID. Those indexes are not in ID order, so every page of results reads all their matches again, which is too slow for a large
--- set.
+-- Returns the IDs of the archived tasks that find_tasks must check, newest first, if an index narrows them down to a small set. The limit
+-- is v_max_by_key tasks for the index on the active key, and v_max_by_type tasks for the index on queue, type and status.
+-- For a larger set it returns null, and find_tasks scans the history in ID order instead. Neither index is in ID order, so using one means
+-- reading all its matches again for every page of results.
 create or replace function pgqueue._history_candidates(
 	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
 returns uuid[]
@@ -54,7 +54,8 @@ begin
 		order by t.finished_at
 	) h;
 	if cardinality(v_ids) < v_tasks then
-		-- The missing tasks are kept for a pending group (kept_for), which excludes them from the index used above.
+		-- The query above found fewer tasks than _archived counts. Its index omits the tasks that are kept for a pending group (kept_for),
+		-- so read those separately.
 		v_ids := v_ids || array(
 			select t.id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for is not null and t.queue = any (v_queues) and t.name = any (v_names)

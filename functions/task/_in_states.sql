@@ -1,6 +1,7 @@
--- Whether a task is in one of the states p_states. These can be statuses, or RETRYING, SCHEDULED and BLOCKED, which are derived from the
--- other columns of a READY task.
--- p_attempt: task.attempt plus task.earlier_failures, so that a LATEST follower that waits for an inherited backoff is RETRYING.
+-- Returns whether a task is in one of the states p_states. A state is either a task status or one of RETRYING, SCHEDULED and BLOCKED, which
+-- are derived from the other columns of a READY task.
+-- p_attempt: task.attempt plus task.earlier_failures. A task that supersedes a failed one (on_duplicate LATEST) inherits its backoff.
+-- Adding earlier_failures makes such a task RETRYING, although it has had no attempt of its own.
 create or replace function pgqueue._in_states(
 	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_suspended boolean,
 	p_now timestamptz)
