@@ -18,32 +18,33 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A statement is part of a generated handler. It returns a description of the branches that it took and the values that it saw.
+// A statement is part of a randomly generated handler. Its run function returns a description of the branches that it took and the values
+// that it saw.
 type statement struct {
 	text     string
-	duration time.Duration // the longest chain of its waits, if they all take their full time
+	duration time.Duration // how long the statement is suspended in total if world.slow is set; concurrent waits overlap
 	run      func(x *execution, name string) (string, error)
 }
 
 // A fault interrupts a handler once, at a named point.
 type fault struct {
 	point string
-	crash bool // otherwise the handler sleeps there
+	crash bool // if true, the handler crashes at the point; if false, it calls Sleep there
 }
 
-// world is everything outside the queue, which outlives the runs of a task.
+// world holds a generated handler and simulates the external systems that it uses. Its state persists across the runs of the task.
 type world struct {
 	program statement
 	fault   fault
-	slow    bool // waits take time; otherwise they end without a suspension
+	slow    bool // if true, sleeps and waits suspend the task; if false, they end immediately
 	send    func(signal string)
-	finish  func(step string, args []int) // ends children, unless a worker does
+	finish  func(step string, args []int) // ends the child tasks that the step spawned; does nothing if a real worker runs them
 
 	mu      sync.Mutex
 	points  map[string]bool
 	effects map[string]string // step names by idempotency key
-	calls   map[string]int    // successful ones, by step name
-	healed  map[string]bool   // steps whose outage is over
+	calls   map[string]int    // the number of successful calls of each step's function, by step name
+	healed  map[string]bool   // the names of the steps that have recovered from their simulated outage (see call)
 	crashed bool
 }
 
@@ -70,7 +71,8 @@ func (w *world) handle(ctx context.Context, task *pgqueue.Task[int]) error {
 	return task.SetResult(trace)
 }
 
-// survive panics if the process dies at this point, or has died in another goroutine.
+// survive records that the handler has reached point, and simulates a crash by panicking if x.fault specifies a crash there. After that
+// crash, it also panics in every other goroutine of the same run.
 func (x *execution) survive(point string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -83,7 +85,7 @@ func (x *execution) survive(point string) {
 	}
 }
 
-// pass is a point between statements, where the handler can crash or sleep.
+// pass marks a point between statements. If x.fault names that point, pass crashes the handler or calls Sleep.
 func (x *execution) pass(point string) error {
 	x.survive(point)
 	if x.fault == (fault{point, false}) {
@@ -98,7 +100,8 @@ func (x *execution) heal(name string) {
 	x.healed[name] = true
 }
 
-// call runs a step that has an effect, unless it fails with outage. It ends the outage of the step named heals.
+// call runs a step that simulates a call to an external system. If outage is not nil, the step fails with that error until x.healed[name]
+// is set. Otherwise the step records its side effect, sets x.healed[heals] so that the step of that name stops failing, and returns result.
 func call[R any](x *execution, name string, result R, outage error, heals string) (R, error) {
 	return pgqueue.Step(x.ctx, x.task, name, func(_ context.Context, key string) (R, error) {
 		defer x.survive("inside " + name)
@@ -153,7 +156,7 @@ type statusError struct {
 
 func (e statusError) Error() string { return fmt.Sprint("status ", e.code) }
 
-// throttledError is errDeclined only by its Is method.
+// throttledError matches errDeclined through its Is method, without wrapping it.
 type throttledError struct{}
 
 func (throttledError) Error() string        { return "throttled" }
@@ -164,7 +167,7 @@ var outages = []error{
 	&fs.PathError{Op: "open", Path: "f", Err: syscall.ENOENT}, errors.Join(statusError{code: 402}, errDeclined), pgqueue.Discard(errDeclined),
 }
 
-// classify asks what handlers ask about an error.
+// classify inspects err as a handler might, with errors.Is, errors.AsType and StatusAfter, and returns the results as a string.
 func classify(x *execution, err error) string {
 	status, _ := errors.AsType[statusError](err)
 	path := ""
@@ -175,11 +178,15 @@ func classify(x *execution, err error) string {
 		status.code, status.Retry, path, x.task.StatusAfter(err) == pgqueue.Discarded)
 }
 
-// fallback handles a step's error. The step would succeed if it ran again after the handler has acted on the error.
+// fallback returns a statement whose first step fails with outage, after which it runs a fallback step and the statement "then". Once the
+// handler has acted on the error, the first step is made to succeed. So if a later run wrongly repeats that step instead of replaying its
+// stored error, the statement's result changes.
 func fallback(outage error, then statement) statement {
 	return statement{fmt.Sprintf("on %q {%s}", outage, then.text), then.duration, func(x *execution, name string) (string, error) {
 		outage := outage
-		// A documented limit: another goroutine's step can store the error before its Is method has been asked.
+		// Avoid throttledError in the branches of parallel, whose names contain "/". A step in another goroutine can store this error
+		// before classify has called errors.Is on it. The stored copy would then lack the match with errDeclined, which is a documented
+		// limitation.
 		if inGoroutine := strings.Contains(name, "/"); inGoroutine && errors.Is(outage, throttledError{}) {
 			outage = fmt.Errorf("throttled: %w", errDeclined)
 		}
@@ -200,7 +207,8 @@ func fallback(outage error, then statement) statement {
 	}}
 }
 
-// retried reports a step's error in another step and then returns it, so that the next attempt runs the step again.
+// retried returns a statement whose first step fails once. The statement runs a second step that simulates reporting the error, and then
+// returns the error, formatted with verb (such as %w). The next attempt must therefore run the first step again.
 func retried(verb string) statement {
 	return statement{text: "retry with " + verb, run: func(x *execution, name string) (string, error) {
 		_, failure := call(x, name, 0, errDeclined, "")
@@ -244,7 +252,8 @@ var receive = statement{text: "receive", run: func(x *execution, name string) (s
 	return value, err
 }}
 
-// reminders waits in rounds for one of two signals, which is sent after some of them have timed out.
+// reminders returns a statement that waits for a "yes" or "no" signal in a loop, and runs a reminder step after each timeout. Each wait has
+// the timeout d. The "no" signal is sent after the given number of timeouts.
 func reminders(timeouts int, d time.Duration) statement {
 	return statement{fmt.Sprint(timeouts, " reminders ", d), time.Duration(timeouts) * d, func(x *execution, name string) (string, error) {
 		for round := 0; ; round++ {
@@ -337,7 +346,7 @@ func generate(random *rand.Rand, depth int) statement {
 			parts[i] = fallback(outages[random.IntN(len(outages))], generate(random, depth-1))
 		case 10:
 			body := generate(random, depth-1)
-			parts[i] = sequence(body, body) // a loop
+			parts[i] = sequence(body, body) // simulates a loop with two iterations
 		default:
 			parts[i] = parallel(generate(random, depth-1), generate(random, depth-1))
 		}

@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Z1, Z2: a drain keeps a sequence's order through a backoff, and returns when the sequence halts.
+// Z1, Z2: draining a worker runs the tasks of a sequence in order, even if one of them must be retried after a backoff. The drain returns
+// when a failed task halts the sequence.
 func TestDrainWithSequence(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -25,7 +25,7 @@ type Task[T any] struct {
 
 	declared gen.DeclareTaskParams
 	last     Outcome
-	failure  *gen.TaskFailure // set if this is a failure task
+	failure  *gen.TaskFailure // set if the task was enqueued to handle another task's failure (see docs/failures.md)
 	expiry   lifetime
 }
 
@@ -64,10 +64,11 @@ func (k *Task[T]) Run() Outcome {
 	return k.run(k.memory)
 }
 
-// Crash is like [Task.Run], but simulates a worker that dies just before it stores the named step, sleep or wait. A
-// [pgqueue.Step] has had its effect, and its result is lost; a [pgqueue.StepTx] or [pgqueue.SpawnChildren] is rolled back. That
-// call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err. Its Status is READY, or LOST after the
-// last attempt. The test fails if the handler does not try to store anything under that name.
+// Crash is like [Task.Run], but simulates a worker that dies just before it stores the named step, sleep or wait. For a [pgqueue.Step], the
+// step's function has run, but its result is lost. A [pgqueue.StepTx] or [pgqueue.SpawnChildren] is rolled back.
+//
+// The interrupted call and all later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err. The outcome's Status is READY,
+// or LOST after the last attempt. The test fails if the handler does not try to store anything under that name.
 func (k *Task[T]) Crash(name string) Outcome {
 	k.t.Helper()
 	store, before := &crashingStore{Store: k.memory, at: name}, k.next.Attempt
@@ -130,7 +131,7 @@ func (k *Task[T]) SaveStep(name string, result any) {
 	}
 }
 
-// UsePool provides the transactions for pgqueue.StepTx, which fails without one.
+// UsePool sets the pool on which [pgqueue.StepTx] begins its transactions. Without a pool, StepTx fails.
 func (k *Task[T]) UsePool(pool *pgxpool.Pool) { k.memory.Pool = pool }
 
 // Steps returns the names of the saved steps and of the sleeps and waits that have begun, in order.

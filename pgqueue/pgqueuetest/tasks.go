@@ -27,7 +27,7 @@ type Outcome struct {
 	Result, Progress json.RawMessage
 	// Snoozed reports whether the handler returned Snooze, or was suspended by a sleep or wait.
 	Snoozed bool
-	// Delay is the delay that it passed to Snooze or RetryAfter, or the remaining time of its sleep or wait.
+	// Delay is the delay that the handler passed to Snooze or RetryAfter, or the remaining time of its sleep or wait.
 	Delay time.Duration
 	// TaskID and Name identify the task.
 	TaskID pgqueue.TaskID
@@ -55,8 +55,10 @@ func Drain(t testing.TB, worker *pgqueue.Worker) {
 	}
 }
 
-// RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state, with args
-// if given. It returns the newest match. db is a pool or the enqueuing transaction; for another namespace, see [InNamespace].
+// RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state. If args is given, the task's
+// arguments must equal it. RequireEnqueued returns the newest matching task.
+//
+// db is a pool or the transaction that enqueued the task. To check another namespace, use [InNamespace].
 func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) pgqueue.TaskInfo {
 	t.Helper()
 	found, others := find(t, db, taskType, args)
@@ -66,8 +68,10 @@ func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskT
 	return *found
 }
 
-// RequireNotEnqueued fails the test if [RequireEnqueued] would find a task. If the "default" namespace has no tasks at all, the
-// application probably uses another one, so it then checks all other namespaces too, unless db comes from [InNamespace].
+// RequireNotEnqueued fails the test if [RequireEnqueued] would find a task.
+//
+// If the "default" namespace has no tasks at all, the application probably uses another namespace. In that case RequireNotEnqueued also
+// checks all other namespaces, unless db was returned by [InNamespace].
 func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) {
 	t.Helper()
 	if found, _ := find(t, db, taskType, args); found != nil {

@@ -28,8 +28,9 @@ type action struct {
 	// from lists the statuses of the tasks that the action is offered for. defaults lists the statuses that a bulk action selects if its
 	// search has no status filter.
 	from, defaults []pgqueue.TaskStatus
-	// errorsAsResults makes POST /operate show the results page, with status 200, instead of an error page if the action fails before it
-	// has a result for any task. It is set for the actions that behaved this way in earlier releases, for compatibility.
+	// errorsAsResults controls the response to POST /operate if the action fails before it has a result for any task. If it is true, the
+	// response is the results page with status 200, which some actions must return for backward compatibility. Otherwise the response is an
+	// error page.
 	errorsAsResults bool
 	// build creates the action from the arguments in the confirmation form. It must accept missing fields, because it is also called for
 	// the preview, before the user has filled in the form.
@@ -44,7 +45,7 @@ var (
 	repairable   = slices.Concat(ready, unsuccessful)
 )
 
-// actions are in the order of their buttons.
+// actions lists all actions, in the order in which their buttons are shown.
 var actions = []action{
 	{
 		Name: "run", Label: "Run now", phrase: "Run %s now", Done: "The task is due now.",

@@ -53,7 +53,8 @@ func newCache[T any](b *background, count func(context.Context) (*T, error)) *ca
 	return &cache[T]{background: b, count: count}
 }
 
-// freshness says how old a cached value is. Every page that shows a cached value also shows its freshness.
+// freshness describes the age of a cached value, and whether its latest refresh failed. Every page that shows a cached value also shows its
+// freshness.
 type freshness struct {
 	// At is when the latest successful refresh began, or zero if none has succeeded.
 	At time.Time
@@ -61,7 +62,8 @@ type freshness struct {
 	Err error
 }
 
-// and combines the freshness of two cached values that one page shows. The result has the older time, and f's error or else other's.
+// and combines the freshness of two cached values that one page shows. The result has the older of the two times. Its error is f.Err, or
+// other.Err if f.Err is nil.
 func (f freshness) and(other freshness) freshness {
 	if other.At.Before(f.At) {
 		f.At = other.At

@@ -47,8 +47,8 @@ func (s *Handler) fairness(r *http.Request) (view, error) {
 	return view{template: "fairness", title: "Fairness", data: data, counted: counted}, nil
 }
 
-// isClass reports whether a search would read a fairness key as a class, such as tenant:*. Pages do not link such a key,
-// because the search, and a bulk action on it, would include the tasks of other keys.
+// isClass reports whether a search would treat a fairness key as a wildcard, such as "tenant:*", which matches a whole class of keys. Pages
+// do not link such a key to a search, because the search and any bulk action on its results would include the tasks of other keys.
 func isClass(key string) bool {
 	_, rest, _ := strings.Cut(key, ":")
 	return rest == "*"
