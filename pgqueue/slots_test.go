@@ -23,10 +23,10 @@ func TestSlots(t *testing.T) {
 	begun.Add(most)
 	s := newSlots(most, func(*run) {
 		begun.Done()
-		begun.Wait() // until all run concurrently
+		begun.Wait() // block until all handlers are running concurrently
 		runtime.Goexit()
 	})
-	for range 3 { // a handler that ends its goroutine costs no slot
+	for range 3 { // Each handler calls runtime.Goexit. Repeat to check that this does not leak its slot.
 		if n := s.take(0); n != most {
 			t.Fatalf("%d slots are free, want %d", n, most)
 		}
@@ -40,7 +40,8 @@ func TestSlots(t *testing.T) {
 	}
 }
 
-// A prefetched task waits for a slot, or is withdrawn.
+// Tasks that were claimed in advance, while all slots are busy, start only as slots become free. The method withdraw returns those that
+// have not started.
 func TestSlotsAhead(t *testing.T) {
 	t.Parallel()
 	const most, ahead = 3, 20

@@ -27,7 +27,7 @@ type SQLConn interface {
 //
 //	receipt, err := sendInvoice.EnqueueTx(ctx, client, pgqueue.SQLTx(tx), SendInvoice{OrderID: 42})
 //
-// Errors are typed (see Error) with pgx's stdlib driver, lib/pq and Bun's pgdriver.
+// Database errors are converted to this package's typed errors (see [Error]) if the driver is pgx's stdlib, lib/pq or Bun's pgdriver.
 func SQLTx(tx SQLConn) DB { return sqlTx{tx} }
 
 type sqlTx struct{ tx SQLConn }

@@ -20,18 +20,20 @@ import (
 // ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if no signal arrives within the timeout.
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
-// Step returns the stored result of the named step, or runs f and stores its result as JSON. A result that cannot be stored and decoded
-// discards the task.
+// Step returns the stored result of the named step, or runs f and stores its result as JSON. If the result cannot be stored and decoded
+// again, the task is discarded.
 //
 // f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every
 // attempt, to the external system. For writes to the queue's database, use [StepTx].
 //
-// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, for example with
-// a fallback, the error is stored, and later runs get a copy that works with errors.Is and errors.As. If the handler returns an
-// error of its own, which does not wrap that of a step, sleep or wait, all failed steps run again.
+// If f fails, what happens next depends on the handler:
+//   - If the handler returns the error, the next attempt runs f again.
+//   - If the handler continues, for example with a fallback, the error is stored. In later runs, Step returns a copy of it that works with
+//     errors.Is and errors.As.
+//   - If the handler returns an error that does not wrap the error of any step, sleep or wait, all failed steps run again.
 //
-// Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. They may
-// run concurrently; see [Sleep].
+// Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. Steps, sleeps and
+// waits may run concurrently; see [Sleep].
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {

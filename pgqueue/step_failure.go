@@ -13,8 +13,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// stepError is the error of a step's function. If the handler continues after it, the error is stored before the next step, sleep or wait,
-// so that later runs take the same branch. If the handler ends by returning it, the stored error is deleted, so that the step runs again.
+// stepError wraps the error that a step's function returned. If the handler continues despite the error, the error is stored before the
+// next step, sleep or wait begins, so that later runs take the same branch. If the handler returns the error, any stored copy is deleted,
+// so that the step runs again.
 type stepError struct {
 	errcopy.Recorder
 
@@ -29,9 +30,11 @@ func (e *stepError) Unwrap() error { return e.Err }
 // fail returns the stepError for a step whose function has failed with err, and adds it to s.failures to be stored later.
 func (s *runSteps) fail(ctx context.Context, name string, err error) error {
 	failure := &stepError{Recorder: errcopy.Recorder{Err: err}, name: name}
-	// Three kinds of error are not stored. A snooze asks to run the step again. The step must also run again if ctx was canceled because
-	// another goroutine of the handler was suspended, which happens with errgroup.WithContext. An error that wraps itself cannot be
-	// encoded.
+	// Do not store the error in three cases:
+	//   - Its chain of wrapped errors is too deep to encode, for example because it wraps itself.
+	//   - It is a snooze, which asks to run the step again later.
+	//   - ctx was canceled because another goroutine of the handler was suspended, as happens with errgroup.WithContext. The step was only
+	//     interrupted, so it must run again.
 	if wrapsDeeperThan(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
 		return failure
 	}
@@ -54,9 +57,10 @@ func (s *runSteps) replay(name string, text json.RawMessage) error {
 	return failure
 }
 
-// saveFailures stores the errors of the steps that have failed in this run. A stored error includes the targets that errors.Is and
-// errors.As have matched in it. So it is stored again if there are new matches, which happens if another goroutine was still inspecting it.
-// It requires s.mu.
+// saveFailures stores the errors of the steps that have failed in this run. The caller must hold s.mu.
+//
+// A stored error includes the results of the errors.Is and errors.As calls made on it so far (see errcopy.Recorder). Another goroutine may
+// make more such calls after the error was stored. In that case, the next call of saveFailures stores the error again.
 func (s *runSteps) saveFailures(ctx context.Context) error {
 	for _, failure := range s.failures {
 		if failure.replayed {
@@ -117,9 +121,9 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	return s.afterError(ctx, err)
 }
 
-// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. If waits for
-// children made the handler fail, it resets them, so that the next run checks the children again. It returns the error that the run ends
-// with, which is a snooze if onlyReplayed is true. It requires s.mu.
+// afterError prepares the next run after the handler has failed with err. It deletes the stored step errors that caused err, so that the
+// next run repeats those steps. It also resets the waits for children that caused err, so that the next run checks the children again.
+// It returns the error that the run ends with, which is a snooze if s.onlyReplayed(err) is true. The caller must hold s.mu.
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
@@ -154,14 +158,14 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 	return err
 }
 
-// wrapsOrMentions reports whether err wraps cause, or includes its text as after formatting with %v.
+// wrapsOrMentions reports whether err wraps cause or contains its message, as it does if cause was formatted with %v instead of %w.
 func wrapsOrMentions(err, cause error) bool {
 	return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
 }
 
-// onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then
-// repeated without using an attempt. This cannot loop forever, because each such run deletes a stored error and stores no new one. It
-// requires s.mu.
+// onlyReplayed reports whether the handler's error err was caused by a step error that an earlier run stored, and no step has failed in
+// this run. If so, the handler runs again and repeats that step, without using an attempt. This cannot loop forever, because each such run
+// deletes a stored error and stores no new one. The caller must hold s.mu.
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&

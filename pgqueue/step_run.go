@@ -44,9 +44,9 @@ type runSteps struct {
 	stopped     error   // if set, no further step may run, because loading or storing a step has failed
 	progressErr error   // why Progress could not load the stored value
 
-	// failedWaits are the waits for children that have returned an error since the last step began, so no step depends on their results
-	// yet. If the handler fails with the error of such a wait, or with an error that comes from no step or wait, afterError resets the
-	// wait, and the next run checks the children again.
+	// failedWaits lists the waits for children that have returned an error since the last step began. No step depends on their results yet,
+	// so afterError can safely reset them, which makes the next run check the children again. It resets a wait if the handler fails with
+	// that wait's error, or with an error unrelated to any step or wait.
 	failedWaits []failedWait
 }
 
@@ -123,8 +123,8 @@ func (s *runSteps) recordReturned(err error) {
 	}
 }
 
-// stop makes every later step, and the run, end with err. It returns err. Without this, a handler could mistake err for a failure of the
-// step's function, and run a fallback.
+// stop records and returns err, an error in storing or reading the data of a step, sleep or wait. Every later step then fails with err, and
+// the run ends with it. Otherwise a handler could mistake err for a failure of the step's function, and run a fallback.
 func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

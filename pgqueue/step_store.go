@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// maxStepTries limits how often a StepTx is tried when it has serialization failures.
+// maxStepTries is the maximum number of times that StepTx runs its transaction if it keeps getting serialization failures.
 const maxStepTries = 10
 
 var errAlreadySaved = errors.New("the step is already saved")
@@ -67,7 +67,8 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 		}
 		server := serverError(err)
 		if server != nil && server.Code == codeActiveTransaction && options.BeginQuery != "" {
-			// f ran SET TRANSACTION, which PostgreSQL rejects after the query in BeginQuery. Try again with a plain BEGIN.
+			// f ran SET TRANSACTION, which PostgreSQL allows only before a transaction's first query. BeginQuery includes a SELECT, so try
+			// again with a plain BEGIN.
 			options.BeginQuery = ""
 			continue
 		}
@@ -131,8 +132,9 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 	return retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
 }
 
-// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. When ctx ends, it stops
-// retrying but does not cancel a call, so a step that has had its effect is saved even after a timeout or during shutdown.
+// retryWhileUnavailable calls f, which must be idempotent, and retries while the database is unreachable, for up to WorkerConfig.Lease. The
+// end of ctx stops the retries, but does not cancel f. This allows the result of a step that has already run to be saved even after a
+// timeout or during shutdown.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, start := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {
@@ -143,9 +145,9 @@ func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(conte
 	}
 }
 
-// onAnyPool runs f on the client's pool, whose size the application controls. Handlers may hold all of its connections, so if none is
-// available in time, f runs on the worker's own pool, one such call at a time. If s.purpose is not conn.Handler, it uses only the worker's
-// pool.
+// onAnyPool runs f on the client's pool, and falls back to the worker's own pool if it cannot get a connection in time. The fallback is
+// needed because handlers may hold all of the client's connections. If s.purpose is not conn.Handler, it skips the client's pool. Only one
+// such call at a time uses the worker's pool.
 func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, started := s.run.worker, false
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())

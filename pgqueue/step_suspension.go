@@ -24,8 +24,9 @@ var (
 	goroutineParent = regexp.MustCompile(`\ncreated by .* in goroutine (\d+)\n`)
 )
 
-// currentGoroutine returns the IDs of the calling goroutine and of the one that created it, which it parses from a stack trace. If Go
-// changes that format, all goroutines count as one, so their waits would run sequentially.
+// currentGoroutine returns the IDs of the calling goroutine and of the one that created it, which it parses from a stack trace. If a Go
+// release changes the trace's format, both IDs are empty. checkSuspended then treats all goroutines as the same one, so a handler's
+// concurrent waits run one after another.
 func currentGoroutine() (g goroutine) {
 	stack := debug.Stack()
 	if id, parent := goroutineID.FindSubmatch(stack), goroutineParent.FindSubmatch(stack); id != nil && parent != nil {

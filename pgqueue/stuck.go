@@ -24,8 +24,11 @@ type StuckHandler struct {
 	Since time.Time
 }
 
-// StuckHandlers lists the handlers that are still running after their timeout or cancellation, for all workers in the namespace,
-// oldest first. It reads a bounded number of tasks, so it can miss those of non-Go workers that do not call pgqueue.report_stuck.
+// StuckHandlers lists the handlers that are still running after their timeout or cancellation, for all workers in the namespace, oldest
+// first.
+//
+// Go workers report their stuck handlers with the SQL function pgqueue.report_stuck. The stuck handlers of a worker that does not call that
+// function can be missed, because StuckHandlers examines only a limited number of unreported tasks.
 func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.StuckHandler, error) {
 		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Namespace: &c.namespace})
@@ -37,10 +40,11 @@ func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	return stuck, err
 }
 
-// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys
-// are freed although the handler may still be running; it can no longer pass Guard or write an outcome. It returns
-// [ErrUnknownTask], or [ErrInvalidState] if the task has finished or a transaction that called [Task.Guard] stays open for 2 more
-// seconds.
+// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys are freed,
+// although the handler may still be running. That handler cannot record an outcome, and its later calls to [Task.Guard] fail.
+//
+// ForceCancel returns [ErrUnknownTask] if the task does not exist, and [ErrInvalidState] if it has finished. If a transaction that called
+// Guard has locked the task, ForceCancel waits up to 2 seconds for it to end, and returns ErrInvalidState if it does not.
 func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})
@@ -151,16 +155,17 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 	return stuck
 }
 
-// resolve reports a lease's stuck handlers to the database. It detaches a handler, which frees its slot without waiting for it, if an
-// operator has force-canceled its task or if it has been stuck for ForceAfter. In the second case it first fails the attempt, unless the
+// resolve reports a lease's stuck handlers to the database. It then frees a handler's slot (see detach) if an operator has force-canceled
+// its task, or if the handler has been stuck for WorkerConfig.ForceAfter. In the second case, resolve first fails the attempt, unless the
 // handler's context ended because of a shutdown or a lost lease.
 func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error {
 	w := d.w
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
-	// Sort oldest first: if two runs of one task are stuck, its ID in the result refers to the older run, because the newer one was claimed
-	// only after an operator had ended the older one.
+	// report_stuck returns only the task IDs of force-canceled runs, which is ambiguous if two runs of one task are stuck. The ID then
+	// refers to the older run, because the task was claimed again only after an operator had canceled that run. Sort the runs oldest first,
+	// so that the loop below matches the ID to the older run.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	// report_stuck accepts at most maxConcurrency tasks. More can be stuck, because a batch handler runs many tasks in one slot.
 	stuck = stuck[:min(len(stuck), maxConcurrency)]
@@ -220,7 +225,7 @@ func (d *watchdog) force(ctx context.Context, r *run) error {
 	return nil
 }
 
-// detach gives a stuck handler's slot to other tasks. Its goroutine keeps running, and what it returns is ignored.
+// detach frees a stuck handler's slot for other tasks. The handler's goroutine keeps running, and its return value is ignored.
 func (w *Worker) detach(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseDetached) {
 		return

@@ -23,18 +23,19 @@ type Task[T any] struct {
 	Queue    string
 	Payload  json.RawMessage
 	Metadata json.RawMessage
-	// ResourceKeys combine the keys of the request and of the task type.
+	// ResourceKeys holds the resource keys from both the enqueue request and the task type.
 	ResourceKeys []string
 	Priority     int
 	// Attempt counts from 1 to MaxAttempts.
 	Attempt, MaxAttempts int
 	// LeaseNumber increases with every run of this task. It is not comparable across tasks; use Fence for that.
 	LeaseNumber int
-	// Fence is a fencing token, higher than that of every earlier run of any task that shares a resource key, or 0
-	// without resource keys. An external system can reject stale handlers by tracking the highest value it has seen.
+	// Fence is a fencing token. It is higher than the Fence of every earlier run of any task that shares a resource key with this one. An
+	// external system can reject stale handlers by tracking the highest value it has seen. Fence is 0 if the task has no resource keys.
 	Fence     int64
 	CreatedAt time.Time
-	// ScheduledAt is the task's logical time, or nil if it was enqueued to start immediately.
+	// ScheduledAt is the time that the task was scheduled for, such as the tick of the schedule that created it. By default it is the start
+	// time requested at enqueue, or nil if the task was enqueued to start immediately.
 	ScheduledAt *time.Time
 	// Waited is the time from when the task was due to its claim, both by the server's clock.
 	Waited time.Duration
@@ -111,12 +112,13 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	return err
 }
 
-// Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the worker loses its
-// lease. Call it in the writing transaction, and roll back if it returns [ErrLeaseLost].
+// Guard checks that this run still owns the task, and locks the task in tx. Use it to make resource key limits hold for a handler's writes
+// to the queue's database, even if the worker loses its lease. Call it in the transaction that does the writes, and roll back if it returns
+// [ErrLeaseLost].
 //
-// Once it has returned nil, the task cannot be reclaimed until the transaction ends, and [Task.SetProgress], [Sleep],
-// [AwaitSignal] and [Client.Cancel] block until then. So that a stalled worker cannot block the task forever, the transaction is
-// terminated if the worker loses its lease and the transaction has been open for over half of [WorkerConfig.Lease].
+// Once Guard has returned nil, the task cannot be reclaimed until the transaction ends, and [Task.SetProgress], [Sleep], [AwaitSignal] and
+// [Client.Cancel] block until then. The transaction is terminated if the worker loses its lease and the transaction has been open for over
+// half of [WorkerConfig.Lease]. This prevents a stalled worker from blocking the task forever.
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
@@ -177,8 +179,10 @@ type snooze struct {
 
 func (s snooze) Error() string { return fmt.Sprintf("snooze for %s", s.delay) }
 
-// Snooze returns an error that makes the task run again later without using up an attempt. Resource keys listed
-// in closed are blocked for the same time, for example when an upstream service asks clients to back off.
+// Snooze returns an error that makes the task run again after delay, without using up an attempt.
+//
+// The optional closed arguments are resource keys. No task with one of these keys starts during the delay, which is useful when an upstream
+// service asks clients to back off.
 func Snooze(delay time.Duration, closed ...string) error {
 	return withClosedKeys(snooze{delay: max(delay, 0)}, delay, closed)
 }
@@ -244,7 +248,8 @@ func RetryAfter(delay time.Duration, err error, closed ...string) error {
 	return withClosedKeys(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
 
-// closes wraps a handler's error, and asks the worker to close resource keys for a time. Its type name appears in traces as error.type.
+// closes wraps a handler's error, and asks the worker to close the given resource keys, so that no task with one of them starts until delay
+// has passed. The name of this type appears in traces as the attribute error.type.
 type closes struct {
 	error
 
