@@ -1,12 +1,14 @@
--- For count_startable: samples up to 2 * p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired
--- and paused tasks are left out of the results. p_pauses: the result of _current_pauses.
+-- Samples up to 2 * p_limit due, claimable tasks for count_startable. The tasks are read from the unpaused queues among p_queues, in which
+-- * means all queues. p_pauses is the result of _current_pauses.
 --
 -- unlimited: the number of sampled tasks that have no resource key.
--- limited: a JSON array with an element for each sampled task that has resource keys, which is the array of those keys.
+-- limited: a JSON array that holds, for each sampled task with resource keys, the array of those keys.
 -- cut_off: true if there may be more due tasks, because the sample has at least p_limit tasks or _find_ranges stopped at p_limit ranges.
+-- Expired and paused tasks are left out of "unlimited" and "limited".
 --
--- A LIMIT does not bound how many dead index entries a scan reads. So this function loads and saves a position, as a claim for all types on
--- these queues would, and shares that position with such claims. See "Positions" in README.md.
+-- A LIMIT does not bound how many dead index entries a scan reads. To skip those entries, this function uses and updates a saved list of
+-- index ranges, called a position (see "Positions" in README.md). It shares the position with the claims that ask for all task types on the
+-- same queues.
 create or replace function pgqueue._sample_due(
 	p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz,
 	out unlimited bigint, out limited jsonb, out cut_off boolean)
@@ -37,9 +39,10 @@ begin
 		select t.id, r.priority, t.run_after, nullif(t.resource_keys, '{}') as resource_keys,
 			not pgqueue._past_expiry(t.expires_at, p_now) and not pgqueue._is_paused(t.name, t.fairness_key, p_pauses) as startable
 		from (
-			-- Each range is a part of task_claim_idx within one lane, and each fairness key has its own lane. Read the ranges in two
-			-- passes. The first takes up to v_share tasks from each range, so that the sample is not filled by one fairness key whose tasks
-			-- may all be blocked by resource keys. The second pass reads further tasks of each range, skipping its first v_share.
+			-- Each element of v_ranges is a range of task_claim_idx, and the due tasks of each fairness key have their own ranges (see
+			-- _lane). Read the ranges in two passes. The first takes up to v_share tasks from each range, so that the sample is not filled
+			-- by one fairness key whose tasks may all be blocked by resource keys. The second pass reads further tasks of each range,
+			-- skipping its first v_share.
 			select o.*, p.skipped, p.taken
 			from (values (0, v_share), (v_share, p_limit)) p (skipped, taken)
 			cross join unnest(v_ranges) o
@@ -64,8 +67,9 @@ begin
 		) t
 		limit 2 * p_limit
 	) s;
-	-- Compute the wasted index reads: those beyond the expected 2 per counted task and 50 per range. Save a position if the waste is high,
-	-- or if saved ranges already exist (searched_from is set) and may need updating. A read-only transaction cannot save one.
+	-- Estimate how many index entries were read needlessly, allowing 2 for each counted task and 50 for each range. If that number is high,
+	-- save a position (see "Positions" in README.md) so that later scans skip those entries. Also call _save_position if a position already
+	-- exists (searched_from is set), because it may need updating. A read-only transaction cannot save a position.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
 	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null)
 		and not current_setting('transaction_read_only')::boolean then

@@ -1,6 +1,6 @@
--- Finds up to about p_limit tasks of p_queues (null for all) that still wait for a resource key, although the key has free capacity again,
--- because nothing has woken them yet. Expired and paused tasks are left out. Returns a JSON array in claim order, whose elements are the
--- arrays of each task's resource keys. p_pauses: the result of _current_pauses.
+-- Finds tasks whose resource key has free capacity again, but which have not been woken yet. It returns up to about p_limit such tasks from
+-- p_queues (null for all), leaving out expired and paused tasks. The result is a JSON array that holds, for each task in claim order, the
+-- array of its resource keys. p_pauses is the result of _current_pauses.
 create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz)
 returns jsonb
 language plpgsql
@@ -14,9 +14,9 @@ declare
 	v_ids uuid[];
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
-		-- Deferred cleanup indicates an old snapshot, under which a search for keys with waiting tasks would read every dead entry of
-		-- task_wait_idx. Use the keys from _wake_step's latest search, and add the first 1000 keys of resource_key in case that list is out
-		-- of date.
+		-- An old snapshot is preventing the removal of dead index entries (see _cleanup_deferred). A search for keys with waiting tasks
+		-- would read all such entries in task_wait_idx. Instead, use the keys that _wake_step saved after its latest search. Add the first
+		-- 1000 keys of the table resource_key, in case the saved list is out of date.
 		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
 		v_keys := array(
 			select unnest(v_keys) collate "C"

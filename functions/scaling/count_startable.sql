@@ -19,7 +19,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_max integer := coalesce(count_startable.max_tasks, 1000);
 	v_error text := pgqueue._names_error('queues', count_startable.queues);
-	v_queues text[]; -- null for all
+	v_queues text[]; -- null means all queues
 	v_pauses constant text[] := pgqueue._current_pauses(v_namespace);
 	v_due record;
 	v_scheduled text[];

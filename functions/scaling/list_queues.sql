@@ -19,8 +19,8 @@ declare
 	v_known text[] := pgqueue._due_schedule_queues(v_namespace, pgqueue._current_pauses(v_namespace), v_now);
 begin
 	-- The search of task_claim_idx at the end of this function misses a new queue that has only running or blocked tasks. To find such
-	-- queues, sample the newest tasks and the tasks of unclosed leases. Skip this while cleanup is deferred: that indicates an old
-	-- snapshot, under which the samples could read any number of dead index entries.
+	-- queues, sample the newest tasks and the tasks of unclosed leases. Skip the sampling while an old snapshot prevents cleanup (see
+	-- _cleanup_deferred), because it could then read any number of dead index entries.
 	if not pgqueue._cleanup_deferred(v_namespace) then
 		v_known := v_known || array(
 			(select t.queue from pgqueue.task_live t where t.namespace = v_namespace order by t.id desc limit 1000)
@@ -43,9 +43,9 @@ begin
 		union
 		select unnest(array_remove(l.queues, '*')) collate "C" from pgqueue.lease l
 		where l.namespace = v_namespace and l.closed_at is null);
-	-- Find the remaining queues in the claim index, reading only the gaps between the names in v_known. This avoids the dead entries of the
-	-- known queues. Any other queue has no statistics in task_count yet, so it is normally new and has few dead entries. The empty name in
-	-- v_known starts the first gap.
+	-- Find the remaining queues in task_claim_idx, reading only the gaps between the names in v_known. This skips the dead index entries of
+	-- the known queues. A queue that is not in v_known has no statistics in task_count yet, so it is normally new and has few dead entries.
+	-- v_known includes the empty string, so that the gap before the first real name is searched too.
 	return query
 	with recursive gap (queue, next_known) as (
 		select k.queue collate "C", lead(k.queue) over (order by k.queue collate "C") collate "C" from unnest(v_known) k (queue)

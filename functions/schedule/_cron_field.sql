@@ -1,7 +1,8 @@
--- Expands p_field, one field of a cron expression, to its sorted values, or raises an error if it is invalid. p_name: which field it is,
--- such as 'day of week'. p_min, p_max: its range. p_names: names for the values, starting with that of p_min.
--- Cron's L (last) is returned as a negative value: -1 for the last day of the month or, in the day of week, -1 to -7 for the month's last
--- Monday to Sunday.
+-- Expands p_field, one field of a cron expression, to its sorted values, or raises an error if it is invalid. p_name identifies the field,
+-- such as 'day of week'. p_min and p_max are its lowest and highest value. p_names lists the names of its values, such as the months,
+-- starting at p_min.
+-- Cron's L (last) is returned as a negative value. In the day of month, -1 means the month's last day. In the day of week, -1 to -7 mean
+-- the month's last Monday to its last Sunday.
 create or replace function pgqueue._cron_field(p_name text, p_field text, p_min integer, p_max integer, p_names text[] default '{}')
 returns integer[]
 language plpgsql

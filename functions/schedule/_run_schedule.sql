@@ -1,8 +1,11 @@
 -- Enqueues the task for one tick (scheduled time) of a due schedule, and updates the schedule's row with the result and the next due time.
--- Both are written in one transaction, so a tick is neither duplicated nor lost. If several ticks were missed, only the latest is enqueued,
--- unless the schedule has a catch_up interval. In that case, ticks older than catch_up (or than a minute, if catch_up is shorter) are
--- skipped, this call enqueues the oldest remaining tick, and later calls enqueue the rest. If the enqueue fails, the schedule is tried
--- again after a delay that grows to 60 seconds. Returns the new task's queue for the caller to notify, or null if no task was created.
+-- Both are written in one transaction, so a tick is neither duplicated nor lost. Returns the new task's queue for the caller to notify, or
+-- null if no task was created.
+--
+-- If several ticks were missed, only the latest is enqueued by default. If the schedule has a catch_up interval, each call instead enqueues
+-- the oldest missed tick that is no older than catch_up. A catch_up of less than a minute counts as a minute.
+--
+-- If the enqueue fails, the schedule is tried again after a delay that grows to 60 seconds.
 create or replace function pgqueue._run_schedule(p_schedule pgqueue.schedule, p_now timestamptz)
 returns text
 language plpgsql

@@ -31,9 +31,9 @@ begin
 	if v_error is not null then
 		return v_error;
 	end if;
-	-- Validate the task as an enqueue request. Take only two settings from its declared type, both of which can make an otherwise invalid
-	-- request valid: on_duplicate, and a payload limit above the default of 1 MiB. The type's restrictions may change before the first run,
-	-- so they are checked only when each run is enqueued.
+	-- Validate the task as an enqueue request. The declaration of its task type may change before the schedule first runs, so the type's
+	-- restrictions are checked only when each run is enqueued. Two of the type's settings are used here, because they can make an otherwise
+	-- invalid request valid: on_duplicate, and a payload limit above the default of 1 MiB.
 	r := pgqueue._parse_item(s.task, 1);
 	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
 	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);

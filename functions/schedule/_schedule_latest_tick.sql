@@ -1,5 +1,5 @@
--- Returns a schedule's latest tick at or before p_until. p_schedule.next_at must already be due. The function searches backwards from
--- p_until in exponentially growing steps, so that thousands of missed ticks cost little more than a few.
+-- Returns a schedule's latest tick (scheduled time) at or before p_until. p_schedule.next_at must not be after p_until. The function
+-- searches backwards from p_until in exponentially growing steps, so that thousands of missed ticks cost little more than a few.
 create or replace function pgqueue._schedule_latest_tick(p_schedule pgqueue.schedule, p_until timestamptz)
 returns timestamptz
 language plpgsql

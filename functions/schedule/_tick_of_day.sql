@@ -1,9 +1,10 @@
--- Returns the first tick after p_after on the date p_day in the zone p_zone, or null. The day's ticks are all combinations of p_hours,
--- which is sorted, and p_minutes.
+-- Returns a cron schedule's first tick (scheduled time) after p_after on the date p_day in the zone p_zone, or null. The day's ticks are
+-- all combinations of p_hours and p_minutes. p_hours must be sorted.
 --
--- When daylight saving time starts or ends, a tick at a fixed hour still occurs once: a skipped time is shifted forward by the length of
--- the gap, and a repeated time has a tick only at its second occurrence. With p_every_hour (the hour field starts with *, 0/ or 00/), ticks
--- follow the wall clock instead: a skipped time has no tick, and a repeated time has two.
+-- p_every_hour is true if the cron expression's hour field starts with *, 0/ or 00/. It decides what happens when daylight saving time
+-- starts or ends. If it is true, ticks follow the wall clock: a skipped time has no tick, and a repeated time has two. If it is false, each
+-- tick occurs once: a skipped time is shifted forward by the length of the gap, and a repeated time has a tick only at its second
+-- occurrence.
 create or replace function pgqueue._tick_of_day(
 	p_day date, p_hours integer[], p_minutes integer[], p_zone text, p_after timestamptz, p_every_hour boolean)
 returns timestamptz
@@ -30,7 +31,8 @@ begin
 		cross join lateral (
 			select c.local_time at time zone p_zone as tick
 			union all
-			-- When clocks go back, AT TIME ZONE gives the second occurrence of a repeated time. The previous day's offset gives the first.
+			-- When clocks go back, a local time can occur twice, and AT TIME ZONE above returns the second occurrence. Compute the first
+			-- occurrence by using the previous day's UTC offset.
 			select (c.local_time - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour
 		) t
 		where h between v_hour - v_dst_margin and v_next + v_dst_margin and t.tick > p_after

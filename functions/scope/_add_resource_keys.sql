@@ -1,6 +1,8 @@
--- Inserts rows in resource_key for keys that have none, with the fencing token p_fence, and returns the requests whose keys it inserted. A
--- request is a key and the claimed tasks that need it. Those tasks are recorded as the key's holders before _admit has decided which of
--- them start. Most will start, and the others use no slot, because only RUNNING holders count.
+-- Inserts rows in resource_key for keys that have none. Each element of p_requests is a key and the claimed tasks that need it. Returns the
+-- elements whose keys were inserted. The new rows store p_fence as their fencing token (see _take_resource_keys).
+--
+-- The tasks are recorded as the key's holders before _admit has decided which of them may start. This is harmless, because only RUNNING
+-- holders count against the key's limit, and _admit returns the others to READY.
 --
 -- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. After a timeout, the function
 -- calls itself for each half of p_requests, so that in the end only the contended keys are omitted.

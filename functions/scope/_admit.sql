@@ -1,8 +1,8 @@
 -- Applies the limits of resource keys to the tasks that a claim has just marked RUNNING. A task starts if all its keys have a free slot,
 -- and is recorded as their holder. Otherwise it returns to READY, waits for one of its full keys and takes no slot of any key. A key that
 -- another claim has locked counts as full, so that claims do not wait for each other.
--- tasks: the tasks that may start, with their fencing tokens.
--- woken: the queues in which waiting tasks became claimable, because slots were left over.
+-- tasks: the tasks that may start, with their fencing tokens (see _take_resource_keys).
+-- woken: the queues in which this function woke waiting tasks, to use the slots that the claimed tasks left free.
 create or replace function pgqueue._admit(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_now timestamptz, out tasks pgqueue.claimed_task[], out woken text[])
 returns record
@@ -20,7 +20,7 @@ declare
 	-- A copy of v_capacities in which each key's list of requesting tasks (the field "asking") still includes the tasks that must wait.
 	v_before_admission pgqueue._room[];
 	v_blocking text[];
-	v_waiting jsonb; -- the IDs of the tasks that must wait, as object keys
+	v_waiting jsonb; -- a JSON object whose keys are the IDs of the tasks that must wait
 	v_waiting_ids uuid[];
 	v_waiting_keys text[];
 	v_contended boolean;
@@ -32,12 +32,13 @@ declare
 	v_raise_floors boolean;
 	v_check_floors boolean;
 begin
-	-- Read the keys in a later statement than the one that locked them, so that the snapshot includes the commits of the claims that held
-	-- the locks before.
+	-- _take_resource_keys has locked the keys. Read their state in a separate statement, whose new snapshot includes the changes of the
+	-- claims that held the locks before.
 	--
-	-- r.writes counts how often claims have written the key's state, and schedules periodic work. From the 8th write on, the state is kept
-	-- in resource_state instead of resource_key (_save_holders). The key's floors, the due times at which scans for its waiting tasks
-	-- start, are raised on every 4th write (_move_floors), and turned on or off on every 128th (_check_floors).
+	-- r.writes counts how often claims have written a key's state. From the 8th write on, the state is kept in resource_state instead of
+	-- resource_key (see _save_holders). The counter also triggers periodic work on the key's floors, which are the due times at which index
+	-- scans for its waiting tasks start. Every 4th write advances the floors (_move_floors). Every 128th write decides whether the key
+	-- needs floors at all (_check_floors).
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),

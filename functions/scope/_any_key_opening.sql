@@ -1,6 +1,6 @@
--- Returns whether a task of p_queues and p_task_names (null for all) waits for a resource key that has free capacity, or is about to open:
--- its closure by close_scope ends, or its exhausted rate limit allows another start, within a second. Tasks in the paused queues p_paused
--- do not count.
+-- Returns whether any task of p_queues and p_task_names (null for all) waits for a resource key that has free capacity or may have it
+-- within a second. The latter applies if the key was closed by close_scope or has reached its rate limit, and that restriction ends within
+-- a second. Tasks in the paused queues p_paused do not count.
 create or replace function pgqueue._any_key_opening(
 	p_namespace text, p_queues text[], p_paused text[], p_task_names text[], p_now timestamptz)
 returns boolean
@@ -23,7 +23,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(k.key) and t.status = 'READY'
 				and (t.queue = any (p_queues)) is not false and t.queue <> all (p_paused) and (t.name = any (p_task_names)) is not false
-			order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
+			order by t.queue, t.priority desc, t.run_after, t.id -- this order makes the planner use task_wait_idx
 			limit 1
 		) w
 		limit 1;

@@ -43,8 +43,9 @@ begin
 					v_waiters := pgqueue._first_waiters(p_namespace, v_task.queue, p_capacities);
 					v_read := true;
 				end if;
-				-- v_waiters lists the waiting tasks, grouped by key. Find the one that would get this key's last free slot: width_bucket
-				-- counts the entries that belong to earlier keys. If that task precedes v_task in claim order, no slot is left for v_task.
+				-- v_waiters lists the waiting tasks, sorted by key and then in claim order. Find the one that would get this key's last
+				-- free slot, which is entry number v_slots among this key's entries. width_bucket gives the number of entries for earlier
+				-- keys. If that waiting task precedes v_task in claim order, no slot is left for v_task.
 				v_waiter := width_bucket(v_index - 1, v_waiters.key_indexes) + v_slots;
 				if v_waiters.key_indexes[v_waiter] = v_index
 					and (-v_waiters.priorities[v_waiter], v_waiters.dues[v_waiter], v_waiters.ids[v_waiter])
