@@ -12,9 +12,11 @@ import (
 
 func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 
-// checkJSON rejects what PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers out of numeric's
-// range. It also rejects values over maxJSONBytes, counting numbers with all their digits written out: 1e131000 is short as text but huge
-// in the database, where it would delay the other enqueues in the same batch. what names the value in the error.
+// checkJSON rejects JSON that PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers outside the
+// range of the type numeric. The parameter what is the value's name in the error message.
+//
+// It also rejects values larger than maxJSONBytes, counting each number with all its digits written out. For example, 1e131000 is short as
+// text, but expands to 131,001 digits. Sending such a value to the database would delay the other enqueues in the same batch.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }

@@ -46,7 +46,8 @@ func TestP1_Case60_CheckJSON(t *testing.T) {
 
 var replacement = regexp.MustCompile(`(?i)\x{fffd}|\\ufffd`)
 
-// P1: for any input, checkJSON agrees with what Go's decoder finds in the strings.
+// P1: checkJSON rejects a JSON string exactly if decoding it with encoding/json reveals a NUL or a lone surrogate. It also rejects all
+// invalid JSON.
 func FuzzCheckJSON(f *testing.F) {
 	for _, seed := range []string{`{"a": "\ud83d\ude00"}`, `"\ud83d"`, `"\\ud83d"`, `"\u0000"`, `[1e5, -0.1]`, `"\\\u0000"`, "\xff", `"\"`, `"\ud83d\u`} {
 		f.Add([]byte(seed))
@@ -79,7 +80,7 @@ func FuzzCheckJSON(f *testing.F) {
 			}
 		}
 		if replacement.Match(text) || large {
-			return // the decoder cannot decide these
+			return // a U+FFFD in the input looks like a lone surrogate, and the decoder does not check the range of numbers
 		}
 		if bad != (err != nil) {
 			t.Fatalf("%q: %v, the decoder finds bad strings: %v", text, err, bad)

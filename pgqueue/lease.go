@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	// maxHeartbeats is how many heartbeats of a lease can be in flight: another is sent after each callTimeout, and each is cancelled after
-	// maxHeartbeats times that long.
+	// maxHeartbeats is how many heartbeats of a lease can be in flight. If a heartbeat gets no reply within callTimeout, the worker sends
+	// another. Each heartbeat is cancelled after maxHeartbeats * callTimeout.
 	maxHeartbeats = 3
 	// tasksPerLease is how many tasks a worker claims before it replaces its lease. This bounds the cost of closing or reclaiming a lease,
 	// which reads every task that was claimed under it and is not archived yet. Those tasks can be many, because archiving stops while
 	// another transaction holds an old snapshot.
 	tasksPerLease = 200_000
-	// A worker that already has maxLeases open leases does not replace its lease after tasksPerLease tasks. A replaced lease stays open
-	// until its last task ends, and needs its own heartbeats.
+	// maxLeases limits how many open leases a worker accumulates by replacing its lease after tasksPerLease tasks. At the limit, the worker
+	// keeps using its current lease. The limit exists because a replaced lease stays open until its last task ends, and needs its own
+	// heartbeats.
 	maxLeases = 4
 )
 
@@ -33,26 +34,29 @@ type lease struct {
 	// expiry fires if heartbeats stop succeeding. It cancels the handlers under the lease before the database can give their tasks to other
 	// workers, even if the database is unreachable.
 	expiry *time.Timer
-	// renewed is when the newest successful heartbeat was sent. Replies can arrive out of order, so extend ignores those to older
-	// heartbeats.
+	// renewed is when the newest successful heartbeat was sent. Replies can arrive out of order, so the extend method uses this time to
+	// ignore replies to older heartbeats.
 	renewed time.Time
 	lost    bool
-	claimed int // tasks claimed under it
-	// inSync is set if the lease was retired (gets no more claims) only because it reached tasksPerLease. No reply was lost, so the worker
-	// knows every task that the database has under this lease, and none needs to be returned to the queue.
+	claimed int // number of tasks claimed under this lease
+	// inSync is set if the worker stopped claiming under this lease only because it reached tasksPerLease. In that case no reply from the
+	// database was lost, so the worker knows of every task under the lease. None of them needs to be returned to the queue.
 	inSync bool
 }
 
-// leases tracks a worker's leases and the runs under them. Usually there is one lease. If the reply to a claim or an outcome is lost, the
-// database may show tasks as running under the lease although the worker is not running them. The lease is then retired: it gets no more
-// claims, its known runs continue, and its other tasks return to the queue. A lease is also retired after tasksPerLease tasks.
+// leases tracks a worker's leases and the runs (task executions) under them. Usually there is one lease.
+//
+// If the reply to a claim or an outcome is lost, the database may show tasks as running under the lease although the worker is not running
+// them. The worker then retires the lease, which means that it claims no more tasks under it. Handlers that are already running continue,
+// and the lease's other tasks are returned to the queue. A lease is also retired after tasksPerLease tasks.
 type leases struct {
 	w              *Worker
-	instance       string          // stored in each lease's details, so that all these leases are listed as one worker
-	needsAttention signal          // wakes maintain to close a retired lease or open a new one
-	failover       context.Context // ends at the next failover
+	instance       string          // a random ID stored with each lease, so that list_workers shows them as one worker
+	needsAttention signal          // wakes the maintain method to close an old lease or open a new one
+	failover       context.Context // cancelled at the next database failover
 
-	// claiming is locked during a claim. After a failover, reconcile locks it to wait until that claim's runs have been added to l.runs.
+	// claiming is held for the duration of a claim. After a failover, reconcile locks it to wait until the tasks of any claim in flight
+	// have been added to the runs map.
 	claiming sync.Mutex
 	// heartbeats tracks the heartbeats in flight, including those that renew has stopped waiting for.
 	heartbeats sync.WaitGroup
@@ -91,9 +95,9 @@ func (l *leases) open(ctx context.Context) error {
 
 var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
-// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at sentAt. Counting from
-// sentAt is safe, because the server starts the lease's term later, when it gets the call. The last 10% of the term is reserved for
-// handlers to stop.
+// remaining returns how much longer tasks may run under a lease. sentAt is when the worker sent the last successful request to open or
+// renew the lease. Counting from sentAt is safe, because the server starts counting later, when it receives the request. The last 10% of
+// the lease's duration is reserved for handlers to stop.
 func (l *leases) remaining(sentAt time.Time) time.Duration {
 	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(sentAt)
 }
@@ -121,9 +125,11 @@ func (l *leases) close(ctx context.Context, held *lease, keep []uuid.UUID) (hand
 	return handedBack, err
 }
 
-// maintain renews the leases until ctx ends, with one statement per lease regardless of its tasks. It also opens a new lease as soon as the
-// current one is retired, cleans up retired leases, and runs reconcile in a goroutine. The time until the next round of renewals counts
-// from the start of the current round, so a round that timed out is repeated without further delay.
+// maintain renews the leases until ctx ends. Each round of renewals sends one statement per lease, however many tasks the lease has. The
+// delay until the next round counts from the start of the current one, so a round that timed out is repeated immediately.
+//
+// maintain also cleans up retired leases (see the leases type), opens a new lease as soon as the current one is retired, and runs reconcile
+// in a goroutine.
 func (l *leases) maintain(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
@@ -147,8 +153,8 @@ func (l *leases) maintain(ctx context.Context) {
 	}
 }
 
-// firstRenewal returns when the first heartbeat is due. The interval counts from when the lease was requested, as its expiry does, so that
-// a slow start does not let the lease expire.
+// firstRenewal returns when the first heartbeat is due. Like the lease's expiry timer, the interval counts from when the lease was
+// requested. Otherwise a slow worker startup could delay the heartbeat until after the lease has expired.
 func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	if held := l.forClaims(); held != nil {
 		return held.requestedAt.Add(interval)
@@ -156,8 +162,8 @@ func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	return time.Now()
 }
 
-// reopen opens a new lease and reports whether that succeeded. It gives up after callTimeout, as renew does, because maintain cannot renew
-// the older leases, which may still have running tasks, until it returns.
+// reopen opens a new lease and reports whether that succeeded. It gives up after callTimeout, because it blocks maintain, which must keep
+// renewing any older leases that still have running tasks.
 func (l *leases) reopen(ctx context.Context) bool {
 	opening, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -186,8 +192,8 @@ func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 }
 
 // heartbeat renews one lease in the database. On success, it resets the lease's expiry timer and cancels the handlers of tasks that have
-// been cancelled. If the lease has ended, it removes it, which cancels all handlers under it. It returns false if the call failed or the
-// lease had expired.
+// been cancelled. If the lease has expired or been closed, heartbeat stops tracking the lease and cancels all handlers under it. It returns
+// false if the call failed or the lease had expired.
 func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callTimeout())
 	defer cancel()
@@ -204,8 +210,9 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// The lease was closed by this worker, and did not expire. releaseRetired asked close_lease to keep it open for the tasks that the
-		// worker was running, but their outcomes had just been committed, so close_lease closed it. No task is affected.
+		// The lease did not expire: this worker closed it. That happens when releaseRetired asks close_lease to keep the lease open for
+		// some tasks whose outcomes have just been committed. close_lease then finds no task to keep and closes the lease. No task is
+		// affected.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
@@ -231,9 +238,11 @@ func (l *leases) extend(held *lease, sentAt time.Time) {
 	}
 }
 
-// releaseRetired cleans up the retired leases: it returns to the queue their tasks that this worker is not running, and closes each lease
-// under which nothing runs. It reports whether that succeeded. It can wait for a lock, so it is called after the heartbeats and has one
-// timeout for all leases.
+// releaseRetired cleans up the retired leases, which are those that the worker no longer claims under, and reports whether that succeeded.
+// For each lease, it returns to the queue the tasks that this worker is not running, and closes the lease if no tasks remain.
+//
+// The database call may wait for a lock. So that this does not delay renewals for long, maintain sends the heartbeats first, and all leases
+// share one timeout here.
 func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -242,8 +251,9 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 			continue
 		}
 		keep, inSync := l.tasks(held)
-		// An inSync lease has no unknown tasks to return to the queue. Keep it open while it has runs, and until the next lease has been
-		// opened, because open_lease copies the worker's start time from this lease.
+		// If inSync is set, the worker knows of all the lease's tasks, so none needs to be returned to the queue. Keep the lease open while
+		// it has running tasks. Also keep it open until its replacement exists, because open_lease copies the worker's start time from the
+		// old lease.
 		if inSync && (len(keep) > 0 || l.forClaims() == nil) {
 			continue
 		}
@@ -272,8 +282,8 @@ func (l *leases) retire(held *lease) {
 	l.needsAttention.notify()
 }
 
-// lose retires a lease that has expired or is about to, logs the reason once, and cancels the handlers under it, because other workers may
-// soon claim their tasks, or already have.
+// lose handles a lease that has expired or is about to. It stops claims under the lease and logs the reason once. It also cancels the
+// lease's handlers, because other workers may soon claim their tasks, or may already have.
 func (l *leases) lose(held *lease, reason error) {
 	l.retire(held)
 	l.mu.Lock()
@@ -316,20 +326,23 @@ func (l *leases) beginClaim() *lease {
 	return l.inUse
 }
 
-// endClaim ends the claim that beginClaim began, so that its lease may be closed again. The claim's runs must have been added first.
+// endClaim ends the claim that beginClaim began, and allows its lease to be closed. The caller must first register the claimed tasks by
+// calling add.
 func (l *leases) endClaim() {
 	defer l.claiming.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inUse != l.current {
-		l.needsAttention.notify() // the lease has retired and can be closed now
+		l.needsAttention.notify() // the lease was retired during the claim, and maintain may close it now
 	}
 	l.inUse = nil
 }
 
-// dueForReplacement reports whether the current lease has claimed tasksPerLease tasks and can retire now. To find the task that causes a
-// crash, the database limits how many suspects (tasks that were running in a crashed worker) run under one lease. A second lease would
-// bypass that limit, so a lease is not replaced while it may have a suspect. It requires l.mu.
+// dueForReplacement reports whether tasksPerLease tasks have been claimed under the current lease, and the lease can be replaced now. l.mu
+// must be held.
+//
+// A lease is not replaced while it may be running a suspect, which is a task that was running when a worker crashed. To find the task that
+// causes the crash, the database limits how many suspects run under one lease. With a second lease, the worker could exceed that limit.
 func (l *leases) dueForReplacement() bool {
 	if l.current.claimed < l.w.tasksPerLease || len(l.all) >= maxLeases {
 		return false
@@ -394,7 +407,8 @@ func (l *leases) add(runs ...*run) {
 	}
 }
 
-// replace tracks next instead of old. Both are runs of the same attempt of a task, which is being passed to its batch handler again.
+// replace tracks the run next in place of the run old. It is called when a task is passed to its batch handler again within the same
+// attempt.
 func (l *leases) replace(old, next *run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -414,7 +428,8 @@ func (l *leases) forget(runs ...*run) {
 	}
 }
 
-// busy reports whether a task runs, has an outcome that is not written yet, or may still be held by a retired lease.
+// busy reports whether any task is running or has an outcome that is not written yet. It also returns true if there is more than one lease,
+// because an old lease may still hold tasks that must be returned to the queue.
 func (l *leases) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

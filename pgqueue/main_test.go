@@ -25,7 +25,7 @@ func connect() (*pgxpool.Pool, *pgqueue.Client) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		config.MaxConns = 10 // a worker's default concurrency
+		config.MaxConns = 10 // one connection for each handler that a worker runs concurrently by default
 		if pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 			log.Fatal(err)
 		}

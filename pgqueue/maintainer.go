@@ -14,17 +14,18 @@ import (
 
 // MaintainerConfig configures a [Maintainer].
 type MaintainerConfig struct {
-	// NoPruning disables pruning, as in WorkerConfig.
+	// NoPruning disables the deletion of tasks that are past their retention, as in WorkerConfig.
 	NoPruning bool
-	// Logger defaults to the client's.
+	// Logger defaults to the client's logger.
 	Logger *slog.Logger
 }
 
-// Maintainer runs a [Worker]'s maintenance jobs for the client's namespace, and no tasks. It reclaims tasks from expired leases, runs
-// schedules, wakes waiting tasks, discards expired ones, archives and prunes. Use it if the workers are written in another language or
+// Maintainer runs a [Worker]'s maintenance jobs for the client's namespace, but does not run tasks. It reclaims tasks from expired leases,
+// runs schedules, wakes waiting tasks, discards expired ones, archives and prunes. Use it if the workers are written in another language or
 // scale to zero. Any number of maintainers and workers can run concurrently.
 //
-// It opens no lease, so it does not count as a worker. Its role needs grant_worker.
+// It opens no lease, so it does not count as a worker. Its database role needs the privileges that the SQL function pgqueue.grant_worker
+// grants.
 type Maintainer struct {
 	worker *Worker // never opens a lease or claims tasks; the Maintainer only runs its maintenance jobs
 
@@ -98,8 +99,8 @@ func (m *Maintainer) recordingFailures(c maintenanceJob) maintenanceJob {
 	return c
 }
 
-// Check returns nil if the maintainer is running and no job's last run has failed or timed out. It does not call the database. The error
-// names only jobs and SQLSTATEs, so it is safe to show on a public health endpoint.
+// Check returns nil if the maintainer is running and the latest run of each maintenance job neither failed nor timed out. It does not call
+// the database. The error names only jobs and SQLSTATEs, so it is safe to show on a public health endpoint.
 func (m *Maintainer) Check() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

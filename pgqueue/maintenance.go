@@ -74,8 +74,8 @@ func nextDelay(more bool, interval time.Duration) time.Duration {
 	return jitter(interval)
 }
 
-// reap reclaims the tasks of expired leases, including this worker's own former leases. If there are no such tasks, it terminates the
-// transactions that lost workers have left open. It returns the delay until its next run.
+// reap reclaims the tasks of expired leases, including this worker's own former leases. If there are no such tasks, it terminates any
+// transactions left open by workers that have lost their lease. It returns the delay until its next run.
 func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	reaped, err := workerCall(ctx, w, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
@@ -93,8 +93,8 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 }
 
 // wake calls wake_step, which discards expired tasks and unblocks waiting ones, such as those whose resource key has free capacity again.
-// It returns the delay that the database asks for, so that the next call comes when a rate limit allows more tasks to start. With a fixed
-// interval instead, a call that came slightly too early would find nothing, and the next call would be almost a second late.
+// It returns the delay that wake_step computes, so that the next call happens as soon as a rate limit allows more tasks to start. With a
+// fixed one-second interval, a call made just before that moment would wake nothing, and the tasks would wait almost a second longer.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
 	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})

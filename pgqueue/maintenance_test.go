@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// T3: a worker first runs schedules within a second, and then exactly when the database asks it to.
+// T3: a worker first runs the schedules job within a second of starting. After that, it waits exactly the delay that the previous run
+// returned.
 func TestT3_WorkerFollowsThePause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// EnqueueFunc sends requests and returns their outcomes in input order. An error means that none was enqueued.
+// EnqueueFunc enqueues requests and returns their outcomes in input order. An error means that no request was enqueued.
 type EnqueueFunc func(ctx context.Context, requests []Request) ([]Outcome, error)
 
 // HandlerFunc runs a task of any type.
@@ -21,21 +21,22 @@ type Middleware struct {
 	// Enqueue wraps every single or batch enqueue. It may modify the requests, but not their number. A rejected
 	// single request is returned as an error; a rejected batch item may be returned in Outcome.Err.
 	Enqueue func(next EnqueueFunc) EnqueueFunc
-	// Handle wraps every handler, and sees a handler's panic as an error. Task.StatusAfter reports an error's effect
-	// on the task.
+	// Handle wraps every handler. If the handler panics, next returns the panic as an error. Use Task.StatusAfter to find out which status
+	// an error will give the task.
 	Handle func(next HandlerFunc) HandlerFunc
 	// Claimed is called after each claim with the number of tasks claimed. It must not block.
 	Claimed func(ctx context.Context, worker string, tasks int, took time.Duration, err error)
 	// Written is called after handler outcomes are written to the database. It must not block.
 	Written func(ctx context.Context, worker string, outcomes int, took time.Duration, err error)
-	// Stuck is called once for each handler that is logged as stuck, with the cause of its context. It must be quick.
+	// Stuck is called once for each handler that the worker logs as stuck, because it is still running well after its context ended. The
+	// cause argument is the context.Cause of the handler's context. Stuck must return quickly.
 	Stuck func(ctx context.Context, id TaskID, name, queue string, cause error)
 }
 
 var errRequests = errors.New("pgqueue: a middleware changed the number of requests or of outcomes")
 
-// withMiddleware passes requests through the client's Enqueue middleware to send, and returns one outcome per request. It returns
-// errRequests if a middleware changes the number of requests or outcomes.
+// withMiddleware calls send, wrapped in the client's Enqueue middleware, and returns one outcome per request. It returns errRequests if a
+// middleware changes the number of requests or outcomes.
 func (c *Client) withMiddleware(ctx context.Context, requests []Request, send EnqueueFunc) ([]Outcome, error) {
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Enqueue != nil }) {
 		return send(ctx, requests)
@@ -58,8 +59,8 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 	return outcomes, err
 }
 
-// withMiddlewareOne passes a single request through the client's Enqueue middleware and its deprecated Hooks to send. A rejected request is
-// returned as an error.
+// withMiddlewareOne calls send for a single request, wrapped in the client's Enqueue middleware and its deprecated Hooks. If the request is
+// rejected, the rejection is returned as the error.
 func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
 	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {
@@ -106,9 +107,9 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 	return next(ctx, newTask(c, r, r.Payload))
 }
 
-// SetTrace adds a trace context (traceparent, tracestate) to the metadata, if that is absent or an object. These
-// fields are ignored when requests with the same window key are compared, because a repeated request has a
-// different span.
+// SetTrace adds the fields of a trace context (traceparent, tracestate) to the request's metadata. It does nothing if the metadata is set
+// to something other than a JSON object. The trace fields are ignored when requests with the same window key are compared, because a
+// repeated request has a different span.
 func (r *Request) SetTrace(members map[string]string) {
 	if len(members) == 0 {
 		return

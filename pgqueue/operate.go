@@ -6,30 +6,33 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Retry makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt; see pgqueue.retry. If a newer task now
-// holds its active key, both tasks run, and the result identifies the newer one.
+// Retry makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt; see pgqueue.retry. If a newer task now holds its
+// active key, both tasks run, and the result identifies the newer one.
 //
-// It returns [ErrUnknownTask], or [ErrInvalidState] if the task is in another state, is past its expiry or has a failure task that
-// has started. [Client.RetryWith] can override the last two.
+// Retry returns [ErrUnknownTask] if the task does not exist, and [ErrInvalidState] if it is in any other state. It also returns
+// [ErrInvalidState] if the task is past its expiry, or if its failure task (the task enqueued to handle its failure) has started.
+// [Client.RetryWith] can override these two checks.
 func (c *Client) Retry(ctx context.Context, id TaskID) (Retried, error) {
 	return c.RetryWith(ctx, id, RetryOptions{})
 }
 
 // RetryOptions control how a task is retried.
 type RetryOptions struct {
-	// IgnoreMembers runs the task without waiting for the members of its sealed group. It has no effect on an open group.
+	// IgnoreMembers runs a task that depends on a group without waiting for the group's members. It has no effect until the group has been
+	// closed to new members; see Client.SealGroup.
 	IgnoreMembers bool
-	// StartOver deletes the task's steps, signals and progress, and changes its idempotency keys.
+	// StartOver deletes the task's saved steps, signals and progress, and gives its steps new idempotency keys.
 	StartOver bool
-	// IgnoreFailureTask retries a task even if its failure task has started, and so may have undone its work. Without it, such a
-	// retry fails with ErrInvalidState. A READY failure task is discarded, and a RUNNING one must end first.
+	// IgnoreFailureTask retries a task even if its failure task (the task enqueued to handle its failure) has started, and so may have
+	// undone the original task's work. Without this option, such a retry fails with ErrInvalidState. With it, a READY failure task is
+	// discarded, but a RUNNING one must still end before the retry can succeed.
 	IgnoreFailureTask bool
 	// IgnoreExpiry removes the task's expiry. Without it, retrying a task that is past its expiry fails with ErrInvalidState.
 	IgnoreExpiry bool
 }
 
-// RetryWith is [Client.Retry] with options. By default, a task that was still waiting for its group when it ended waits for the
-// members again; see [Client.ExplainTask].
+// RetryWith is [Client.Retry] with options. If the task ended while it was waiting for the members of its group, then by default it waits
+// for them again after the retry; see [Client.ExplainTask].
 func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
 	return auditedCall(ctx, c, func(db gen.DB) (Retried, error) {
 		return gen.Retry(ctx, db, gen.RetryParams{
@@ -40,9 +43,11 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 	})
 }
 
-// Discard marks a READY, FAILED or LOST task DISCARDED. If the task is in a sequence, the sequence continues without it. For that
-// purpose, it also accepts a DISCARDED task that halts its sequence. It returns [ErrUnknownTask], or [ErrInvalidState] for a task in
-// any other state. For a RUNNING task, use [Client.Cancel].
+// Discard marks a READY, FAILED or LOST task DISCARDED. If the task is in a sequence, the sequence continues without it. Discard also
+// accepts a task that is already DISCARDED but is halting its sequence, and lets that sequence continue.
+//
+// Discard returns [ErrUnknownTask] if the task does not exist, and [ErrInvalidState] if it is in any other state. For a RUNNING task, use
+// [Client.Cancel].
 func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.Discard(ctx, db, gen.DiscardParams{TaskID: id, Namespace: &c.namespace})
@@ -50,9 +55,9 @@ func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	return err
 }
 
-// Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context is cancelled at
-// its worker's next heartbeat, and the task is then discarded unless its handler succeeds. It returns [ErrUnknownTask], or
-// [ErrInvalidState] if the task has finished.
+// Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context is cancelled at its
+// worker's next heartbeat, and the task is then discarded unless its handler succeeds. Cancel returns [ErrUnknownTask] if the task does not
+// exist, and [ErrInvalidState] if it has finished.
 func (c *Client) Cancel(ctx context.Context, id TaskID) (TaskStatus, error) {
 	return auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Namespace: &c.namespace})
@@ -82,7 +87,8 @@ func (c *Client) ForgetWindow(ctx context.Context, taskName, windowKey string) (
 	})
 }
 
-// AdoptPending assigns active keys to a declared type's pending tasks that have none; see pgqueue.adopt_pending.
+// AdoptPending assigns active keys to the pending tasks of the type taskName that have none, such as tasks enqueued before the type
+// declared an active key; see pgqueue.adopt_pending.
 func (c *Client) AdoptPending(ctx context.Context, taskName string) ([]Adoption, error) {
 	return auditedCall(ctx, c, func(db gen.DB) ([]Adoption, error) {
 		return gen.AdoptPending(ctx, db, gen.AdoptPendingParams{TaskName: taskName, Namespace: &c.namespace})
