@@ -1,8 +1,10 @@
--- Blocks the tasks that a pause applies to, and unblocks those whose pause has ended. Each call handles one batch of a pass over task_live
--- in ID order; see "Pauses" in README.md. p_chore: the wake job's row, whose pause_* columns hold the state of the pass.
--- p_searching: if false, this call neither starts a periodic pass (a repetition that catches missed tasks) nor searches for tasks that
--- still wait for an ended pause. _wake_step sets it to false to save work under an old snapshot.
--- chore: p_chore with the new state, for the caller to save. unfinished: more work is ready. woken: the queues to notify.
+-- Blocks the tasks that a pause applies to, and unblocks those whose pause has ended. To find them, it scans task_live in ID order, one
+-- batch per call. A complete scan is called a pass; see "Pauses" in README.md. A new pass starts when the set of pauses changes. While any
+-- pause exists, passes also repeat periodically, to catch tasks that earlier passes missed.
+-- p_chore: the row of the maintenance job 'wake' in the table chore. Its pause_* columns store the progress of the pass.
+-- p_searching: if false, this call does not start a periodic pass, and skips the final search for tasks that an ended pause still blocks.
+-- _wake_step passes false to save work while an old snapshot prevents vacuuming.
+-- chore: p_chore with the new progress, which the caller must save. unfinished: true if more work is ready. woken: the queues to notify.
 create or replace function pgqueue._sweep_pauses(
 	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,
 	out chore pgqueue.chore, out unfinished boolean, out woken text[])
@@ -52,8 +54,8 @@ begin
 		woken := (pgqueue._run_batch(p_namespace, 'apply pauses', v_ids::text[], p_now)).woken;
 		c.pause_position := coalesce(v_read[cardinality(v_read)], v_after);
 		if cardinality(v_read) = v_batch then
-			-- Each full batch delays the next periodic pass by about 50 times the time that a batch takes. So periodic passes take about 2%
-			-- of the time, however many tasks there are.
+			-- A batch takes roughly 10 ms, and each full batch postpones the next periodic pass by 50 times that long. This limits periodic
+			-- passes to about 2% of the elapsed time, however many tasks there are.
 			c.pause_rescan_at := c.pause_rescan_at + interval '0.5 seconds';
 			chore := c;
 			unfinished := true;
@@ -70,8 +72,8 @@ begin
 	end if;
 	chore := c;
 	if p_searching and not unfinished then
-		-- Unblock the tasks that still wait for a pause that has ended. A pass misses a task that was locked, or that was blocked
-		-- afterwards by a transaction that still saw the pause.
+		-- Unblock the tasks that are still blocked by a pause that has ended. The scan above can miss such a task in two ways: the task was
+		-- locked when the scan reached it, or a transaction that still saw the pause blocked the task after the scan had read it.
 		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
 		if v_reasons <> '{}' then
 			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._paused_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);

@@ -1,8 +1,9 @@
--- Runs one bounded step of sequence maintenance. When an outcome cannot pass a sequence's turn to the next task, it sets check_at on the
--- ended task's row in sequence_entry. This function hands such entries to _check_sequences, newest first. With p_search, it also searches
--- 100 sequences for a first task that was deleted manually. Without p_search, it reads only the entries whose check_at is in the last 10
--- seconds, because under an old snapshot the earlier part of the index on check_at is full of dead entries.
--- woken: the queues to notify, or null if no task got its turn. unfinished: more work is ready.
+-- Runs one bounded step of sequence maintenance. Normally, the transaction that ends a task also unblocks the next task of its sequence. If
+-- it cannot, it sets check_at on the ended task's row in sequence_entry. This function passes such rows to _check_sequences, newest first.
+-- p_search: if true, the function also samples 100 sequences to find any whose first task was deleted manually. If false, it reads only the
+-- rows whose check_at is in the last 10 seconds. The caller passes false while an old snapshot prevents vacuuming, because the older part
+-- of the index on check_at is then full of dead entries.
+-- woken: the queues to notify, or null if no sequence advanced to its next task. unfinished: true if more work is ready.
 create or replace function pgqueue._sweep_sequences(
 	p_namespace text, p_now timestamptz, p_search boolean, out woken text[], out unfinished boolean)
 returns record
@@ -31,7 +32,8 @@ begin
 		offset v_skipped
 		limit 1000);
 	if p_search then
-		-- Keys are hashes, so starting at a random key eventually covers all of them without a stored position.
+		-- Sample 100 sequences, starting at a random key and wrapping around. The keys are hashes and thus evenly distributed, so repeated
+		-- calls eventually visit every sequence without having to store a cursor.
 		select array_agg(e.row_id) into v_deleted
 		from (
 			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key
@@ -52,8 +54,8 @@ begin
 	end if;
 	v_batch := pgqueue._run_batch(p_namespace, 'check sequences', (v_checks || v_deleted)::text[], p_now);
 	woken := v_batch.woken;
-	-- An entry cannot be processed while a producer holds its sequence's lock or the next task is locked. Count such entries as failed, so
-	-- that later batches skip them.
+	-- _check_sequences leaves an entry unchanged if a producer holds its sequence's lock or if the next task is locked. Report such entries
+	-- to _save_failure_offset as failures, so that the following batches skip them instead of selecting them again.
 	unfinished := pgqueue._save_failure_offset(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
 		greatest(cardinality(v_checks) - v_batch.changed, 0));
 	unfinished := unfinished or v_batch.more;

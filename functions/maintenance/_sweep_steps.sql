@@ -1,8 +1,10 @@
--- Processes and deletes one batch of step_check. It resumes suspended tasks whose signal or child outcome raced with their snooze, and
--- deletes the steps and signals that were left behind by deleted tasks. Running and locked tasks are left for a later call.
--- p_substitute: this session stands in for a stalled one (see _lock_job). It then skips deleted tasks, because they have no row to lock, so
--- both sessions could handle the same task.
--- woken: the queues to notify, or null if it found no READY task. unfinished: more work is ready.
+-- Processes and deletes one batch of rows from step_check, which lists the tasks that maintenance must examine. If a listed task is
+-- suspended in a wait for a signal or for child tasks, the function resumes it if that wait is over. This covers a signal or child outcome
+-- that arrived while the task was being suspended. If a listed task has been deleted, the function deletes its steps and signals. Running
+-- and locked tasks are left for a later call.
+-- p_substitute: true if this session runs the job in place of a stalled session (see _lock_job). The function then skips deleted tasks,
+-- because without a task row to lock, both sessions could process the same task.
+-- woken: the queues to notify, or null if the batch had no READY task. unfinished: true if more work is ready.
 create or replace function pgqueue._sweep_steps(
 	p_namespace text, p_now timestamptz, p_substitute boolean, out woken text[], out unfinished boolean)
 returns record

@@ -1,11 +1,13 @@
--- Runs one bounded step of all maintenance for waiting tasks, and saves its progress in the wake job's row in chore. If that job is not due
--- by p_due_by or cannot be locked (_lock_job), it does nothing and all outputs are null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals, sequences or pauses have more
--- work. more_keys: it stopped before the last resource key that has waiting tasks.
+-- Runs one bounded step of all maintenance for waiting tasks. The progress is saved in the table chore, in the row of the job 'wake'. If
+-- that job is not due by p_due_by or cannot be locked (see _lock_job), the function does nothing and all outputs are null.
+-- pause: the time until the next step is due. woken: the queues to notify.
+-- unfinished: true if more work is ready for expiry, groups, signals, sequences or pauses.
+-- more_keys: true if the step reached its limit of 1000 resource keys with waiting tasks, so more such keys may remain.
 --
--- Searching for waiting tasks reads every dead index entry that an old snapshot keeps. So while cleanup is deferred (_defer_cleanup), a
--- step searches only when the job 'search' is due, which limits such steps to 1% of the time. The other steps handle only the work that
--- needs no search, such as the rows of group_check and step_check, and the resource keys that the last search saved in that job's row.
+-- Searching the indexes for waiting tasks is slow while an old snapshot prevents vacuuming, because the search reads every dead index
+-- entry. So when _defer_cleanup has detected such a snapshot, a step searches only if a second job, 'search', is due. That job is scheduled
+-- so that searching steps take 1% of the elapsed time. The steps in between do only work that needs no search. For example, they process
+-- group_check and step_check, and revisit the resource keys that the last search saved in the row of 'search'.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -67,9 +69,11 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Choose the time until the next step: normally a second, but less if work or resource keys are left, or if a rate limit or closure
-	-- stops blocking a key sooner (opens_at). It is also shorter if this step unblocked tasks. That shows that outcomes failed to unblock
-	-- them, for example by racing with enqueues, so more tasks may soon be left blocked in the same way.
+	-- Choose the time until the next step, which is normally one second. It is shorter in three cases:
+	-- - Work or resource keys remain to be processed.
+	-- - A resource key that is blocked by its rate limit or by close_scope becomes available sooner (opens_at).
+	-- - This step unblocked tasks. Normally the transaction that records an outcome does that, but it can miss a task, for example one that
+	--   is being enqueued concurrently. If that has just happened, it is likely to happen again soon.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

@@ -29,8 +29,8 @@ begin
 			message = format('worker %s is active in namespace %s', to_jsonb(v_worker), to_jsonb(v_namespace)),
 			hint = 'Check that this is the right database, then stop the worker or pass force => true.';
 	end if;
-	-- The rows of the table "queue", which are deleted below, register idle workers for notifications. Wake those workers, so that their
-	-- next claims register them again.
+	-- Idle workers are registered for notifications in the table "queue", and deleting its rows below removes those registrations. Notify
+	-- the workers, so that each one claims again and thereby registers again.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
 	-- Delete the namespace's rows from every table, except for grants, the audit log and unexpired leases. To avoid deadlocks, the order of

@@ -41,8 +41,9 @@ begin
 	end if;
 	v_paused := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
 	if v_wake.pause is null then
-		-- Another session is running the wake step, and may be about to unblock or resume tasks that this lease can run. So return true if
-		-- such a task is blocked, has a row in step_check, or is a parent whose children maintenance has yet to check.
+		-- Another session has locked the maintenance job 'wake', so _wake_step did nothing here. That session may be about to unblock or
+		-- resume a task that this lease can run. So return true if any task that this lease can run is blocked, has a row in step_check, or
+		-- is a parent whose wait for its children may be over (see _unchecked_parents).
 		perform from pgqueue.task_live t
 		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
 			and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false

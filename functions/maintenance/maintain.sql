@@ -22,13 +22,15 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	-- The max_steps to pass to wake_step: enough for a discard to cascade through a chain of max_tasks tasks that each depend on the
-	-- previous one. A step covers 200 of them, because it gives _advance_groups a budget of 1000, and each task in a chain costs 5.
+	-- The max_steps argument for wake_step. In a chain of tasks that each depend on the previous one, discarding the first discards all the
+	-- others, and v_steps is enough to do that for a chain of max_tasks tasks. One step discards 200 tasks of a chain, because it allows
+	-- _advance_groups 1000 units of work and each task costs 5.
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin
 	select count(*) > 0 into v_more from pgqueue._namespaces(v_namespace) n where pgqueue.wake_step(n, v_steps) = interval '0';
-	-- Tell maintain_all through a setting whether work is left. The result type has no column for that, and a released type cannot change.
+	-- Store in a setting whether work remains, for maintain_all to read. The result type has no column for this flag, and cannot get one
+	-- because released types must not change.
 	perform set_config('pgqueue.maintenance_unfinished', (v_more or v_round.unfinished)::text, true);
 	return row(v_reaped.requeued, v_reaped.lost, v_reaped.discarded, v_pruned.tasks, v_pruned.windows, v_pruned.locks)::pgqueue.maintained;
 end

@@ -25,7 +25,8 @@ begin
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be positive', v_max);
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(pgqueue._authorized('release_stale', release_stale.namespace, null)) n loop
-		-- Keys are hashes, so starting at a random key and wrapping around eventually covers the whole table without a stored position.
+		-- Sample v_max keys, starting at a random key and wrapping around. The keys are hashes and thus evenly distributed, so repeated
+		-- calls eventually visit every key without having to store a cursor.
 		with sampled as (
 			(select l.key, l.task_id, 1 as part
 			from pgqueue.unique_lock l where l.namespace = v_namespace and l.key >= v_start

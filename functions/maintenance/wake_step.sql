@@ -56,8 +56,9 @@ begin
 		exit when (v_step.unfinished or v_step.more_keys) is not true;
 	end loop;
 	if v_step.pause is null then
-		-- Another session is running the step, or has just run it. If a task may be blocked, or a suspended task has a row in step_check,
-		-- return the time until the next step is due, but at least 0.1 seconds. Otherwise return 1 second.
+		-- _wake_step did nothing, because another session is running the step or has just run it. Return the time until the next step is
+		-- due, but at least 0.1 seconds, if that step may have a task to wake: a blocked task, or a suspended task with a row in
+		-- step_check. Otherwise return 1 second.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
 		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (

@@ -1,7 +1,7 @@
--- Completes the given tasks whose retention is 0: it deletes them with their dependent rows, counts them as SUCCESSFUL and releases what
--- they held. It skips a task that is locked, may be a member of a group or has an oversized result. The caller completes the remaining
--- tasks normally.
--- done: the IDs of the deleted tasks, or null. woken: the queues to notify.
+-- Completes those of the given tasks whose retention is 0, by deleting them and their dependent rows. It counts them as SUCCESSFUL in the
+-- statistics, and calls _on_ended to release their keys. It skips a task that is locked, may be a member of a group or has an oversized
+-- result. The caller must complete the tasks that were not deleted in the normal way.
+-- done: the IDs of the deleted tasks, or null if there are none. woken: the queues to notify.
 create or replace function pgqueue._complete_and_delete(
 	p_namespace text, p_task_ids uuid[], p_lease_numbers integer[], p_results jsonb[], out done uuid[], out woken text[])
 returns record
@@ -9,7 +9,8 @@ language plpgsql
 volatile
 as $$
 declare
-	-- The types and queues with a retention of 0, and those with a longer one. The queue '' stands for the whole namespace.
+	-- v_types and v_queues list the task types and queues whose retention is 0. v_kept_types and v_kept_queues list those with a longer
+	-- retention. The queue name '' denotes the default for the namespace.
 	v_types text[];
 	v_queues text[];
 	v_kept_types text[];
@@ -35,16 +36,17 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				-- A LOST task qualifies once its loss is in the statistics (t.counted). When a worker reports success for a LOST task, the
-				-- function "complete" first calls _reopen, which counts the loss.
+				-- A LOST task may be deleted only after the statistics have recorded it as LOST (t.counted). When a worker reports a late
+				-- success for a LOST task, the function "complete" first calls _reopen, which records that.
 				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted)
 				and pgqueue._size_error('result', u.result) is null
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
 					when t.queue = any (v_queues) then true when t.queue = any (v_kept_queues) then false
 					else '' = any (v_queues) end
-				-- Above READ COMMITTED, skip a task with an active or window key. A duplicate enqueue may have added it to a group after
-				-- this transaction's snapshot, and the group would then never get the deleted task's outcome.
+				-- At REPEATABLE READ and SERIALIZABLE, skip a task that has an active key or window key. An enqueue that was deduplicated
+				-- by that key may have added the task to a group after this transaction took its snapshot. This transaction would not see
+				-- the membership, so the group would never receive the deleted task's outcome.
 				and not (v_fixed_snapshot and (t.lock_key is not null
 					or (select w.key from pgqueue.unique_window w
 						where w.namespace = p_namespace and w.task_id between u.id and u.id

@@ -1,5 +1,6 @@
--- Deletes the steps and signals of tasks that were deleted, are being retried with start_over, or got a new payload through LATEST. It also
--- deletes the groups that track these tasks' children, but not the children themselves.
+-- Deletes the steps and signals of the given tasks. It is called for tasks that were deleted, that are being retried with start_over, or
+-- whose payload was replaced by an enqueue with on_duplicate => 'LATEST'. It also deletes the groups that track these tasks' children, but
+-- not the children themselves.
 create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql
@@ -26,8 +27,8 @@ begin
 	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
 	if v_groups is not null then
 		perform pgqueue._delete_groups(p_namespace, v_groups);
-		-- Clear kept_for on the archived children, so that they can be pruned. _release_kept clears it only when the parent has finished,
-		-- which would miss a parent that is retried with start_over.
+		-- An archived child is protected from pruning while its kept_for column holds its parent's ID, so clear that column. Maintenance
+		-- (_release_kept) clears it only after the parent has finished, but a parent that is retried with start_over is pending again.
 		update pgqueue.task_history t
 		set kept_for = null
 		where t.namespace = p_namespace and t.ctid = any (array(

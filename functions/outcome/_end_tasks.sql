@@ -1,18 +1,25 @@
--- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status and enqueues failure
--- tasks. For the statistics, it logs the tasks that expired, and those that are superseded or expire after a failed attempt. The caller has
--- locked the tasks and inserted their rows in the table "attempt", from which the failure tasks' errors are copied.
+-- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status, and enqueues the
+-- failure task (task_type.on_failure) of each task that needs one. It also adds two kinds of task to the statistics: expired tasks, and
+-- tasks that are discarded instead of retried after a failed attempt (see _unretried_failure). The caller must have locked the tasks and
+-- inserted their rows in the table "attempt", from which the errors for the failure tasks are copied.
 --
--- p_statuses proposes a status for each task, or null to leave it unchanged. A task becomes DISCARDED instead if it was cancelled. A
--- proposed READY also becomes DISCARDED if a LATEST follower holds the task's key, or if the task would not be due before its expiry. A
--- suspended task may be resumed early, so its expiry is compared with p_now instead of its due time.
+-- p_statuses proposes a status for each task, or is null for a task that must stay unchanged. The task becomes DISCARDED instead if:
+-- - It was cancelled.
+-- - READY is proposed, but the task is superseded: its active key is held by a "follower", a newer task that was enqueued with on_duplicate
+--   => 'LATEST' and waits for this one.
+-- - READY is proposed, but the task would not be due before its expiry. A task that is suspended in a sleep or wait may be resumed before
+--   it is due, so its expiry is compared with p_now instead.
 --
--- p_run_afters: when each READY task is due, or null to keep its due time. For a FAILED task, when its LATEST follower may start.
--- p_refund: the attempt does not count toward max_attempts.
--- p_fence: increase the lease number, so that the worker can no longer report an outcome. A task that becomes LOST keeps its number,
--- because its worker may still report a late outcome.
--- p_failed_member: if the tasks are discarded because a member of their group did not succeed, that member.
+-- p_run_afters: for a READY task, its new due time, or null to keep the current one. For a FAILED task, the earliest time at which its
+-- follower may start.
+-- p_refund: if true, the attempt does not count toward max_attempts.
+-- p_fence: if true, the lease number is increased, so that the worker can no longer report an outcome. A task that becomes LOST keeps its
+-- number, because its worker may still report a late outcome.
+-- p_failed_member: if the tasks are discarded because a member of their group did not succeed, that member's ID.
 -- p_crash_limits: each task's new crash_limit (see _reap_tasks).
--- statuses: the new statuses, in input order. ended: what the tasks must release, which the caller must pass to _on_ended.
+-- statuses: the new statuses, in input order.
+-- ended: the ended tasks that hold keys or belong to groups. The caller must pass this array to _on_ended, which releases the keys and
+-- updates the groups.
 create or replace function pgqueue._end_tasks(
 	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
 	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null, p_crash_limits integer[] default null,
@@ -37,8 +44,8 @@ begin
 			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
 			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
-			-- A task that is superseded or expires after a failed attempt is DISCARDED, but must count as FAILED in the statistics. So it
-			-- is counted here, because archiving would count it by its status.
+			-- A task that is superseded or expires after a failed attempt becomes DISCARDED, but the statistics must count it as FAILED.
+			-- Count it now, because otherwise it would be counted as DISCARDED when it is archived.
 			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
 				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
@@ -88,8 +95,9 @@ begin
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer, backoff_until = i.backoff_until,
 			counted = case when (i.tally).status is null then t.counted else true end,
-			-- Only a refunded attempt, such as a snooze, leaves the task suspended. If a task stayed suspended after a failed attempt, a
-			-- signal could resume it before its backoff ends.
+			-- suspended_in marks a task that sleeps or waits, for example for a signal. Keep the mark only if the attempt does not count
+			-- (p_refund), as with a snooze. If the mark remained after a failed attempt, a signal could resume the task before its backoff
+			-- ends.
 			suspended_in = case when p_refund then t.suspended_in end,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
 			-- crash_limit marks a task as suspected of crashing workers. Keep or replace it if the task is being taken from its worker's
@@ -102,8 +110,9 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- Treat a superseded task as a group member even if t.grouped is not set, because it may have joined groups as an UNTRACKED member
-		-- (see _insert_members). Its follower must replace it in those groups before the follower can finish.
+		-- Treat a superseded task as a group member even if t.grouped is not set, because a task can join a group before that flag is set
+		-- (see UNTRACKED in _insert_members). _on_ended then updates the task's groups, in which the superseding task must replace it. That
+		-- replacement must happen before the superseding task can finish.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

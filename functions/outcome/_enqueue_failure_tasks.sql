@@ -1,5 +1,7 @@
--- Enqueues a failure task for each of the locked tasks that _end_tasks has just ended, copies the failed task's error and steps to
--- failure_record, and notifies the queues. A failure task whose type rejects the payload is created and immediately marked FAILED.
+-- Enqueues a failure task for each task in p_task_ids, which _end_tasks has just ended and which are still locked. A failure task is a task
+-- of the type that the failed task's type declares as on_failure. The function also copies each failed task's error and steps to
+-- failure_record, and notifies the queues. If the failure task's type rejects the payload, the failure task is still created, but is
+-- immediately marked FAILED.
 --
 -- This function writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because the payloads and
 -- steps of all tasks together might be too large for one array.
@@ -24,7 +26,8 @@ begin
 	for v_failed in
 		select i.id, i.name, i.number
 		from unnest(p_task_ids, p_task_names, p_lease_numbers) i (id, name, number)
-		-- A failure task that was withdrawn by a retry (_withdraw_failure_task) has not failed, so it gets no failure task of its own.
+		-- Skip an ended task that is itself a failure task, if it was discarded because the original task is being retried (see
+		-- _withdraw_failure_task). Such a task has not failed, so it needs no failure task of its own.
 		where (select r.outdated from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = i.id limit 1) is not true
 		order by i.id
 	loop
@@ -46,8 +49,8 @@ begin
 			limit 1
 		) a on true
 		where t.namespace = p_namespace and t.id = v_failed.id;
-		-- Link the failed task to its failure task. A LOST task also gets a new lease number, so that its worker can no longer report a
-		-- success that the failure task would undo.
+		-- Link the failed task to its failure task. If the failed task is LOST, also increase its lease number, so that its worker cannot
+		-- report a late success. Otherwise the task could become SUCCESSFUL while its failure task undoes its work.
 		update pgqueue.task_live t
 		set failure_task_id = v_id, lease_number = t.lease_number + (t.status = 'LOST')::integer
 		where t.namespace = p_namespace and t.id = v_failed.id;

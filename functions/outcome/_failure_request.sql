@@ -1,11 +1,13 @@
--- Builds the enqueue request for a failure task of type p_task_name, with the payload and metadata of the failed task p_failed_id. The
--- request also has the failed task's fairness key, unless the type declares a fairness key itself. The other OUT parameters are:
--- `steps`: the failed task's steps (see _step_results).
--- `error`: null, or why the type rejects the payload. The request is then built without the type's resource keys and fairness key, which
--- depend on the payload.
+-- Builds the enqueue request for a failure task (see _enqueue_failure_tasks) of type p_task_name. The request has the payload and metadata
+-- of the failed task p_failed_id. It also has that task's fairness key, unless the type p_task_name declares its own. The other OUT
+-- parameters are:
+-- steps: the failed task's steps (see _step_results).
+-- error: the reason why the type rejects the payload, or null if it is accepted. After a rejection, the request is built without the type's
+-- resource keys and fairness key, because those are derived from the payload.
 --
--- The first query below lists the settings of the type that apply to a failure task. The type's active, window and sequence keys are
--- ignored, because they would make an outcome wait for producers' locks, or deduplicate the failure tasks of two different failures.
+-- The first query below reads only those settings of the type that apply to a failure task. It omits the type's active, window and sequence
+-- keys. Acquiring those keys could make the transaction that records the failure wait for a producer's lock. Active and window keys could
+-- also merge the failure tasks of two different failures.
 create or replace function pgqueue._failure_request(
 	p_namespace text, p_failed_id uuid, p_task_name text, out request pgqueue._request, out steps jsonb, out error text)
 returns record

@@ -1,8 +1,10 @@
--- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended calls it if it could not delete
--- every key's row: a LATEST follower may hold the key, or other pending tasks may share it (unique_lock.beside).
+-- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended calls this function if it could not
+-- delete the unique_lock row of every key. That happens if other pending tasks have the same key, in which case the column
+-- unique_lock.beside lists them. It also happens if the key is held by a "follower": a newer task that was enqueued with on_duplicate =>
+-- 'LATEST' and waits for the ended one.
 --
--- It removes the ended tasks from unique_lock.beside, transfers each key that an ended task holds to the first pending task in that list,
--- and unblocks the ended tasks' followers. It skips locked rows.
+-- The function first removes the ended tasks from unique_lock.beside. It then transfers each key that an ended task holds to the first
+-- pending task in that list. Finally, it unblocks the ended tasks' followers. It skips locked rows.
 create or replace function pgqueue._hand_over_keys(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql

@@ -1,8 +1,10 @@
--- Locks tasks in ID order, as every batch outcome does, to prevent deadlocks. It skips a task whose lease number has changed, because this
--- worker has lost that task and could deadlock with its new owner. It also skips READY tasks: if a worker resends a failure or snooze that
--- was already written, the task is READY again and needs no change, so the worker must not wait for a producer that has locked it.
+-- Locks the tasks for which a worker reports a batch of outcomes. To prevent deadlocks, all such batches lock their tasks in ID order.
 --
--- The caller must read the rows in a later statement, to see what other transactions committed during the wait.
+-- It skips a task whose lease number has changed, because the worker no longer owns that task and could deadlock with the new owner. It
+-- also skips READY tasks. A task is READY if the worker resends a failure or snooze that was already recorded. That task needs no change,
+-- so the worker should not wait for a producer that may have locked it.
+--
+-- The caller must read the rows in a later statement, to see what other transactions committed while this function waited for locks.
 create or replace function pgqueue._lock_tasks(p_namespace text, p_ids uuid[], p_lease_numbers integer[])
 returns void
 language plpgsql
