@@ -1,9 +1,9 @@
 -- Releases the active keys, resource keys and sequence positions of tasks that have ended or stopped running, updates their groups, and
--- unblocks the tasks that waited for them. Returns the queues that the caller must notify. Every function that ends tasks calls it with the
--- results of _to_release. It is STRICT, so that a call with nothing to release is skipped.
+-- unblocks the tasks that waited for them. Returns the queues that the caller must notify. Every function that ends tasks must call this
+-- one, with the results of _to_release as p_tasks. The function is STRICT, so PostgreSQL skips the call if there is nothing to release.
 --
--- The caller has locked the tasks, and keys precede tasks in the lock order (see README.md). So nothing here may wait for a lock, except
--- for a short, bounded wait in _advance_groups.
+-- The caller has already locked the tasks, and keys must be locked before tasks (see "Lock order" in functions/README.md). Waiting for a
+-- lock here could therefore deadlock, so nothing may wait, except for a short, bounded wait in _advance_groups.
 create or replace function pgqueue._on_ended(p_namespace text, p_tasks pgqueue._ended_task[])
 returns setof text
 language plpgsql
@@ -24,9 +24,9 @@ begin
 	into v_active_keys, v_limited_tasks, v_members
 	from unnest(p_tasks) e;
 	if v_active_keys > 0 then
-		-- Delete the unique_lock rows that still point to these tasks. This is only cleanup, because a key whose task is settled counts as
-		-- free. So a locked row is skipped, and left to the next enqueue or release_stale. A row that lists other tasks with the same key
-		-- (l.beside) is left to _hand_over_keys.
+		-- Delete the unique_lock rows (active keys) that still point to these tasks. This is only cleanup, because a key whose task is
+		-- settled counts as free. A locked row can therefore be skipped: the next enqueue reuses it, or release_stale deletes it. If other
+		-- tasks share the key (l.beside), the row is kept, and _hand_over_keys passes the key to one of them.
 		with held as materialized (
 			select h.row_id
 			from unnest(p_tasks) e

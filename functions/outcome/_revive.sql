@@ -1,6 +1,7 @@
--- Makes a FAILED, LOST or DISCARDED task READY again, and is the only function that does. It reacquires the active key, withdraws the
--- failure task, rejoins the sequence and keeps the task's dependencies. The caller must then call _advance_groups. Returns the task's ID
--- and who holds its active key, or null if the task cannot be revived.
+-- Makes a FAILED, LOST or DISCARDED task READY again. No other function may do that. The task reacquires its active key, rejoins its
+-- sequence and keeps its dependencies. Its failure task, which was enqueued to handle the failure, is withdrawn (see
+-- _withdraw_failure_task). The caller must then call _advance_groups. Returns null if the task cannot be revived. Otherwise it returns the
+-- task's ID, whether the task holds its active key and, if not, which task does.
 --
 -- p_cause is one of:
 -- - 'RETRIED': an operator retries this task.
@@ -33,8 +34,8 @@ begin
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
-		-- Do not leave the status check to _reopen below. The task could become FAILED in between, and would then be revived without its
-		-- active key, because v_lock is null.
+		-- Return now, although _reopen below checks the status too. If the task became FAILED between the two checks, _reopen would accept
+		-- it. The task would then be revived without its active key, because the query above found no row and left v_lock null.
 		return null;
 	elsif v_expires_at <= v_now and p_cause <> 'RETRIED' then
 		return null;
@@ -60,9 +61,9 @@ begin
 		return null;
 	elsif (case when p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then true
 			else not pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
-		-- The task stays DISCARDED, because a newer task holds its active key ('MEMBER SUCCEEDED' only) or its failure task may have run.
-		-- Remove the task's wait for its group's members, so that _revive_dependent does not revive it later, for example once the key is
-		-- free.
+		-- The task stays DISCARDED, either because a newer task holds its active key ('MEMBER SUCCEEDED' only), or because its failure task
+		-- may have run (see _withdraw_failure_task). Record that the task does not wait for its group's members anymore. Otherwise
+		-- _revive_dependent could revive it later, for example once the key is free.
 		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
 		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
 		return null;

@@ -1,4 +1,5 @@
--- Returns a task's steps in the JSON format of task_failure.steps.
+-- Returns a task's steps as a JSON object that maps each step's name to its kind, state and result. This is the format of
+-- task_failure.steps.
 create or replace function pgqueue._step_results(p_namespace text, p_task_id uuid)
 returns jsonb
 language plpgsql

@@ -1,5 +1,6 @@
--- Adds missing steps to the failure_record rows of these failure tasks, before the failed tasks' steps are deleted. A step is missing from
--- a record only if the failed task was ended above READ COMMITTED, and the step was saved after that transaction's snapshot.
+-- Brings the copied steps in failure_record up to date, before the original steps are deleted. p_task_ids are failure tasks (see
+-- _enqueue_failure_tasks), each of which has a record with a copy of the failed task's steps. The copy can be incomplete if the task was
+-- ended at REPEATABLE READ or SERIALIZABLE, because that transaction could not see steps saved after its snapshot.
 create or replace function pgqueue._update_failure_records(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql

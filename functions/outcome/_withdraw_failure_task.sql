@@ -1,6 +1,6 @@
--- Withdraws the failure task of a locked task that _revive is about to revive, so that the two never both run. It marks the failure task's
--- row in failure_record as outdated, and discards the failure task if it is READY. Returns true if it withdrew the failure task, or if
--- there is none.
+-- Withdraws the failure task of p_task_id, which _revive has locked and is about to make READY again. A failure task is enqueued when a
+-- task fails permanently, and may undo that task's work, so the two must not both run. To withdraw it, this function marks its row in
+-- failure_record as outdated, and discards it if it is READY. Returns true if the failure task was withdrawn, or if there is none.
 --
 -- This function changes nothing if the failure task is running, or if it may have run (_may_have_run) and p_even_started is not set. It
 -- then raises an error if p_by_operator is true, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn

@@ -20,7 +20,8 @@ declare
 	v_deleted record;
 	v_ended pgqueue._ended_task[];
 begin
-	-- The size check is in a nested IF, because most tasks have no result, and PL/pgSQL then skips compiling that costly expression.
+	-- The size check is in a nested IF, so that PL/pgSQL does not compile that costly expression when there is no result, as for most
+	-- tasks.
 	if complete.result is not null then
 		if pgqueue._size_error('result', complete.result) is not null then
 			raise exception using errcode = '22023', message = pgqueue._size_error('result', complete.result);
@@ -43,8 +44,8 @@ begin
 		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
-		-- The task was LOST, but its worker has finished it after all. If its retention is 0, _complete_and_delete deletes it, and the
-		-- update below finds no row.
+		-- The task was marked LOST when its lease expired, but its worker has now reported success. If the task's retention period is 0,
+		-- _complete_and_delete deletes it, and the update below finds no row.
 		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number],
 			array[complete.result]);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;

@@ -52,7 +52,7 @@ begin
 		-- statistics yet.
 		cross join lateral (select t.ctid as row_id from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
 		where pgqueue._size_error('result', u.result) is null
-		order by u.id -- every batch outcome locks in this order, to prevent deadlocks
+		order by u.id -- all functions that write several outcomes lock tasks in ID order, to prevent deadlocks
 	), done as (
 		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', finished_at = v_now, result = i.result
@@ -65,8 +65,9 @@ begin
 	from done d;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
-		-- Handle the remaining tasks one by one. The statement above skips a task that was updated concurrently (its ctid changed), is no
-		-- longer RUNNING (a LOST task can still be completed) or has an oversized result. Such a result fails only its own task's attempt.
+		-- Handle the remaining tasks one by one. The statement above skips a task that was updated concurrently (its ctid changed), is not
+		-- RUNNING (a LOST task can still be completed) or has an oversized result. An oversized result is recorded as a failed attempt of
+		-- that task, and does not affect the other tasks.
 		for v_item in
 			select u.id, u.lease_number, u.result
 			from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)

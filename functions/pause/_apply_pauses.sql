@@ -16,8 +16,9 @@ case when {{ . }}.status = 'READY' and pgqueue._checked_by_claims({{ . }}.waits_
 				'pause') then {{ . }}.waits_for end is distinct from {{ template "pause of" . }} end
 {{- end -}}
 
--- Updates the wait reasons of these tasks to match the pauses: blocks those that a pause applies to, and unblocks those whose pause has
--- ended. It skips locked tasks. changed: how many tasks it updated. woken: the queues to notify.
+-- Updates the waits_for column of these tasks to match the table `pause`. It blocks the tasks whose type or fairness key is paused, and
+-- unblocks those whose pause has ended. It skips locked tasks.
+-- changed: how many tasks it updated. woken: the queues to notify.
 create or replace function pgqueue._apply_pauses(
 	p_namespace text, p_task_ids uuid[], p_now timestamptz, out changed bigint, out woken text[])
 returns record

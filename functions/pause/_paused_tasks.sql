@@ -1,4 +1,5 @@
--- Returns the IDs of up to p_limit tasks whose wait reason is one of p_reasons, which are pause reasons (see _pause_wait).
+-- Returns the IDs of up to p_limit tasks that are blocked by one of the given pauses. p_reasons identifies each pause by the value that its
+-- tasks have in waits_for, such as 'pause type send_mail' (see _pause_wait).
 create or replace function pgqueue._paused_tasks(p_namespace text, p_reasons text[], p_limit integer)
 returns uuid[]
 language plpgsql

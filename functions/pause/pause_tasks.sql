@@ -29,8 +29,9 @@ begin
 	if v_pauses > 1000 then
 		raise exception using errcode = '22023', message = 'a namespace can have at most 1000 paused task types and fairness keys';
 	end if;
-	-- The row inserted above is enough to stop claims, and maintenance later sets the wait reason of the existing tasks. So that a small
-	-- backlog shows as paused immediately, set the wait reason now for the matching tasks among the namespace's oldest 2000.
+	-- The row inserted above is enough to stop claims. A task is shown as paused only once its waits_for column names the pause, which
+	-- maintenance does later. Set that column now for the matching tasks among the namespace's oldest 2000, so that a small backlog is
+	-- shown as paused immediately.
 	v_ids := array(
 		select t.id
 		from (select o.id, o.name, o.fairness_key from pgqueue.task_live o where o.namespace = v_namespace order by o.id limit 2000) t

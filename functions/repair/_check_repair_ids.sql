@@ -1,4 +1,5 @@
--- Validates the IDs of a bulk repair, and returns them sorted and without repetitions.
+-- Validates the task_ids argument of a function that changes many tasks, such as change_tasks. Returns the IDs sorted and without
+-- duplicates.
 create or replace function pgqueue._check_repair_ids(p_task_ids uuid[])
 returns uuid[]
 language plpgsql

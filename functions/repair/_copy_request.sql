@@ -17,9 +17,9 @@ begin
 		raise exception using errcode = '22023',
 			message = format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(v_old));
 	end if;
-	-- Remove the keys that the type derived from the old payload, so that it derives them again from the new one. Also remove the
-	-- original's start time or expiry if p_options sets it through the alternative option: delay instead of run_after, or expires_after
-	-- instead of expires_at and vice versa.
+	-- The task's type may derive keys from the payload. Remove the keys that came from the old payload, so that _resolve derives them from
+	-- the new one. Also remove an option of the original if p_options sets its alternative: delay replaces run_after, and expires_after and
+	-- expires_at replace each other.
 	select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;
 	v_item := v_item - array[
 		case when y.active_selector is not null then 'active_key' end,

@@ -1,7 +1,8 @@
 -- Deletes the signal p_name, or the row that records its timeout, from a task that the caller has locked. Returns false if there is no such
--- row. It also deletes the steps that received this signal, and an await_signal step that timed out waiting for it (s.signals is null,
--- unlike in an await_any_signal step). A step that is still waiting stays, and keeps its deadline.
--- p_generation: the task's generation, as returned by _lock_for_repair.
+-- row. It also deletes the steps that received this signal, and an await_signal step that timed out waiting for it. An await_any_signal
+-- step that timed out is kept; it differs from an await_signal step in that s.signals is not null. A step that is still waiting is kept
+-- too, with its deadline.
+-- p_generation: the ID under which the task's signals are stored, as returned by _lock_for_repair.
 create or replace function pgqueue._delete_signal(p_namespace text, p_task_id uuid, p_generation uuid, p_name text)
 returns boolean
 language plpgsql

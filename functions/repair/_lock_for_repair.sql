@@ -1,6 +1,7 @@
--- Locks a task, and returns its generation: the ID under which its signals are stored, which changes when LATEST replaces the payload. If
--- the task is READY, it also writes a new version of the row. Raises PQ008 if the task does not exist, and PQ009 if its status is not in
--- p_statuses. p_what, p_allowed: the action and the allowed statuses, as text for the error message.
+-- Locks a task, and returns its generation, which is the ID under which its signals are stored. The generation changes when an enqueue with
+-- on_duplicate LATEST replaces the task's payload. If the task is READY, the function also writes a new version of its row. Raises PQ008 if
+-- the task does not exist, and PQ009 if its status is not in p_statuses.
+-- p_what, p_allowed: the action and the allowed statuses, as text for the error message.
 create or replace function pgqueue._lock_for_repair(
 	p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_what text, p_allowed text)
 returns uuid
@@ -22,8 +23,9 @@ begin
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
-	-- Write a new row version. Above READ COMMITTED, a transaction whose snapshot predates the repair then cannot lock the row, and so
-	-- cannot claim the task. A non-null t.generation also tells _complete_and_delete that the task may have rows in other tables to delete.
+	-- Write a new row version. A REPEATABLE READ or SERIALIZABLE transaction whose snapshot does not include the caller's changes then
+	-- cannot lock the row, and so cannot claim the task. Setting t.generation has a second purpose: if it is not null, _complete_and_delete
+	-- also deletes the task's rows in other tables, such as signal and task_copy.
 	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end

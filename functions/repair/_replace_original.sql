@@ -1,6 +1,7 @@
--- For copy_task: discards the task p_task_id, which the caller has locked, and enqueues p_request, the resolved request for its copy. A
--- task that is SUCCESSFUL or already DISCARDED keeps its status. If both tasks are in one sequence, the copy takes over the original's
--- entry, so that no later task overtakes it. Raises PQ009 if another task has the copy's key.
+-- Implements discard_original for copy_task. It discards the task p_task_id, which the caller has locked, and enqueues p_request, which
+-- _copy_request built for the copy. A task that is SUCCESSFUL or already DISCARDED keeps its status. If both tasks are in the same
+-- sequence, the copy takes over the original's position, so that no later task overtakes it. Raises PQ009 if the copy is a duplicate of
+-- another task.
 -- receipt: the result of the enqueue, which may be an error. woken: the queues to notify because of the discard.
 create or replace function pgqueue._replace_original(
 	p_namespace text, p_task_id uuid, p_request pgqueue._request, p_now timestamptz, out receipt pgqueue.receipt, out woken text[])

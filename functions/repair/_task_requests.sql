@@ -1,5 +1,5 @@
--- Returns each task's ID with an item of enqueue_many that would enqueue the task again, in input order. Unknown IDs are skipped. The item
--- has run_after only if the task has never been claimed and is due after p_now.
+-- Returns, for each task, its ID and a JSON request in the format of enqueue_many that would enqueue the task again. The rows are in input
+-- order, and unknown IDs are skipped. A request has run_after only if the task has never been claimed and is due after p_now.
 create or replace function pgqueue._task_requests(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns setof pgqueue.exported_task
 language plpgsql

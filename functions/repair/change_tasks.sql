@@ -52,9 +52,9 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- Call _reopen for the finished tasks that will be changed. It moves an archived task back to task_live and updates the statistics.
-	-- It must run before the task moves to another queue, so that its outcome is counted under the old queue and, if it was archived, it
-	-- is subtracted from that queue's archived count. With a new start time (v_due), finished tasks are skipped, so none is reopened.
+	-- Call _reopen for the finished tasks that will be changed. It moves an archived task back to task_live, subtracts it from its queue's
+	-- count of archived tasks, and adds an outcome that is not counted yet to the statistics. These counts belong to the task's old queue,
+	-- so _reopen must run before the queue changes. If a new start time is given (v_due), no finished task is changed or reopened.
 	v_settled := array(
 		select t.id
 		from unnest(v_ids) i (id)
@@ -73,8 +73,9 @@ begin
 		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			-- If the task is waiting for a resource key, unblock it. Only due tasks may wait for a key, and the order in which they are
-			-- woken depends on the columns that change here. The next claim checks the key again.
+			-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. The task cannot keep waiting,
+			-- because only due tasks may wait for a key, and it may not be due after this change. Its queue, priority and start time also
+			-- determine the order in which waiting tasks are woken.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

@@ -76,8 +76,8 @@ begin
 			detail = jsonb_build_object('task_id', copy_task.task_id)::text;
 	end if;
 
-	-- The lock order puts keys before tasks, but the original task is already locked, so waiting for the copy's keys could deadlock. Both
-	-- branches below therefore call _enqueue with p_wait false.
+	-- Keys must be locked before tasks (see "Lock order" in functions/README.md). The original task is already locked, so waiting for the
+	-- copy's keys could deadlock. Both branches below therefore call _enqueue with p_wait false.
 	v_request := pgqueue._copy_request(v_namespace, copy_task.task_id, copy_task.payload, copy_task.patch, copy_task.options, v_now);
 	if copy_task.discard_original then
 		v_replaced := pgqueue._replace_original(v_namespace, copy_task.task_id, v_request, v_now);
@@ -92,7 +92,7 @@ begin
 		return v_receipt;
 	end if;
 	v_copy_id := v_receipt.task_id;
-	if v_copy_id <> copy_task.task_id then -- the IDs are equal if LATEST replaced the original's payload instead of creating a task
+	if v_copy_id <> copy_task.task_id then -- the IDs are equal if on_duplicate LATEST replaced the original's payload
 		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
 		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
 		on conflict do nothing; -- if the row was committed after our snapshot, this raises a serialization failure, not a unique violation

@@ -37,8 +37,8 @@ begin
 			limit 1
 			for no key update skip locked
 		) l);
-	-- Set the deadline of each waiting step to now, but do not mark the step TIMED_OUT. As after any deadline, the timeout is recorded when
-	-- the handler next runs, so a signal that another transaction is about to commit is still received.
+	-- Set the deadline of each waiting step to now, but do not mark the step TIMED_OUT. The timeout is recorded when the handler next runs,
+	-- as it is when a deadline passes normally. If another transaction commits the signal before then, the handler still receives it.
 	with ended as (
 		update pgqueue.step e
 		set deadline = v_now

@@ -1,6 +1,6 @@
--- Sets the replica identity of task_live to FULL if a publication needs it (_root_publications). FULL is not the default, because every
--- update then also logs the old row. Returns false only if the change is needed but the table could not be locked. Archiving must then
--- wait, or the subscriber would keep the rows that archiving deletes from task_live.
+-- Sets the replica identity of task_live to FULL if a publication needs it (see _root_publications). The schema does not always use FULL,
+-- because it makes every update also write the old row to the WAL. Returns false only if the change is needed but the table could not be
+-- locked. The caller must then postpone archiving, or the subscriber would keep the rows that archiving deletes from task_live.
 create or replace function pgqueue._ensure_replica_identity()
 returns boolean
 language plpgsql
