@@ -20,19 +20,20 @@ import (
 
 var noop = pgqueue.Define("noop", pgqueue.TaskOptions[int]{})
 
-// claimRig is a worker with 100 slots that records its claims and the tasks that it starts.
+// claimRig is a test fixture: a worker with a concurrency of 100 that records how many tasks each claim returned (sizes) and the payloads
+// of the tasks that it started (started).
 type claimRig struct {
 	*pgqueue.Worker
 	pool *pgxpool.Pool
 	log  bytes.Buffer
-	hold sync.WaitGroup // handlers wait for it
+	hold sync.WaitGroup // every handler blocks until this counter is zero
 
 	mu      sync.Mutex
 	sizes   []int
 	started []int
 }
 
-// newClaimRig enqueues tasks with the payloads 1 to n, spread over 7 fairness keys.
+// newClaimRig returns a claimRig whose database has n tasks, with the payloads 1 to n, spread over 7 fairness keys.
 func newClaimRig(t *testing.T, n int, hooks pgqueue.Middleware) *claimRig {
 	t.Helper()
 	r := &claimRig{pool: pgqueuetest.New(t)}
@@ -59,7 +60,7 @@ func newClaimRig(t *testing.T, n int, hooks pgqueue.Middleware) *claimRig {
 	return r
 }
 
-// newRetiringRig returns a rig that replaces its lease while its first claim is in flight.
+// newRetiringRig returns a claimRig whose worker retires its lease (stops claiming under it) and opens a new one during its first claim.
 func newRetiringRig(t *testing.T, n int) *claimRig {
 	t.Helper()
 	var once sync.Once
@@ -85,7 +86,7 @@ func (r *claimRig) count(t *testing.T, from string) (n int) {
 	return n
 }
 
-// await polls until a count is reached. It may run on any goroutine.
+// await polls until "select count(*) from <from>" returns want, and fails the test after 20 seconds. It may be called from any goroutine.
 func (r *claimRig) await(t *testing.T, from string, want int) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); r.count(t, from) != want; time.Sleep(5 * time.Millisecond) {
@@ -108,7 +109,8 @@ func (r *claimRig) drain(t *testing.T, n int) {
 	}
 }
 
-// L17: a claim prefetches no last attempt.
+// L17: a worker does not prefetch (claim before it has a free slot) a task that has only one attempt left. So the first claim returns only
+// 100 tasks, one for each slot.
 func TestPrefetchLeavesLastAttempts(t *testing.T) {
 	t.Parallel()
 	r := newClaimRig(t, 1000, pgqueue.Middleware{})
@@ -150,18 +152,20 @@ func TestFailedClaimIsLoggedAndRepeated(t *testing.T) {
 	}
 }
 
-// A lease can retire at any time, for example when an outcome cannot be written.
+// A worker can retire its lease (stop claiming under it) at any time, for example when it cannot write an outcome. If that happens during a
+// claim, each claimed task must still run exactly once.
 func TestLeaseRetiresDuringAClaim(t *testing.T) {
 	t.Parallel()
 	newRetiringRig(t, 3).drain(t, 3)
 }
 
-// M7: closing or reclaiming a lease reads all of its unarchived tasks, so a worker spreads its tasks over leases.
+// M7: a worker replaces its lease after a fixed number of tasks, because closing or reclaiming a lease reads every unarchived task that ran
+// under it. The worker keeps the lease while it runs a task that may have caused an earlier crash; see leases.dueForReplacement.
 func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name    string
-		earlier int // attempts
+		earlier int // how many attempts each task has already had
 	}{
 		{"first attempts", 0},
 		{"attempts that may follow a crash", 1},
@@ -205,7 +209,8 @@ func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 	}
 }
 
-// The database closes a retired lease whose last outcome is committed, even if the worker has not noticed the commit yet.
+// When a worker cleans up a lease that it has replaced, the database closes the lease if all of its outcomes are committed. The worker may
+// not have processed the last commit yet, and then tries to renew the closed lease. It must not log that failed renewal as a lost lease.
 func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	t.Parallel()
 	committed, notice := make(chan struct{}), make(chan struct{})
@@ -217,8 +222,8 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx) }()
 	<-committed
-	r.ReplaceLease(ctx) // closes the first lease
-	r.ReplaceLease(ctx) // tries to renew it
+	r.ReplaceLease(ctx) // makes the worker close the first lease
+	r.ReplaceLease(ctx) // makes the worker try to renew the closed lease
 	close(notice)
 	stop()
 	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {
@@ -226,7 +231,8 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	}
 }
 
-// L28: prefetched tasks return to the queue although one of them is locked, and the worker keeps its lease.
+// L28: when a worker returns its prefetched tasks to the queue, a task that another transaction has locked does not delay the others. The
+// worker returns that task once the lock is released, and does not replace its lease.
 func TestHandBackPassesALockedTask(t *testing.T) {
 	t.Parallel()
 	var r *claimRig
@@ -261,7 +267,9 @@ func TestHandBackPassesALockedTask(t *testing.T) {
 	observer.Wait()
 }
 
-// L17: the first claim asks for 1,600 tasks beyond its 100 slots, as it would after many small ones.
+// L17: the tasks that a claim prefetches are limited to 4 MiB in total (maxPrefetchBytes). The test makes the first claim request 1,600
+// tasks in addition to one for each of the 100 slots, as a worker would after running many small tasks. Each task here has about 50 kB of
+// metadata, so only a few of the 1,600 fit.
 func TestPrefetchIsBoundedInBytes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

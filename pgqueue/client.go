@@ -20,14 +20,14 @@ const schemaNeeded = 26
 type Config struct {
 	// Namespace is the namespace of the client's tasks. Defaults to "default".
 	Namespace string
-	// Middleware wraps the client's enqueues and its workers' handlers. The first is outermost.
+	// Middleware wraps the client's enqueues and its workers' handlers. The first element is the outermost wrapper.
 	Middleware []Middleware
-	// NoCoalescing sends each Enqueue separately. By default, concurrent calls are batched into one transaction for
-	// higher throughput, and each still gets its own result. Set it if the pool configures connections from the
-	// caller's context, for example with a role.
+	// NoCoalescing makes the client send each Enqueue call separately. By default, concurrent calls are batched into one transaction for
+	// higher throughput, and each still gets its own result. Set NoCoalescing if the pool configures connections from the caller's context,
+	// for example to set a role, because a batch uses the context values of only one of its callers.
 	NoCoalescing bool
-	// Router sends the calls of the client and its workers to the Citus node that stores Namespace. It must have been created for
-	// the same pool. Transactions that include your own statements still use that pool.
+	// Router sends the database calls of the client and its workers directly to the Citus node that stores Namespace. The Router must have
+	// been created for the pool that is passed to [NewClient]. Transactions that include your own statements still use that pool.
 	Router *Router
 	// Logger receives background events and errors. Defaults to slog.Default().
 	Logger *slog.Logger
@@ -37,8 +37,8 @@ type Config struct {
 	Hooks Hooks
 }
 
-// Client enqueues, inspects and manages tasks. It is safe for concurrent use. It opens its own connections only
-// to find and reach a new primary, or through a [Router].
+// Client enqueues, inspects and manages tasks. It is safe for concurrent use. It normally uses the pool that was passed to [NewClient]. It
+// opens connections of its own only to find and reach a new primary after a failover, or when it uses a [Router].
 type Client struct {
 	pool       *pgxpool.Pool
 	db         *conn.DB

@@ -17,8 +17,9 @@ import (
 const (
 	// maxUnbatched is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
 	maxUnbatched = 4
-	// Up to maxBatches batches are in flight, so that the client and server can work on one while another commits. A second batch starts
-	// only if it has minParallelBatch enqueues, because a smaller one costs more than the overlap gains.
+	// maxBatches is how many batches may be in flight concurrently, so that the client and server can work on one while another commits. A
+	// second batch starts only if at least minParallelBatch enqueues are queued. For fewer, the overhead of an extra call outweighs the
+	// gain from running concurrently.
 	maxBatches       = 2
 	minParallelBatch = 16
 	// batchOverlapAfter is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
@@ -40,10 +41,11 @@ type coalescer struct {
 	mu        sync.Mutex
 	unbatched int // unbatched enqueues in flight
 	batches   int // batches in flight or about to be sent
-	sent      int // enqueues in those batches
+	sent      int // number of enqueues in the batches in flight
 	queue     []*coalesced
-	// returnedAt is when the latest batch got its reply, or had been in flight for batchOverlapAfter if that was sooner. callers is how
-	// many enqueues were queued or in a batch at that moment.
+	// returnedAt is when the latest batch received its reply. If the reply took longer than batchOverlapAfter, it is when that period
+	// ended. callers is how many enqueues were queued or in flight in a batch at returnedAt. shouldLinger uses both to decide whether the
+	// next batch should wait for more enqueues.
 	returnedAt time.Time
 	callers    int
 }
@@ -54,8 +56,8 @@ type coalesced struct {
 	request Request
 	done    chan struct{}
 
-	// Set before done is closed. sendUnbatched means that the batch gave no result for this request, so the caller must send it
-	// individually.
+	// These fields are set before done is closed. sendUnbatched means that the batch gave no result for this request, so the caller must
+	// send the request individually.
 	receipt       gen.Receipt
 	err           error
 	sendUnbatched bool

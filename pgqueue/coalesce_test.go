@@ -8,7 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A batch is resent only if it is certain that none of it was committed. A session can be terminated between its commit and the response.
+// The enqueues of a failed batch are resent only if the error proves that nothing was committed. A FATAL error or a broken connection does
+// not prove that, because the session may have ended after the commit but before the response.
 func TestRolledBack(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]bool{

@@ -46,14 +46,14 @@ func (t *TaskType[T]) Enqueue(ctx context.Context, c *Client, args T, options ..
 	return c.Enqueue(ctx, t.Request(args, options...))
 }
 
-// EnqueueTx enqueues a task in the caller's transaction, so they commit together. A rejection leaves the
-// transaction usable.
+// EnqueueTx enqueues a task in the caller's transaction, so the task exists only if that transaction commits. If the request is rejected,
+// the transaction remains usable.
 func (t *TaskType[T]) EnqueueTx(ctx context.Context, c *Client, tx DB, args T, options ...EnqueueOption) (Receipt, error) {
 	return c.EnqueueTx(ctx, tx, t.Request(args, options...))
 }
 
-// Request returns the request that Enqueue would send. Invalid arguments, such as those with an empty key, are
-// reported when it is sent.
+// Request returns the request that Enqueue would send. If args is invalid, for example because a key computed from it is empty, the error
+// is reported when the request is sent.
 func (t *TaskType[T]) Request(args T, options ...EnqueueOption) Request {
 	var r Request
 	t.fill(&r, args, options)
@@ -107,15 +107,15 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	return p
 }
 
-// Register declares task types in the database, so that their defaults also apply to enqueues from SQL or other languages, and
-// enqueues without the type's active key or window key are rejected. It is optional, except for [TaskOptions.OnFailure]. The
-// client's role needs grant_admin.
+// Register declares task types in the database. A declared type's defaults also apply to enqueues from SQL or other languages. If the type
+// has an active key or window key, the database rejects enqueues that lack that key. Calling Register is optional, unless the type sets
+// [TaskOptions.OnFailure]. The client's database role needs the privileges that pgqueue.grant_admin grants.
 //
-// It replaces an earlier declaration, but keeps its resource_keys, fairness_key, sequence_key and max_payload_bytes, which only
-// pgqueue.declare_task can set. [TaskOptions.ResourceKeys], FairnessKey and SequenceKey are Go functions, so they apply only to
+// Register replaces an earlier declaration, but keeps that declaration's resource_keys, fairness_key, sequence_key and max_payload_bytes,
+// which only pgqueue.declare_task can set. [TaskOptions.ResourceKeys], FairnessKey and SequenceKey are Go functions, so they apply only to
 // enqueues through the Go type.
 //
-// It also registers the type named by OnFailure. If OnFailure is nil, a failure task that was declared earlier is kept; see
+// Register also declares the type named by OnFailure. If OnFailure is nil, a failure task that was declared earlier is kept; see
 // [NoFailureTask].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {

@@ -14,7 +14,7 @@ func TestComputedDurations(t *testing.T) {
 	}
 }
 
-// An unset value must not remove the type's expiry or order.
+// An option with a zero value is rejected, so that a variable left unset by mistake cannot remove the type's expiry or sequence key.
 func TestZeroOverridesAreRejected(t *testing.T) {
 	t.Parallel()
 	code := Define("code", TaskOptions[int]{ExpiresAfter: time.Minute, SequenceKey: func(int) string { return "k" }})

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Hooks are callbacks for tracing and metrics. Nil fields are skipped. They run inside any middleware, synchronously and from many
-// goroutines concurrently.
+// Hooks are callbacks for tracing and metrics. Nil fields are skipped. Middleware wraps the hooks, so they are the innermost layer. They
+// are called synchronously, and from many goroutines concurrently.
 //
 // Deprecated: Use [Middleware].
 type Hooks struct {
 	// Enqueue is called before a single enqueue and may change the request's metadata. The function it returns receives the result.
 	Enqueue func(ctx context.Context, r *Request) (context.Context, func(Receipt, error))
-	// EnqueueMany is the same for a batch.
+	// EnqueueMany is like Enqueue, but is called before a batch of requests is enqueued.
 	EnqueueMany func(ctx context.Context, requests []Request) (context.Context, func([]Outcome, error))
 	// Execute is called before a handler, which runs with the returned context. The function it returns receives the result.
 	Execute func(ctx context.Context, e Execution) (context.Context, func(ExecutionResult))
@@ -48,8 +48,9 @@ type ExecutionResult struct {
 	Took      time.Duration
 }
 
-// appendTo appends the Claimed and Written hooks to middleware, as one Middleware. The other hooks cannot become middleware: Execute needs
-// the worker's name, and Enqueue and EnqueueMany need to tell a single request from a batch.
+// appendTo appends the Claimed and Written hooks to middleware, as one Middleware. The other hooks cannot be converted, because a
+// Middleware lacks information that they need: the worker's name for Execute, and whether the call is a single enqueue or a batch for
+// Enqueue and EnqueueMany.
 func (h *Hooks) appendTo(middleware []Middleware) []Middleware {
 	if h.Claimed == nil && h.Written == nil {
 		return middleware

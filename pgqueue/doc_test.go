@@ -42,7 +42,7 @@ func readReference(t *testing.T, dir string) reference {
 		}
 		files = append(files, file)
 	}
-	// This removes the unexported declarations from files.
+	// doc.NewFromFiles also removes the unexported declarations from files, so the loop below collects no comments from them.
 	if r.Package, err = doc.NewFromFiles(positions, files, modulePath+dir, doc.PreserveAST); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestOverviewLinksToEveryFunction(t *testing.T) {
 	functions := r.Funcs
 	for _, typ := range r.Types {
 		switch typ.Name {
-		case "EnqueueOption": // Exempt, because godoc lists the options under this type.
+		case "EnqueueOption": // The overview need not link to each option, because godoc lists them under this type.
 			if !linked[".EnqueueOption"] {
 				t.Error("the overview in doc.go does not link to EnqueueOption")
 			}
@@ -140,12 +140,13 @@ func TestDocLinksResolve(t *testing.T) {
 	}
 }
 
-// A handwritten alias would have no field listing, or one that can go out of date.
+// Aliases of the types in package gen must be generated, because the generator lists the type's fields in the alias's doc comment. A
+// handwritten alias would lack that list, or have one that can go out of date.
 func TestAliasesOfGenAreGenerated(t *testing.T) {
 	t.Parallel()
 	for _, typ := range readReference(t, "pgqueue").Types {
 		spec, ok := typ.Decl.Specs[0].(*ast.TypeSpec)
-		if !ok || !spec.Assign.IsValid() || typ.Name == "TaskID" || typ.Name == "DB" { // neither is a struct or enum of the catalog
+		if !ok || !spec.Assign.IsValid() || typ.Name == "TaskID" || typ.Name == "DB" { // these two do not alias a type generated from the SQL schema
 			continue
 		}
 		if !strings.Contains(typ.Doc, "\nIt is an alias of ") {

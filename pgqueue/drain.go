@@ -16,8 +16,8 @@ const (
 	// Once a drain has claimed nothing for slowDrainAfter, it logs that it is still waiting, and pauses for slowDrainPause between claims.
 	slowDrainAfter = 5 * time.Second
 	slowDrainPause = 250 * time.Millisecond
-	// A drain fails once its maintenance calls have failed maxDrainErrors times with no success in between. Failures during a database
-	// outage do not count.
+	// maxDrainErrors is how many rounds of maintenance may fail, with no success in between, before a drain returns an error. Failures
+	// during a database outage do not count.
 	maxDrainErrors = 5
 )
 
@@ -28,11 +28,12 @@ type drainer struct {
 	idleSince time.Time // when the worker's claims began to be empty; zero after a claim that returned tasks or failed
 	slow      bool
 	failures  int // consecutive failed maintenance rounds
-	rejected  int // how many of those failures were not caused by an outage
+	rejected  int // how many of the consecutive failures were not caused by a database outage
 }
 
-// start reclaims the tasks of expired leases and runs due schedules before the first claim, so that the resulting tasks run in their normal
-// order and not after all others. An error is only logged, because drainer.finished repeats this work and fails if the error persists.
+// start reclaims the tasks of expired leases and runs due schedules before the worker's first claim. The resulting tasks are then claimed
+// in the normal order of priority and due time, instead of only after the queue has emptied. An error is only logged, because
+// drainer.finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
@@ -41,9 +42,10 @@ func (d *drainer) start(ctx context.Context) {
 	}
 }
 
-// finished is called after an empty claim. It runs a round of maintenance and reports whether the drain is complete. If not, it usually
-// pauses before it returns. busy means that the worker had unfinished tasks when the claim began, in which case it only pauses. It returns
-// an error after maxDrainErrors failed rounds.
+// finished reports whether the worker has no work left and may exit. It is called after a claim that returned no tasks. It runs a round of
+// maintenance and, if work remains, usually pauses before it returns. It returns an error after maxDrainErrors failed rounds.
+//
+// busy means that the worker had unfinished tasks when the claim began. In that case, finished only pauses and returns false.
 func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	w := d.w
 	if busy {

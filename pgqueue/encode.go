@@ -33,8 +33,9 @@ func encodeValue(what string, v any) (json.RawMessage, error) {
 	return text, checkJSONSize(what, text, maxValueBytes)
 }
 
-// encode returns args as a JSON payload. It rejects two cases in which encoding/json silently loses data: a struct with only unexported
-// fields and, with UniquePayload, invalid UTF-8, which could give different arguments the same payload and so the same key.
+// encode returns args as a JSON payload. It returns an error in two cases in which encoding/json would silently lose data. The first is a
+// struct with only unexported fields, which is encoded as {}. The second is invalid UTF-8 in a type with UniquePayload. encoding/json
+// replaces the invalid bytes, so different arguments could get the same payload and be treated as duplicates.
 func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 	payload, err := marshal("payload", args)
 	if err != nil {
