@@ -22,14 +22,14 @@ func (c *Client) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
 	return c.coalescer.enqueue(ctx, r)
 }
 
-// send enqueues a validated request in a call of its own.
+// send enqueues a validated request in its own database call, without combining it with concurrent requests.
 func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
 	return call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.tryEnqueue(ctx, db, r) })
 }
 
-// EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so they commit
-// together. A rejection, including [ErrRace], leaves the transaction usable. Transactions that enqueue several
-// keys one by one can deadlock; use [Client.EnqueueManyTx] for those.
+// EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so the task commits together with the caller's
+// other writes. A rejection, including [ErrRace], leaves the transaction usable. Transactions that call EnqueueTx for several tasks with
+// keys can deadlock each other; use one call of [Client.EnqueueManyTx] instead.
 func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, error) {
 	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
 		if err := r.Check(); err != nil {
@@ -41,7 +41,8 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 				found = *fresh
 			}
 		}
-		// Log the advice instead of wrapping the error with it, because callers may use a type assertion on the driver's error.
+		// After a deadlock, log how to avoid it. The advice is not added to the error, because wrapping the driver's error would break
+		// callers that use a type assertion on it.
 		if server := serverError(err); server != nil && server.Code == codeDeadlock {
 			c.log.WarnContext(ctx, "deadlock in EnqueueTx: to enqueue several tasks with keys in one transaction, call EnqueueManyTx once",
 				"error", err)

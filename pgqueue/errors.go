@@ -16,17 +16,19 @@ import (
 var (
 	// ErrConflict (PQ001): the window key was used for a different request, whose task is Error.TaskID. See also Error.DifferingFields.
 	ErrConflict = errors.New("uniqueness conflict")
-	// ErrCompositionConflict (PQ002): the window key points to Error.TaskID, while Error.HolderID holds the active key.
+	// ErrCompositionConflict (PQ002): the request's two keys match different tasks. Its window key belongs to Error.TaskID, while
+	// Error.HolderID holds its active key.
 	ErrCompositionConflict = errors.New("uniqueness composition conflict")
-	// ErrKeyMismatch (PQ003): a key was given that differs from the one that the task type declares.
+	// ErrKeyMismatch (PQ003): the request's key or window differs from the one that the task type declares.
 	ErrKeyMismatch = errors.New("uniqueness key mismatch")
-	// ErrKeyRequired (PQ004): the task type is declared unique, and the call or its payload has no key.
+	// ErrKeyRequired (PQ004): the task type requires a key for deduplication, and neither the call nor its payload provides one.
 	ErrKeyRequired = errors.New("uniqueness required")
-	// ErrKeySelector (PQ005): the declared selector failed on this payload.
+	// ErrKeySelector (PQ005): the task type declares a JSON path that selects a key from the payload, and that path failed on this payload.
 	ErrKeySelector = errors.New("key selector failed")
 	// ErrInvalidKey (PQ006): a key is empty, longer than 512 bytes, or has control characters.
 	ErrInvalidKey = errors.New("invalid key")
-	// ErrInvalidWindow (PQ007): the window is missing, not positive, too long, or not in whole milliseconds.
+	// ErrInvalidWindow (PQ007): the window, which is how long a window key is valid, is missing, not positive, too long, or not in whole
+	// milliseconds.
 	ErrInvalidWindow = errors.New("invalid window")
 	// ErrUnknownTask (PQ008): there is no task with this ID.
 	ErrUnknownTask = errors.New("unknown task")
@@ -34,8 +36,8 @@ var (
 	ErrUnsuccessful = errors.New("the task was not successful")
 	// ErrInvalidState (PQ009): the state of the task or lease does not allow the operation.
 	ErrInvalidState = errors.New("invalid state")
-	// ErrRace (40001, constraint unique_enqueue_race): a concurrent transaction took or changed the key, and this
-	// one cannot see the change. Nothing was written. Retry the transaction.
+	// ErrRace (40001, constraint unique_enqueue_race): a concurrent transaction took or changed one of the request's keys, and the caller's
+	// transaction cannot see the change. Nothing was written. Retry the transaction.
 	ErrRace = errors.New("unique enqueue race")
 	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument is invalid.
 	ErrInvalidArgument = errors.New("invalid argument")
@@ -76,12 +78,13 @@ type Error struct {
 	// Message, Detail and Hint are the fields of the PostgreSQL error. The client sets Code and Message for an error that it
 	// detects itself.
 	Message, Detail, Hint string
-	// TaskID is the window key's task, for ErrConflict and ErrCompositionConflict.
+	// TaskID is the existing task that the request's window key belongs to, for ErrConflict and ErrCompositionConflict.
 	TaskID *TaskID
 	// HolderID is the pending task that holds the active key, for ErrCompositionConflict and, if known, ErrRace.
 	HolderID *TaskID
-	// Cause refines the error. For ErrRace it is key_taken, holder_changed, window_changed, sequence_changed, lock_timeout or
-	// busy. For ErrInvalidState it is failure_task if a retry would make both a task and its failure task run.
+	// Cause gives a more specific reason for the error. For ErrRace it is key_taken, holder_changed, window_changed, sequence_changed,
+	// lock_timeout or busy; see "Race causes" in docs/errors.md. For ErrInvalidState it is failure_task if a retry was rejected because
+	// both a task and its failure task (the task enqueued to handle its failure) would run.
 	Cause string
 
 	err    error
@@ -100,8 +103,8 @@ func (e *Error) Error() string {
 	return text
 }
 
-// DifferingFields returns, for [ErrConflict], the SQL names of the fields in which the request differs from the first one, such as
-// "payload". It returns nil if they are not known, as after the first request's task was pruned.
+// DifferingFields returns, for [ErrConflict], the SQL names of the fields, such as "payload", in which the request differs from the first
+// request with the same window key. It returns nil if they are not known, for example because the first request's task was pruned.
 func (e *Error) DifferingFields() []string { return detailOf(e.Detail).DifferingFields }
 
 // Unwrap returns the sentinel error and the server's error.
@@ -117,8 +120,8 @@ type errorDetail struct {
 	HolderID *uuid.UUID `json:"holder_id"`
 	Cause    string     `json:"cause"`
 	// FreshReadKey is the active key of an enqueue that failed with ErrRace because the key's holder changed after the transaction's
-	// snapshot. It is set only if Client.freshRead may resolve that race, by checking under a new snapshot that the holder is still
-	// pending.
+	// snapshot. Client.freshRead uses it to check, under a new snapshot, whether the holder is still pending, in which case the enqueue
+	// succeeds as a duplicate. It is nil if that check cannot resolve the race.
 	FreshReadKey *string `json:"fresh_read_key"`
 
 	DifferingFields []string `json:"differing_fields"`
@@ -153,8 +156,8 @@ func wrap(err error) error {
 	}
 }
 
-// raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit, which arrives as an
-// internal error.
+// raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit. Citus reports such a failure with
+// the SQLSTATE of an internal error, so only the message identifies it.
 func raceOnCitus(server *pgconn.PgError) bool {
 	return server.Code == codeInternal && strings.HasPrefix(server.Message, "could not commit transaction for shard")
 }
@@ -192,8 +195,8 @@ func isLockTimeout(err error) bool {
 	return server != nil && server.Code == codeLockTimeout
 }
 
-// addRemedy adds advice to the error of an application's first database call: to migrate if the schema is missing or incomplete, or to
-// grant a privilege if role lacks one. grant names the SQL function that grants it. Other errors are returned unchanged.
+// addRemedy adds advice to the error of an application's first database call. If the schema is missing or incomplete, the advice is to run
+// the migrations. If role lacks a privilege, the advice is to call the SQL function named by grant. Other errors are returned unchanged.
 func addRemedy(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// These have the accessors of the error types of lib/pq, Bun's pgdriver, and a driver that exposes only the SQLSTATE.
+// These types imitate the errors of other drivers: lib/pq, Bun's pgdriver, and a driver that exposes only the SQLSTATE. wireError holds the
+// error's fields by their codes in the wire protocol.
 type (
 	pqError    struct{ wireError }
 	bunError   struct{ wireError }

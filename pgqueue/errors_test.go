@@ -7,7 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// N2: a conflict that Citus detects only at commit is a race too. Other internal errors are not.
+// N2: a serialization failure that Citus detects at commit, and reports as an internal error, becomes ErrRace. Other internal errors do
+// not.
 func TestWrap_RaceOnCitus(t *testing.T) {
 	for message, want := range map[string]bool{"could not commit transaction for shard 102008 on at least one node": true, "out of luck": false} {
 		if got := errors.Is(wrap(&pgconn.PgError{Code: "XX000", Message: message}), ErrRace); got != want {

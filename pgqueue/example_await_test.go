@@ -46,7 +46,7 @@ func handleQuote(client *pgqueue.Client) http.HandlerFunc {
 	}
 }
 
-// A thousand equal requests arrive while their task runs, and share it.
+// A thousand identical HTTP requests arrive concurrently. They share one task, and each of them receives its result.
 func ExampleAwait() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -95,7 +95,8 @@ func ExampleTaskType_EnqueueTx() {
 	// Output: CREATED
 }
 
-// A batch is one call and one transaction. A rejected item carries its error and does not affect the others.
+// EnqueueMany enqueues all requests in one database call and one transaction. With ContinueOnConflict, a rejected request has its error in
+// Outcome.Err and does not affect the others.
 func ExampleClient_EnqueueMany() {
 	ctx := context.Background()
 	_, client := connect()

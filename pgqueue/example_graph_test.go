@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Each step starts after the previous one has succeeded.
+// Each task in the chain starts after the previous one has succeeded.
 func ExampleChain() {
 	ctx := context.Background()
 	_, client := connect()
@@ -33,7 +33,8 @@ func ExampleChain() {
 	// ship
 }
 
-// Two encodings run concurrently. Publishing needs both, and the cleanup runs even if publishing does not.
+// Two encoding tasks run concurrently. The publishing task runs only if both succeed. The cleanup task runs even if the publishing task
+// does not.
 func ExampleGraph() {
 	ctx := context.Background()
 	_, client := connect()

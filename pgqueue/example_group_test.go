@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Three months are counted, in any order and on any workers. The last task sums their results.
+// Three tasks each count the sales of one month, in any order and on any workers. When all have succeeded, a fourth task receives their
+// results.
 func ExampleClient_EnqueueGroup() {
 	ctx := context.Background()
 	_, client := connect()

@@ -52,7 +52,8 @@ func ExampleClient_DeclareScope() {
 	// Output: 8 exports, too many at once: 0
 }
 
-// An API says "too many requests, try again in an hour". No task that uses it starts before that, and none of them loses an attempt.
+// An API responds with "too many requests, try again in an hour". The handler snoozes its task and passes the API's resource key, so no
+// task with that key starts for an hour. None of the tasks uses up an attempt.
 func ExampleSnooze() {
 	ctx := context.Background()
 	_, client := connect()
@@ -89,8 +90,8 @@ type Withdraw struct {
 	Cents   int `json:"cents"`
 }
 
-// The handler reads, decides and writes, and no other task for this account does so concurrently, even if this worker is disconnected and
-// its task is reassigned.
+// The handler checks an account's balance and then updates it. The resource key lets only one task per account run at a time. Guard keeps
+// that true for the whole transaction, even if the worker loses its lease and the task would otherwise be given to another worker.
 func ExampleTask_Guard() {
 	ctx := context.Background()
 	pool, client := connect()

@@ -18,7 +18,7 @@ func ExampleStep() {
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(worker, fulfill, func(ctx context.Context, task *pgqueue.Task[int]) error {
 		charge, err := pgqueue.Step(ctx, task, "charge", func(context.Context, string) (string, error) {
-			fmt.Println("charging order", task.Args) // pass the second argument to the provider as an idempotency key
+			fmt.Println("charging order", task.Args) // pass this callback's string argument to the payment provider as an idempotency key
 			return "ch_1", nil
 		})
 		if err != nil {
@@ -26,7 +26,7 @@ func ExampleStep() {
 		}
 		approver, err := pgqueue.AwaitSignal[string](ctx, task, "approved", 24*time.Hour)
 		if err != nil {
-			return err // this is also how the task starts waiting
+			return err // if the signal has not arrived yet, returning this error suspends the task
 		}
 		fmt.Println(charge, "approved by", approver)
 		return nil
@@ -52,7 +52,7 @@ func ExampleStep() {
 	// ch_1 approved by sales
 }
 
-// The parent holds no worker slot while it waits, so a concurrency of 1 is enough.
+// The parent task does not count toward the worker's concurrency while it waits for its children, so a concurrency of 1 is enough.
 func ExampleSpawnChildren() {
 	ctx := context.Background()
 	_, client := connect()
@@ -70,7 +70,7 @@ func ExampleSpawnChildren() {
 		}
 		finished, err := children.AwaitAll(ctx, time.Hour)
 		if err != nil {
-			return err // this is also how the task starts waiting
+			return err // if the children have not finished yet, returning this error suspends the task
 		}
 		for _, child := range finished {
 			fmt.Println(child.Result)

@@ -112,7 +112,7 @@ func Example_testing() {
 		log.Fatal(err)
 	}
 
-	// The code under test enqueues.
+	// This call represents the code under test, which enqueues a task.
 	receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42})
 	if err != nil {
 		log.Fatal(err)

@@ -26,16 +26,17 @@ type run struct {
 	worker     *Worker
 	steps      atomic.Pointer[runSteps]
 
-	// The handler's outcome.
+	// These fields hold the handler's outcome.
 	result, progress json.RawMessage
 	err              error
 	trace            string
 	// completed means that the handler called CompleteTx. If it also committed, the task is already SUCCESSFUL.
 	completed bool
-	// handedBack means that the task was prefetched, and returns to the queue without having started.
+	// handedBack means that the worker claimed the task in advance (prefetch), and is returning it to the queue without having started it.
 	handedBack bool
 
-	// members is set only in a placeholder run, which has no task of its own and occupies one slot for a whole batch.
+	// members holds the runs of a batch. It is set only in a placeholder run, which has no task of its own. The placeholder makes the whole
+	// batch occupy one of the worker's concurrency slots.
 	members []*run
 	// batched means that the task was claimed for a batch handler, and round is set once that batch starts. repeat means that this task
 	// must run again without using an attempt, because the batch handler panicked, or was interrupted by another task's cancellation or
@@ -44,9 +45,9 @@ type run struct {
 	round           *batchRound
 }
 
-// Values of run.phase, which is 0 until the handler starts. The handler's goroutine changes phaseRunning to phaseReturned when the handler
-// ends. The watchdog changes it to phaseDetached when it stops waiting for a stuck handler. Only one of the two succeeds, and that one
-// frees the slot.
+// These are the values of run.phase, which is 0 until the handler starts. The handler's goroutine changes phaseRunning to phaseReturned
+// when the handler ends. The watchdog (see stuck.go) changes phaseRunning to phaseDetached when it stops waiting for a stuck handler. Both
+// use compare-and-swap, so only one succeeds, and that goroutine frees the run's concurrency slot.
 const (
 	phaseRunning = iota + 1
 	phaseReturned
@@ -56,10 +57,11 @@ const (
 // keyed reports whether the task has resource keys. Other tasks may be blocked on those keys until this task's outcome is written.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
-// mayHaveCrashed reports whether the task may have been running in a worker that crashed. Usually the sign is an attempt above 1. But a
-// crash does not use up an attempt of a batched task, so there the sign is a lease number that shows an earlier claim. A first claim has
-// lease number 1 or, after a failover, firstAfterFailover with the server's WAL timeline in the low three bits; see
-// pgqueue._next_lease_number.
+// mayHaveCrashed reports whether the task may have been running in a worker that crashed. That is possible if this is not its first
+// attempt. A crash does not use up an attempt of a batched task, so for such a task it is also possible if this is not its first claim.
+//
+// A first claim has lease number 1. After a failover it has firstAfterFailover instead, with the server's WAL timeline in the low three
+// bits; see the SQL function pgqueue._next_lease_number.
 func (r *run) mayHaveCrashed() bool {
 	const firstAfterFailover, timelineBits = 1<<24 + 8, 0b111
 	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^timelineBits != firstAfterFailover
@@ -130,7 +132,8 @@ func (w *Worker) finish(r *run) {
 	}
 	cause := context.Cause(r.handlerCtx)
 	if r.err != nil && interrupted(cause) {
-		// The task is not at fault, so no failure is recorded. Closing the lease returns it to the queue, unless it was already reclaimed.
+		// A shutdown or a lost lease interrupted the handler, so no failure is recorded. The task returns to the queue when the worker
+		// closes its lease, unless it has already been reclaimed.
 		w.log.Debug("task interrupted", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
 		w.leases.forget(r)
 		return

@@ -13,13 +13,14 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Each task of a batch is executed like any other, on its own goroutine and with its own timeout, middleware, steps and outcome. Only its
-// innermost handler differs: it joins the batch, and waits for the result of the one handler call that all tasks share.
+// Each task of a batch is executed like any other task, on its own goroutine and with its own timeout, middleware, steps and outcome. The
+// only difference is the function at the end of its middleware chain, which is batchRound.join instead of the user's handler. join waits
+// for a single call of the batch handler that all the tasks share, and returns this task's result.
 
 const (
-	// firstStallTimeout is how long the tasks that are ready for the batch handler wait for the batch's tasks that are still in middleware.
-	// The wait must be bounded, because that middleware may need something that the waiting tasks hold, such as a connection. Once this
-	// wait has timed out for a task type, the type's later batches wait only for laterStallTimeout.
+	// firstStallTimeout limits how long the batch handler's call is delayed for tasks of the batch that are still in middleware. Without a
+	// limit the batch could deadlock, because that middleware may need something that the batch's other tasks hold while they wait, such as
+	// a connection. Once this wait has timed out for a task type, the type's later batches wait only for laterStallTimeout.
 	firstStallTimeout = time.Second
 	laterStallTimeout = 20 * time.Millisecond
 )
@@ -29,7 +30,8 @@ const (
 var errRepeat = fmt.Errorf("another task interrupted the batch: %w", Snooze(0))
 
 // errLeftBatch is what join returns if the batch ended without passing the task to the batch handler. That happens if the task's middleware
-// returned without waiting for join, or if the watchdog gave up on the task as stuck.
+// called the next handler on another goroutine and returned without waiting for it. It also happens if the watchdog detached the task as
+// stuck (see Worker.detach).
 var errLeftBatch = errors.New("the task's batch has ended without it")
 
 // batchRound is one execution of the tasks of a batch. It usually makes one call of the handler.
@@ -40,35 +42,36 @@ type batchRound struct {
 	stackMarker *run // a dummy run, whose address identifies the handler's goroutine in a stack dump
 
 	joined chan *batchMember
-	left   chan *run     // receives each task that has finished, or that the watchdog has given up on
+	left   chan *run     // receives each run that has finished, or that was detached as stuck (see Worker.detach)
 	done   chan struct{} // closed once every task has been received from left
 
 	panicked    atomic.Bool
 	loggedStuck atomic.Bool // the handler has been logged as stuck
 }
 
-// batchMember is a task whose middleware has called the innermost handler, and which now waits for the batch handler's result.
+// batchMember is a task that has passed through its middleware to batchRound.join, where it waits for the batch handler's result.
 type batchMember struct {
 	run  *run
 	ctx  context.Context
 	task any // a *Task[T]
 
-	// The result, which is set before ready is closed.
+	// These fields hold the task's result. batchRound sets err, trace and repeat, and then closes ready.
 	err    error
 	trace  string
 	repeat bool
 	ready  chan struct{}
 }
 
-// executeBatch runs the tasks of a batch in the caller's slot.
+// executeBatch runs the tasks of a batch. Together they occupy one of the worker's concurrency slots, which the caller holds.
 func (w *Worker) executeBatch(runs []*run) {
 	kind := w.handlers[runs[0].Name].batch
 	defer kind.slots.Add(-1)
 	w.executeRounds(kind, runs)
 }
 
-// executeRounds runs tasks until each has an outcome. If one task's cancellation or timeout interrupts the batch handler, the other tasks
-// that failed run again without it. After a panic, the tasks run again in two halves. Each repeat has fewer tasks, so the recursion ends.
+// executeRounds runs the tasks as a batch, and repeats some of them until each has an outcome. If one task's cancellation or timeout
+// interrupts the batch handler, the other tasks that failed run again without that task. After a panic, the tasks run again in two halves.
+// Each repeat has fewer tasks, so the recursion ends.
 func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	if len(runs) == 0 {
 		return
@@ -95,12 +98,13 @@ func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	w.executeRounds(kind, repeats[half:])
 }
 
-// execute starts each task's goroutine, and returns when all tasks have left the batch (see leave). It calls the batch handler once every
-// remaining task has called join. If middleware delays some tasks too long (see firstStallTimeout), it calls the handler without them, and
-// again when they have joined. Two calls overlap only if the watchdog has given up on the earlier one as stuck.
+// execute starts a goroutine for each task, and returns when every task has finished or been detached as stuck (see Worker.detach). It
+// calls the batch handler once every remaining task has called join. If middleware delays some tasks for too long (see firstStallTimeout),
+// execute calls the handler without them, and calls it again for those tasks when they have joined. Two calls overlap only if the earlier
+// one is stuck and its tasks have been detached.
 func (b *batchRound) execute(runs []*run) {
 	defer close(b.done)
-	present := make(map[*run]int, len(runs)) // the index in runs of each task that has not left the batch
+	present := make(map[*run]int, len(runs)) // maps each run that has not yet been received from b.left to its index in runs
 	for i, r := range runs {
 		present[r], r.round = i, b
 		go func() {
@@ -159,7 +163,8 @@ func (b *batchRound) leave(r *run) {
 	}
 }
 
-// join is the innermost handler of a batched task. It adds the task to the next call of the batch handler, and returns the task's result.
+// join is called at the end of a batched task's middleware chain, in place of an ordinary handler. It adds the task to the next call of the
+// batch handler, waits for that call, and returns the task's result.
 func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 	m := &batchMember{run: r, ctx: ctx, task: task, ready: make(chan struct{})}
 	select {
@@ -178,8 +183,8 @@ func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 // cause returns why the task's context has ended, or nil.
 func (m *batchMember) cause() error { return cmp.Or(context.Cause(m.ctx), context.Cause(m.run.ctx)) }
 
-// call calls the batch handler with those members whose context has not ended; the others get their context's cause as their error. It then
-// wakes every member to read its result, and closes returned.
+// call calls the batch handler with the members whose context has not ended. Each of the other members gets its context's cause as its
+// error. call then closes every member's ready channel, so that join can read the result, and finally closes the channel returned.
 func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 	defer func() {
 		for _, m := range all {
@@ -243,13 +248,14 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	}
 }
 
-// afterReturn runs after the batch handler has returned. If one task's cancellation or timeout interrupted the handler, it marks the other
-// tasks that failed to run again. took is the duration of the call.
+// afterReturn runs after the batch handler has returned. If one task's cancellation or timeout interrupted the handler, the errors of the
+// other tasks may be due to that interruption, so afterReturn marks those that have an error for a repeat. took is the duration of the
+// call.
 func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait until the failed tasks
-		// whose deadline is nearly due have timed out too. Otherwise they would run again, and their timeouts would interrupt that call as
-		// well.
+		// Middleware may set a deadline for each task separately, so equal timeouts expire at slightly different times. Wait for each
+		// failed task whose deadline is nearly due to time out as well. Otherwise that task would be repeated with almost no time left, and
+		// its timeout would interrupt the next call of the handler too.
 		const tolerance = 20 // "nearly due" is at most 1/20 of the call's duration after ctx's deadline
 		limit := deadline.Add(took / tolerance)
 		for _, m := range members {
@@ -304,8 +310,8 @@ func (b *batchRound) repeat(members []*batchMember) {
 		switch {
 		case committed[m.run]:
 			m.err = nil
-		// If the check failed, a task that was passed to CompleteTx may have committed, so it is not repeated. It keeps its error, which
-		// the database ignores if it did commit.
+		// If endedRuns failed, it is unknown whether the transaction passed to CompleteTx committed, so a task with run.completed is not
+		// repeated. Its error is reported instead, and the database ignores that report if the transaction did commit.
 		case err == nil || !m.run.completed:
 			m.repeat = true
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DiscardReason says why the queue itself discarded a task.
+// DiscardReason is the reason why pgqueue discarded a task automatically.
 type DiscardReason string
 
 // Values of TaskFilter.DiscardReason.
@@ -16,7 +16,7 @@ const (
 	ReasonExpired DiscardReason = "expired"
 	// ReasonSuperseded means that a newer task with the same active key replaced it; see TaskOptions.Latest.
 	ReasonSuperseded DiscardReason = "superseded"
-	// ReasonMember means that a task that it depends on did not succeed.
+	// ReasonMember means that the task depends on another task, such as a member of its group, that did not succeed.
 	ReasonMember DiscardReason = "member"
 )
 
@@ -54,8 +54,8 @@ type ExpiredCount struct {
 	Tasks           int64
 }
 
-// CountExpired counts the tasks that expired since a time within the last 30 days, including pruned ones; see
-// pgqueue.count_expired. The zero time selects the last hour.
+// CountExpired counts the tasks that have expired since the given time, including tasks that have been pruned. The count covers at most the
+// last 30 days. If since is zero, it covers the last hour. See the SQL function pgqueue.count_expired.
 func (c *Client) CountExpired(ctx context.Context, since time.Time) ([]ExpiredCount, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.ExpiredCount, error) {
 		return gen.CountExpired(ctx, db, gen.CountExpiredParams{Since: optional(since), Namespace: &c.namespace})
