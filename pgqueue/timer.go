@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// idleAfter is how long a worker must be idle before it queries when the next task is due. A worker that is woken sooner claims again
-	// anyway, so it needs no such query.
+	// idleAfter is how long a worker must be idle before it queries when the next task is due. The delay saves queries on a busy queue,
+	// where the worker is soon woken to claim again and has no use for the due time.
 	idleAfter = 25 * time.Millisecond
 	// latencyMargin is how long dueAt assumes that a next_due query takes, until it has measured a slower one.
 	latencyMargin = 5 * time.Millisecond
@@ -51,10 +51,12 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, lim
 	return woken
 }
 
-// dueAt queries when the next task is due. A task that has become due since claimed, the start of the last claim, counts as due now. The
-// query passes the time elapsed since claimed, which the server subtracts from its own clock, so a margin is added for the query's latency.
-// If the query takes longer than the margin, it can miss a task that became due just after the claim, so it is repeated with a wider
-// margin.
+// dueAt queries when the next task is due. claimed is when the last claim began, and a task that has become due since then counts as due
+// now.
+//
+// The server computes the claim's start by subtracting the elapsed time, which dueAt sends, from its own clock. The query's latency makes
+// that result too late, so dueAt adds a margin to the elapsed time. A query that takes longer than the margin can miss a task that became
+// due just after the claim began, so dueAt repeats it with a wider margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		sentAt := time.Now()
@@ -94,7 +96,7 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	p.LeaseID, p.Namespace = held.id, &w.client.namespace
 	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(asking, db, p) })
 	if err != nil {
-		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // a lost lease: the next claim or heartbeat reports it
+		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease (ErrInvalidState)
 			w.warn("find the next due task", err)
 		}
 		return w.config.PollInterval

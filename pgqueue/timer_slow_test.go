@@ -12,7 +12,7 @@ func TestTimerFindsTaskDespiteSlowQuery(t *testing.T) {
 		claimed := time.Now()
 		due := claimed.Add(10 * time.Millisecond)
 		timer := dueTimer{query: func(ctx context.Context, since time.Duration) time.Duration {
-			sleep(ctx, 40*time.Millisecond) // until the server reads its clock
+			sleep(ctx, 40*time.Millisecond) // simulate the latency before the server reads its clock
 			if due.After(time.Now().Add(-since)) {
 				return 0
 			}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// L19: the pause ends when a task is due, and an idle worker asks only once.
+// L19: dueTimer.wait returns when the next task is due. It does not query the due time again until that time passes or the worker is woken.
 func TestL19_DueTimer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

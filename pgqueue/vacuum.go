@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// vacuumRows is how many tasks must pass through task_live before a worker vacuums it again. With 1 kB payloads, that many tasks occupy
-	// 70 MB, which fits in the default shared_buffers.
+	// vacuumRows is how many tasks must be inserted into task_live, the partition that holds unarchived tasks, before a worker vacuums it
+	// again. With 1 kB payloads, that many tasks occupy 70 MB, which fits in the default shared_buffers.
 	vacuumRows = 25_000
 	// vacuumCheckTasks is how many tasks a worker runs before it checks again whether a vacuum is due, so that idle workers never check.
 	vacuumCheckTasks = 100
@@ -17,12 +17,12 @@ const (
 	vacuumTimeout = 5 * time.Minute
 )
 
-// vacuum runs VACUUM on task_live whenever vacuumRows tasks have passed through it, until ctx ends. Autovacuum is not enough, because by
-// default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. A vacuum then has
-// to flush the WAL every few pages and takes minutes, during which the table keeps growing.
+// vacuum runs VACUUM on task_live after every vacuumRows tasks or more (see conn.DB.Vacuum), until ctx ends. Autovacuum is not enough,
+// because by default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. A vacuum
+// then has to flush the WAL every few pages and takes minutes, during which the table keeps growing.
 //
-// It is not one of the jobs of runPeriodically, whose timeouts would cancel a long vacuum and waste its work. ExitWhenEmpty would also wait
-// for such a job, but need not wait for a vacuum.
+// vacuum is not one of the jobs of runPeriodically, for two reasons. The timeout of those jobs would cancel a long vacuum and waste its
+// work. And a worker with ExitWhenEmpty waits for those jobs before it exits, but has no need to wait for a vacuum.
 func (w *Worker) vacuum(ctx context.Context) {
 	var checked int64
 	for sleep(ctx, jitter(vacuumInterval)) {

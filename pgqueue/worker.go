@@ -23,17 +23,16 @@ import (
 
 // WorkerConfig configures a [Worker].
 type WorkerConfig struct {
-	// Queues lists the queues to process, in priority order. "*" means all queues in rotation. Defaults to the
-	// queues of the task types that have a handler, in rotation.
+	// Queues lists the queues to process, in priority order. "*" means all queues, which then take turns. Defaults to the queues of the
+	// task types that have a handler, which each claim tries in a new random order.
 	Queues []string
-	// Concurrency is the maximum number of concurrent handlers, up to 10,000. Defaults to 10. If handlers use the
-	// client's pool, give it as many connections (pool_max_conns). When tasks are very short, the worker prefetches
-	// more, which are RUNNING for a few milliseconds before their handlers start.
+	// Concurrency is the maximum number of concurrent handlers, up to 10,000. Defaults to 10. If handlers use the client's pool, set its
+	// pool_max_conns to at least Concurrency. When tasks are very short, the worker also prefetches: it claims more tasks than it can start
+	// immediately. Those tasks are RUNNING for a few milliseconds before their handlers start.
 	Concurrency int
 	// Name identifies the worker in leases and failed attempts. Defaults to the host name and process ID.
 	Name string
-	// Lease is how long the worker keeps its tasks without a heartbeat. The heartbeat interval is a third of it.
-	// Defaults to 30 s.
+	// Lease is how long the worker keeps its tasks without a heartbeat. The worker sends a heartbeat every Lease/3. Defaults to 30 s.
 	Lease time.Duration
 	// PollInterval is how often an idle worker polls for tasks, in addition to notifications. Defaults to 2 s.
 	PollInterval time.Duration
@@ -45,9 +44,11 @@ type WorkerConfig struct {
 	// DrainTimeout is how long a graceful shutdown waits for running tasks. Their contexts are then cancelled with
 	// ErrShutdown, and tasks still running 5 s later return to the queue. Defaults to 30 s.
 	DrainTimeout time.Duration
-	// ForceAfter is the grace period for a handler whose context has ended. After it the worker fails the attempt and reuses the slot. Go
-	// cannot stop the goroutine, so it may then overlap with a retry or with other tasks of its resource keys, except in transactions that
-	// call Guard. The default, 0, waits forever and only reports the handler.
+	// ForceAfter is how long a handler may keep running after its context has ended. The worker then fails the attempt and reuses the
+	// handler's slot. Go cannot stop the handler's goroutine, so it may run concurrently with a retry of its task, or with other tasks that
+	// have the same resource keys. Transactions that call Task.Guard are protected from this overlap.
+	//
+	// With the default, 0, the worker waits forever and only reports the handler as stuck.
 	ForceAfter time.Duration
 	// ListenConfig is a direct connection for LISTEN, needed if the pool uses a transaction pooler. Defaults to the
 	// pool's configuration.
@@ -102,7 +103,7 @@ type Worker struct {
 	batchNames    []string // the types that have a batch handler
 	shuffleQueues bool     // WorkerConfig.Queues was empty, so each claim tries the queues in a new random order
 
-	abandoned context.Context // ended by Abandon
+	abandoned context.Context // cancelled when Abandon is called
 	abandon   context.CancelFunc
 
 	db       *conn.DB // includes the worker's own connection pools
@@ -113,14 +114,15 @@ type Worker struct {
 	claimNow signal // makes the fetch loop claim immediately
 
 	prefetchSize  func(a *prefetcher, more bool) int // how many tasks to prefetch; tests replace it, as the default depends on timing
-	tasksPerLease int                                // the constant of the same name, unless a test lowers it
+	tasksPerLease int                                // how many tasks to claim before replacing a lease; tests lower it
 
 	ran, failed          atomic.Int64 // how many tasks the current Run has started, and how many of those failed
-	warnedOfUnrelatedKey sync.Map     // task types already warned about for closing a resource key that is not among the task's own keys
+	warnedOfUnrelatedKey sync.Map     // the task types that outcomeWriter.warnOfUnrelatedKey has already warned about
 	health               healthState
 	observer             observe.Observer // lets package pgqueuetest watch the worker; otherwise nil
 
-	// handlerConn serializes handlers' calls on the worker's own pool, so that they use at most one of its connections.
+	// handlerConn serializes the database calls that handlers make through the worker's own pool, such as saving a step. Handlers thus use
+	// at most one of that pool's connections.
 	handlerConn sync.Mutex
 	// maintaining is read-locked while a periodic maintenance job runs. With ExitWhenEmpty, the check for remaining work (drainer.step)
 	// write-locks it, so that the check does not miss work that such a job is about to commit.
@@ -195,9 +197,9 @@ func (w *Worker) details(instance string) json.RawMessage {
 // [ErrShutdown].
 func (w *Worker) Abandon() { w.abandon() }
 
-// Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for
-// running tasks, writes their outcomes, returns the rest to the queue and closes its lease. It returns nil after
-// a shutdown, or an error if it could not start, close its lease, or do the maintenance of ExitWhenEmpty.
+// Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for running tasks, writes their
+// outcomes, returns unfinished tasks to the queue and closes its lease. It returns nil after a shutdown. It returns an error if it could
+// not start, could not close its lease, or could not do the maintenance that [WorkerConfig.ExitWhenEmpty] describes.
 func (w *Worker) Run(ctx context.Context) error { return w.work(ctx, false) }
 
 func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
@@ -238,7 +240,8 @@ func (w *Worker) initRun(ctx context.Context) {
 	}
 }
 
-// register checks that the database has a declaration of each task type with OnFailure, opens the worker's first lease and logs the start.
+// register opens the worker's first lease and logs that the worker has started. It first checks that each task type that sets OnFailure is
+// declared in the database; see checkFailureTypes.
 func (w *Worker) register(ctx context.Context) error {
 	if err := w.checkFailureTypes(ctx); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
@@ -280,8 +283,8 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	stopDraining()
 	stop()
 	helpers.Wait()
-	// Closing the leases may also use the unspent part of abandonTimeout and flushTimeout, because on an overloaded server, connecting and
-	// compiling close_lease can take longer than closeTimeout.
+	// On an overloaded server, opening a connection and compiling the PL/pgSQL function close_lease can take longer than closeTimeout. The
+	// deadline therefore also includes whatever is left of abandonTimeout and flushTimeout.
 	closing, stopClosing := context.WithDeadline(context.WithoutCancel(ctx), (<-drainEnded).Add(abandonTimeout+flushTimeout+closeTimeout))
 	defer stopClosing()
 	handedBack, closeErr := w.leases.closeAll(closing)

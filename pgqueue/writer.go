@@ -15,7 +15,7 @@ import (
 const (
 	// maxOutcomes is how many outcomes may be queued for the next write before handlers block.
 	maxOutcomes = 1000
-	// outcomeDelay is how long an outcome waits for others to share its write.
+	// outcomeDelay is how long the writer waits for more outcomes after the first one arrives, so that it can write them together.
 	outcomeDelay = time.Millisecond
 	// The bounds of the pause before the writer retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
@@ -34,8 +34,8 @@ type outcomeWriter struct {
 	mu       sync.Mutex
 	pending  []*run
 	notFull  *sync.Cond // broadcast when the writer has taken the pending outcomes
-	signal   signal     // wakes the writer when pending gets its first outcome or becomes full, and from addNow and flush
-	flushing bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
+	signal   signal     // wakes the writer; notified by addNow and flush, and by add when pending becomes nonempty or full
+	flushing bool       // set by flush; add then drops the outcomes of handlers that outlive the shutdown
 }
 
 // outcomeBatch holds runs with the same kind of outcome, such as success or failure, so that one statement can write them all.
@@ -44,7 +44,7 @@ type outcomeBatch struct {
 	write writeFunc
 
 	locked    bool // a write of these runs hit a lock timeout, so check which tasks are locked before writing again
-	uncertain bool // an earlier write may have committed without a reply
+	uncertain bool // an earlier write returned an error, but may have committed
 	logged    bool
 	since     time.Time // when these runs were first set aside for a retry
 	due       time.Time
@@ -119,9 +119,11 @@ func (o *outcomeWriter) write(ctx context.Context) {
 	}
 }
 
-// collect waits for an outcome, or for a delayed batch to be due, and then removes and returns the pending outcomes. After an outcome
-// arrives, it waits outcomeDelay for more, unless a pending outcome frees resource keys, for which other tasks may be waiting. last reports
-// that flush has been called.
+// collect waits until an outcome arrives or a delayed batch is due, and then removes and returns the pending outcomes. last reports whether
+// flush has been called.
+//
+// After an outcome arrives, collect waits up to outcomeDelay for more. It skips that wait if a pending outcome's task has resource keys,
+// because other tasks may be blocked on those keys until the outcome is written.
 func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {
@@ -153,8 +155,9 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 		switch {
 		case err == nil:
 		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
-			// Either a row other than a task's is locked, such as a resource key's (try has set the locked tasks aside), or an outcome is
-			// invalid. Retry the two halves of the batch separately, to isolate the outcome that causes the error.
+			// A lock timeout here comes from a row that is not a task, such as a resource key's row, because try has already moved the
+			// locked tasks to o.delayed. ErrInvalidArgument means that one of the outcomes is invalid. In both cases, retry the two halves
+			// of the batch separately, to isolate the outcome that causes the error.
 			half := len(b.runs) / 2
 			o.delay(b, b.runs[:half], false)
 			o.delay(b, b.runs[half:], false)
