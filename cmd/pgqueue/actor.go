@@ -13,7 +13,8 @@ import (
 )
 
 // audited adds the flag --reason to a command, and makes the audit log record the command's actions with that reason and the name of the
-// operating system user. Do not use it for commands that run workers or serve other users, whose actions are not this user's.
+// operating system user. Do not use it for commands that run workers or serve other users, because it would attribute their actions to the
+// user who started the command.
 func audited(cmd *cobra.Command) *cobra.Command {
 	reason := cmd.Flags().String("reason", "", "a `text` for the audit log that says why")
 	run := cmd.RunE

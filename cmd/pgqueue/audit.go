@@ -110,7 +110,7 @@ func (o actionOut) by() string {
 	return *o.Actor + " (" + role + ")"
 }
 
-// details formats the action's arguments, selection and reason, omitting empty ones.
+// details formats the action's arguments, its selection (a description of how the tasks were chosen) and its reason, omitting empty ones.
 func (o actionOut) details() (parts []string) {
 	if arguments := describeFields(o.Arguments, func(_ string, v json.RawMessage) string { return unquoted(v) }); arguments != "" {
 		parts = append(parts, arguments)
@@ -138,7 +138,7 @@ func describeFields(object json.RawMessage, format func(name string, v json.RawM
 	return strings.Join(parts, ", ")
 }
 
-// readAudit passes the matching audit log entries, newest first, to the callback each, and stops when the callback returns false.
+// readAudit calls the function "each" for every audit log entry that matches filter, newest first, until that function returns false.
 func readAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter, pageSize int, each func(pgqueue.AuditEntry) bool) error {
 	filter.Limit = min(pageSize, auditPageSize)
 	for {
@@ -194,8 +194,8 @@ func (a *app) listAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.A
 	return nil
 }
 
-// noteActionNames prints a hint that lists the action names in the newest audit log entries, if --action was given and matches none of
-// them. Actions are named after SQL functions, so a user who passes the name of a CLI command may find nothing.
+// noteActionNames prints a hint if the value of --action appears in none of the newest audit log entries. The hint lists the action names
+// that do appear. Actions are named after SQL functions, so a user who passes the name of a CLI command may find nothing.
 func (a *app) noteActionNames(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter) error {
 	if filter.Action == "" {
 		return nil

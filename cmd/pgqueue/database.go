@@ -25,13 +25,14 @@ const (
 	// requireDatabaseEnv names an environment variable that, if set, makes a missing database URL an error instead of starting the
 	// development server. The container image sets it.
 	requireDatabaseEnv = "PGQUEUE_REQUIRE_DATABASE"
-	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many. They make their calls
-	// concurrently, because each call mostly waits for the network.
+	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many. Bulk operations make
+	// their database calls concurrently, because each call mostly waits for the network.
 	maxConnections = 16
 )
 
-// withURL runs f with the database's URL. If none is configured, it uses the development server and keeps it running until f returns. With
-// migrateServer, it first installs or upgrades the schema on the development server. It never migrates a configured database.
+// withURL runs f with the database's URL. If none is configured, it uses the CLI's local development server (see package devserver) and
+// keeps it running until f returns. If migrateServer is true, it first installs or upgrades the schema on that server. It never migrates a
+// configured database.
 func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string) error) (err error) {
 	url := a.databaseURL
 	if url == "" {

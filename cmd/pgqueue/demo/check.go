@@ -18,7 +18,7 @@ var (
 	checkQuery string
 )
 
-// progress counts the demo's tasks by state while it runs.
+// progress holds the counts that the demo polls while it runs. See progress.sql for the meaning of the fields.
 type progress struct {
 	Ready, Scheduled, Running, Settled, Retried, Reaped, Doubled int
 }

@@ -1,5 +1,5 @@
--- What is in the database when the demo is over, to be compared with the receipts.
--- $1: namespace, $2: the ids of all receipts, $3: the ids of those that say CREATED.
+-- Counts the tasks and the inconsistencies in the database at the end of the demo, for comparison with the enqueue receipts.
+-- $1: the namespace. $2: every task ID that a receipt or a conflict error named. $3: the task IDs of the CREATED receipts.
 select
 	t.tasks, t.successful, t.failed, t.lost, t.discarded, t.pending,
 	a.failed - t.failed as retried, a.lost as reaped,

@@ -26,17 +26,19 @@ import (
 type Options struct {
 	// DatabaseURL is a migrated database, in which the demo uses its own namespace. If empty, a temporary server is started.
 	DatabaseURL string
-	// File is an NDJSON file to enqueue. If empty, the machine's package log or the embedded sample deliveries are used.
+	// File is an NDJSON file whose lines are enqueued. If empty, the demo uses the log of the system's package manager, or else the
+	// embedded sample webhooks.
 	File string
-	// ActiveKeyField and WindowKeyField name the JSON fields of File that become the keys.
+	// ActiveKeyField and WindowKeyField name the JSON fields of each line of File that become the task's active key and window key.
 	ActiveKeyField, WindowKeyField string
 	// Limit is how many lines are read, 0 for all.
 	Limit int
 	// Producers is the number of producer goroutines, and Workers the number of worker processes.
 	Producers, Workers int
-	// Redeliver is the percentage of lines that are delivered twice. A negative value uses the input's default.
+	// Redeliver is the percentage of lines that are enqueued twice. A negative value selects the default, which is 10 for a package
+	// manager's log and 0 for NDJSON input.
 	Redeliver int
-	// Spread is the period over which the deliveries are spread. 0 derives it from their number.
+	// Spread is the period over which the enqueues are evenly spaced. If it is 0, the demo derives the period from the number of enqueues.
 	Spread time.Duration
 	// JSON writes the summary as JSON to Out, and everything else to Log.
 	JSON     bool
@@ -56,7 +58,7 @@ const (
 	feedTime     = 30 * time.Second
 	stallTimeout = 30 * time.Second
 
-	defaultRate = 600 // enqueues per second, from which a default Options.Spread between minSpread and maxSpread is derived
+	defaultRate = 600 // enqueues per second if Options.Spread is 0; the resulting period is clamped to [minSpread, maxSpread]
 	minSpread   = 4 * time.Second
 	maxSpread   = 10 * time.Second
 	stopTimeout = 30 * time.Second
@@ -148,7 +150,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return s.report(out, o)
 }
 
-// setDefaults fills in o.worker and o.logs if they are nil, which they are except in tests.
+// setDefaults sets o.worker and o.logs to their defaults, unless a test has set them.
 func (o *Options) setDefaults() error {
 	if o.worker == nil {
 		self, err := os.Executable()

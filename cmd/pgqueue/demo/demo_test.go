@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// testWorker makes the test binary a worker process.
+// testWorker is the command-line argument that makes the test binary run as a demo worker instead of running tests.
 const testWorker = "-demo-worker"
 
 func TestMain(m *testing.M) {
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate})
 }
 
-// small returns the options for a short demo of the embedded deliveries.
+// small returns the options for a short demo that enqueues the embedded sample webhooks.
 func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 	t.Helper()
 	self, err := os.Executable()

@@ -1,4 +1,4 @@
--- How many tasks a worker holds. $1: namespace, $2: the worker's name.
+-- Counts the RUNNING tasks under a worker's leases. $1: the namespace. $2: the worker's name.
 select count(*)
 from pgqueue.task t
 join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The JSON fields that the keys are read from by default.
+// The default JSON fields from which the demo reads each line's active key and window key.
 const (
 	DefaultActiveKeyField = "object"
 	DefaultWindowKeyField = "id"
@@ -77,7 +77,7 @@ func jsonField(object []byte, path string) string {
 		return jsonField(members[step], rest)
 	}
 	var text string
-	if json.Unmarshal(value, &text) == nil { // null gives ""
+	if json.Unmarshal(value, &text) == nil { // JSON null also decodes without error, and leaves text empty
 		if text == "" {
 			return ""
 		}

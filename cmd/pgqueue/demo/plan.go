@@ -12,10 +12,10 @@ type delivery struct {
 	producer int
 }
 
-// plan lists all deliveries in order.
+// plan lists all the enqueues that the demo will make, in order.
 type plan struct {
 	deliveries   []delivery
-	redeliveries int // how many are redeliveries that the demo added
+	redeliveries int // how many of the deliveries the demo added as duplicates of earlier ones
 	changed      int // how many of the redeliveries have a changed payload
 }
 
@@ -39,8 +39,8 @@ func makePlan(in input, percent, producers int) (plan, error) {
 		}
 		id := []byte(e.windowKey)
 		again := e
-		// gap is how many events later the redelivery is made: 0 in half of the cases, as after a sender's timeout, and otherwise 1 to 20
-		// or 50 to 1,049.
+		// gap is how many events come between the original and its redelivery. It is 0 in half of the cases, which simulates a sender that
+		// retries immediately after a timeout. It is 1 to 20 in a quarter of the cases, and 50 to 1,049 in the rest.
 		gap := []int{0, 0, 1 + int(hashRandom("gap", id)%20), 50 + int(hashRandom("gap", id)%1000)}[hashRandom("when", id)%4]
 		if hashRandom("changed", id)%100 < changedPercent {
 			body, err := change(e.payload)
@@ -76,7 +76,7 @@ func shouldRedeliver(e event, percent int) bool {
 	return e.windowKey != "" && hashRandom("redeliver", []byte(e.windowKey))%100 < uint64(percent)
 }
 
-// change adds a field to a JSON object, so that its redelivery conflicts with the original.
+// change adds a field to a JSON payload. Enqueueing the result with the original's window key then causes a conflict error.
 func change(payload []byte) ([]byte, error) {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(payload, &members); err != nil {

@@ -71,7 +71,7 @@ func TestLedger(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		record func(l *ledger)
-		want   string // expected in the only problem; empty for none
+		want   string // a substring of the one problem that audit must report; empty if it must report none
 	}{
 		{"fine", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("a"), reused(one), nil) }, ""},
 		{"an error", func(l *ledger) {

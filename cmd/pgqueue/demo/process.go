@@ -20,7 +20,7 @@ type process struct {
 	orders io.WriteCloser
 	log    tail
 	ended  chan struct{} // closed when the process has exited
-	err    error         // set before ended is closed
+	err    error         // the result of cmd.Wait; set before ended is closed
 
 	mu       sync.Mutex
 	expected bool // the demo has begun to stop or kill the process, so its exit is expected

@@ -1,6 +1,8 @@
--- How far the tasks are, for the display. $1: namespace.
--- retried: failed attempts after which the task went back to READY. reaped: attempts whose worker fell silent.
--- doubled: active keys with more than one pending task, which must never be seen.
+-- Counts the tasks by state, for the demo's live display. $1: the namespace.
+-- retried: failed attempts after which the task returned to READY.
+-- reaped: attempts that were lost because their worker's lease expired.
+-- doubled: active keys that have a pending task that unique_lock does not list. Such a task has bypassed deduplication, so this count must
+-- always be 0.
 select
 	t.ready, t.scheduled, t.running, t.settled, a.failed - t.failed as retried, a.lost as reaped,
 	(

@@ -135,7 +135,7 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 		}
 		tasks, err := readProgress(ctx, r.pool, r.namespace)
 		if ctx.Err() != nil {
-			return nil // interrupted
+			return nil // the demo was interrupted or has failed; the caller reports the cause
 		}
 		if err != nil {
 			return fmt.Errorf("count tasks: %w", err)

@@ -29,7 +29,7 @@ type input struct {
 	skipped int
 	// redeliver is the percentage of events to enqueue twice. The default is 0 for NDJSON input, which can contain its own duplicates.
 	redeliver int
-	// notes explain why this input was chosen.
+	// notes tell the user why the demo skipped other inputs before it chose this one.
 	notes []string
 }
 

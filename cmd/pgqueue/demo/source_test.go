@@ -16,7 +16,7 @@ func TestParsePackageLogs(t *testing.T) {
 		name  string
 		parse parser
 		line  string
-		want  packageEvent // the zero value: not an event
+		want  packageEvent // the zero value if the line must be rejected
 	}{
 		{"dpkg status", parseDpkg, "2025-06-24 14:36:25 status half-configured libsystemd0:amd64 252.38-1~deb12u1",
 			packageEvent{"2025-06-24 14:36:25", "status half-configured", "libsystemd0:amd64", "252.38-1~deb12u1"}},
@@ -115,7 +115,7 @@ func TestReadNDJSON(t *testing.T) {
 	}
 }
 
-// The embedded deliveries must include every case that the demo shows.
+// The embedded sample webhooks must include both exact duplicates and duplicates with a changed payload, so that the demo shows both cases.
 func TestWebhooks(t *testing.T) {
 	in, err := choose(Options{}, nil)
 	if err != nil {

@@ -18,7 +18,7 @@ type summary struct {
 	Reaped   int      `json:"reaped"`
 	Settled  int      `json:"settled"`
 	Stored   stored   `json:"stored"`
-	Looks    int      `json:"looks"`       // how often the demo checked that no active key has two pending tasks
+	Looks    int      `json:"looks"`       // how many times the demo checked that no active key has two pending tasks
 	Killed   string   `json:"killed"`      // name of the worker that was killed, if any
 	Held     int      `json:"killed_held"` // how many tasks that worker held when it was killed
 	Texts    []string `json:"error_texts"` // the first few errors

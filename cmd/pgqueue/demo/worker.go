@@ -34,8 +34,9 @@ const (
 
 var errOrphaned = errors.New("the demo exited unexpectedly; stopping its worker")
 
-// RunWorker runs a worker process of the demo. The command "hold" makes its handlers hang, and "stop" shuts it down gracefully. If orders
-// ends without "stop", the demo has died, and the worker exits immediately.
+// RunWorker runs a worker process of the demo, and reads commands from orders, one per line. The command "hold" makes the handlers hang,
+// and "stop" shuts the worker down gracefully. If orders reaches EOF without "stop", the demo's main process has died, and the worker exits
+// immediately.
 func RunWorker(ctx context.Context, orders io.Reader) error {
 	url, namespace, name := os.Getenv(workerURL), os.Getenv(workerNamespace), os.Getenv(workerName)
 	if url == "" || namespace == "" || name == "" {
