@@ -1,5 +1,6 @@
--- Returns the publications whose subscribers would apply a delete from task_live to the wrong partition. With publish_via_partition_root a
--- subscriber finds the partition from the old row, which has the partition key only if the replica identity is FULL.
+-- Returns the publications whose subscribers would apply a delete from task_live to the wrong partition. If a publication has
+-- publish_via_partition_root, the subscriber chooses the partition from the deleted row's values. The publisher sends the partition key
+-- among those values only if the replica identity of task_live is FULL.
 create or replace function pgqueue._root_publications()
 returns setof name
 language plpgsql

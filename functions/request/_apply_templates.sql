@@ -1,6 +1,8 @@
--- For _resolve: returns the request with the fairness key and the resource keys that its type's templates yield for the payload. A fairness
--- key in the request takes precedence. If a template yields no valid key, the request's field `refusal` has an error receipt. The resource
--- keys are sorted, because their order is part of a window's fingerprint.
+-- Part of _resolve. Expands the key templates of the task type (see _template_keys) with the request's payload, and returns the request
+-- with the resulting fairness key and resource keys. A fairness key that the request already has is kept, and its resource keys are merged
+-- with the type's. If a template yields no valid key, the request's field `refusal` is set to an error receipt.
+--
+-- The resource keys are sorted, because their order affects the hash that identifies a repeated request (see _fingerprint).
 create or replace function pgqueue._apply_templates(p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

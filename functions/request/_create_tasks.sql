@@ -1,6 +1,7 @@
--- Inserts the tasks of resolved requests (see _resolve), and returns p_receipts with their CREATED receipts filled in. The arrays have one
--- element per request. p_ids: the task IDs. p_creates: whether to create the task; a null array means all.
--- p_reasons: the wait reason of a task that must wait for its turn in a sequence, as returned by _append_to_sequences.
+-- Inserts the tasks of resolved requests (see _resolve), and returns p_receipts with a CREATED receipt for each inserted task. Each array
+-- has one element per request.
+-- p_ids: the task IDs. p_creates: whether to create the task. If the array is null, all tasks are created.
+-- p_reasons: for a task that must wait for its turn in a sequence, the value for its waits_for column, as returned by _append_to_sequences.
 create or replace function pgqueue._create_tasks(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_creates boolean[], p_receipts pgqueue.receipt[], p_now timestamptz,
 	p_reasons text[] default null)
@@ -9,9 +10,9 @@ language plpgsql
 volatile
 as $$
 declare
-	-- A claim that starts from a saved position finds newly arrived tasks through the timestamp in their IDs, or through requeued_at (see
-	-- _add_arrivals). It could miss tasks whose IDs were generated more than 250 ms ago, as when the batch has waited for a key. So set
-	-- requeued_at in that case.
+	-- A claim can resume from where an earlier claim stopped. It then finds the tasks that arrived in between by searching for a recent
+	-- timestamp in the task ID or in requeued_at (see _add_arrivals). The search could miss a task whose ID was generated more than 250 ms
+	-- before the insert, for example because the batch waited for a lock on a key. Setting requeued_at makes the search find such a task.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,

@@ -1,8 +1,9 @@
--- Returns the active or window key that a type requires, or an error receipt in the OUT parameter `refusal`. p_what: 'active_key' or
--- 'window_key'.
--- p_selector selects the key from the payload. A selected string is the key itself, a number or boolean gives its JSON text, and an object
--- or array the SHA-256 of its canonical JSON. p_given is the key that the caller passed, if any, and must equal the selected key. Without a
--- selector, p_given is required and is the key.
+-- Returns the active key or window key of a request whose task type requires that key. On failure, the OUT parameter `refusal` is set to an
+-- error receipt. p_what: 'active_key' or 'window_key'. p_given: the key that the caller of the enqueue passed, if any.
+--
+-- If p_selector is null, p_given is required and is the key. Otherwise p_selector selects a value from the payload, and the key is computed
+-- from that value: a string is used as it is, a number or boolean as its JSON text, and an object or array as the SHA-256 of its canonical
+-- JSON. A non-null p_given must equal the computed key.
 create or replace function pgqueue._declared_key(
 	p_task_name text, p_what text, p_selector jsonpath, p_payload jsonb, p_given text, out key text, out refusal pgqueue.receipt)
 returns record

@@ -1,5 +1,5 @@
--- Validates the expiry of a request. Returns the error message, or null if it is valid. An expires_at in the past is valid, so that a
--- client can send the same request again later without getting an error.
+-- Validates the expiry of a request. Returns the error message, or null if the expiry is valid. An expires_at in the past is accepted, so
+-- that a request that was valid when first sent is still valid if the client repeats it after that time.
 create or replace function pgqueue._expiry_error(p_expires_at timestamptz, p_expires_after interval, p_run_after timestamptz)
 returns text
 language plpgsql

@@ -1,4 +1,5 @@
--- The error receipt for a key or window length that differs from what the task's type declares.
+-- Returns the error receipt for a request whose active key, window key or window length differs from the value that its task type requires.
+-- p_what: the argument's name. p_given: the request's value. p_declared: the required value.
 create or replace function pgqueue._mismatch_error(p_task_name text, p_what text, p_given text, p_declared text)
 returns pgqueue.receipt
 language sql

@@ -1,5 +1,5 @@
--- Hashes the max_attempts (default 10) and the policy of a request or task. If a repeated request has a different hash from the one stored
--- in its window, its receipt reports policy_drift.
+-- Hashes the max_attempts (default 10) and the policy of a request or task. The hash is stored with a window key. If a later request with
+-- that key has a different hash, its receipt has policy_drift set, to report that the existing task has a different policy.
 create or replace function pgqueue._policy_hash(p_max_attempts integer, p_policy jsonb)
 returns bytea
 language sql

@@ -9,7 +9,8 @@ is behind its own IF, and the checks here only decide whether to call _argument_
 declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	v_key text;
-	v_key_rules boolean; -- true if the request has options for which hashing r.active_key is not enough, so _resolve_keys must run
+	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
+	v_key_rules boolean;
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]'
@@ -27,7 +28,8 @@ begin
 	end if;
 	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 		if y.policy is not null then
-			-- Reuse the type's policy if no setting differs. Compare bytes, because = treats the invalid '1 month' as equal to '30 days'.
+			-- Reuse the type's precomputed policy if the request changes none of its four durations. The durations are compared byte by
+			-- byte, because the = operator considers '1 month', which is an invalid setting, equal to '30 days', which is valid.
 			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
 				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
 		end if;
@@ -91,9 +93,11 @@ begin
 end;
 {{- end -}}
 
--- Resolves a request: returns it validated, with its type's defaults and keys applied, and with its policy and key hashes computed. It
--- writes nothing. Every request, single or batched, is resolved once. If the request is invalid, its field `refusal` has an error receipt
--- for the first violated rule. p_type is null for a type that is not declared.
+-- Prepares an enqueue request (see _new_request) for insertion. Validates the request, applies the defaults and keys of its task type,
+-- computes its policy and key hashes, and returns it. Every request, single or batched, is resolved once. The function writes nothing.
+--
+-- If the request is invalid, its field `refusal` is set to an error receipt for the first violated rule. p_type is null if the task type
+-- has not been declared.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

@@ -1,7 +1,9 @@
--- For _resolve: validates the expiry of a request, applies the type's default expires_after (p_default), and returns the request with the
--- expiry added to its policy, or with an error in the field `refusal`. For a schedule's request, expires_at is computed here from the
--- scheduled time (r.tick). If expires_at is still null on return, the statement that writes the task computes it as the due time plus
--- expires_after.
+-- Part of _resolve. Validates the expiry of a request, and returns the request with the expiry added to its policy. If the expiry is
+-- invalid, the field `refusal` is set to an error receipt. p_default: the task type's expires_after, which applies if the request has no
+-- expiry.
+--
+-- If a schedule made the request, r.tick is the scheduled time, and expires_at is computed here as r.tick + delay + expires_after. If
+-- expires_at is still null on return, the statement that writes the task computes it as the due time plus expires_after.
 create or replace function pgqueue._resolve_expiry(p_request pgqueue._request, p_default interval)
 returns pgqueue._request
 language plpgsql

@@ -1,6 +1,8 @@
--- For _resolve: determines and validates a request's active key and window key. Returns the request with their hashes (lock_key,
--- window_hash) and, for a window key, its fingerprint and policy_hash, or with an error in the field `refusal`. If the active key is
--- derived from the payload (_derived_key), only its hash is stored: lock_key is set and active_key is null.
+-- Part of _resolve. Determines and validates a request's active key and window key, and returns the request with their hashes in lock_key
+-- and window_hash. For a window key, it also sets fingerprint and policy_hash, which are used to compare requests that have the same key
+-- (see _fingerprint and _policy_hash). If the request is invalid, the field `refusal` is set to an error receipt.
+--
+-- If the active key is derived from the payload (see _derived_key), only its hash is stored: lock_key is set and active_key is null.
 -- p_given_on_duplicate: on_duplicate as the caller passed it, before the type's default was applied.
 create or replace function pgqueue._resolve_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type,
 	p_given_on_duplicate text)

@@ -1,5 +1,6 @@
--- For _resolve: returns the request with its sequence key, which by default comes from the type's template, and with continue_sequence
--- stored in its policy. If either is invalid, the request's field `refusal` has an error receipt.
+-- Part of _resolve. Returns the request with its sequence key set, and with continue_sequence stored in its policy. If the request has no
+-- sequence key, the key is computed from the task type's template, if any (see _template_keys). If the key is invalid, or the request sets
+-- continue_sequence without a key, the field `refusal` is set to an error receipt.
 create or replace function pgqueue._resolve_sequence(p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

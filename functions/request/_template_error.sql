@@ -1,4 +1,5 @@
--- The error receipt for a type's fairness or sequence key template that does not yield exactly one key from the payload.
+-- Returns the error receipt for a key template (see _template_keys) that does not yield exactly one non-empty key from the payload. p_what:
+-- 'fairness_key' or 'sequence_key'.
 create or replace function pgqueue._template_error(p_what text, p_template text, p_task_name text)
 returns pgqueue.receipt
 language sql

@@ -1,6 +1,8 @@
--- Expands a declared template such as tenant:{$.tenant_id} into keys, one for each value that its path selects from the payload. A value
--- other than a string, number or boolean gives a null element, and a path that selects nothing gives a single null element. A template
--- without a path is itself the only key.
+-- Expands a task type's key template into keys. A template is a prefix followed by a JSON path in braces, and yields one key for each value
+-- that the path selects from the payload. For example, tenant:{$.tenant_id} yields tenant:42 if the payload's tenant_id is 42.
+--
+-- A value other than a string, number or boolean yields a null element, and a path that selects nothing yields a single null element. A
+-- template without a path is returned as the only key.
 create or replace function pgqueue._template_keys(p_template text, p_payload jsonb)
 returns text[]
 language plpgsql

@@ -1,7 +1,11 @@
--- Grants p_role_name, or every role if it is null, the privileges that its rows in role_grant require, and returns the number of roles that
--- got privileges. It first revokes PUBLIC's privileges, which every role would otherwise have too. If any grant is for a single namespace,
--- it gives PUBLIC the USAGE privilege on the type _namespaced_grants, which tells _authorized to check callers. The views show all
--- namespaces, so only readers and administrators of all namespaces may read them.
+-- Grants p_role_name the PostgreSQL privileges that its rows in role_grant require. A null p_role_name means every role in that table.
+-- Returns the number of roles that were granted privileges.
+--
+-- The function first revokes PUBLIC's privileges, because every role would inherit them. If any row in role_grant is for a single
+-- namespace, it then grants PUBLIC the USAGE privilege on the type _namespaced_grants. That privilege is a flag that enables the namespace
+-- check in _authorized.
+--
+-- The views show all namespaces, so SELECT on them is granted only to roles that are READER or ADMIN for all namespaces.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql

@@ -1,9 +1,10 @@
 -- Checks that the caller may call the public function p_function in a namespace, and returns that namespace: p_namespace or, if that is
 -- null, p_default. Functions that can work on all namespaces pass a null p_default, and a null result then means all namespaces.
 --
--- EXECUTE privileges decide which functions a role may call at all. This check is needed only if some role has a grant for a single
--- namespace. PUBLIC's USAGE on the type _namespaced_grants serves as a flag for that, so the common case reads no table. PUBLIC has that
--- privilege by default, so after a restore without ACLs the flag is set until renew_grants is called.
+-- EXECUTE privileges decide which functions a role may call at all, so the namespace check is needed only if some row in role_grant is for
+-- a single namespace. To avoid reading that table on every call, a privilege serves as a flag: the check runs only if PUBLIC has USAGE on
+-- the type _namespaced_grants (see _apply_grants). PostgreSQL grants that privilege by default, so after a restore without ACLs the flag is
+-- set until renew_grants is called.
 create or replace function pgqueue._authorized(p_function text, p_namespace text, p_default text default 'default')
 returns text
 language sql

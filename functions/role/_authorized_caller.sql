@@ -1,8 +1,9 @@
--- Returns p_namespace if the caller has a grant for p_function in that namespace, and otherwise raises an error. A null p_namespace
--- requires a grant for all namespaces. The schema's owner needs no grant.
+-- Returns p_namespace if the caller has a grant (a row in role_grant) that covers p_function in that namespace, and otherwise raises an
+-- error. A null p_namespace requires a grant for all namespaces. The schema's owner needs no grant.
 --
--- A SECURITY DEFINER function cannot see its direct caller, only the session's role. So the session's role needs the grant even if it calls
--- through another SECURITY DEFINER function, whose owner may have been granted a different namespace.
+-- The caller is taken to be the session's role, because a SECURITY DEFINER function cannot determine which role called it directly. So if
+-- the session calls pgqueue through an application's own SECURITY DEFINER function, the session's role needs the grant. The grants of that
+-- function's owner are not considered.
 create or replace function pgqueue._authorized_caller(p_function text, p_namespace text)
 returns text
 language plpgsql

@@ -1,5 +1,6 @@
--- Raises an error unless the caller may call enqueue_many in p_namespace. Every worker may call spawn_children, so without this check a
--- worker could enqueue tasks without a producer's grant. The caller is identified as in _authorized_caller.
+-- Raises an error unless the caller may call enqueue_many in p_namespace. spawn_children needs this check because it enqueues tasks and
+-- every worker role may call it. Without the check, a role could enqueue tasks without being a producer. The caller is identified as in
+-- _authorized_caller.
 create or replace function pgqueue._may_enqueue(p_namespace text)
 returns void
 language plpgsql

@@ -1,10 +1,10 @@
--- Rejects a call that PostgreSQL makes while it maintains a table or materialized view, for example from an index expression. Such code
--- runs as the table's owner in another role's session, often a superuser's or autovacuum's, and must not get that session's privileges
--- here.
+-- Raises an error if PostgreSQL is calling p_function while it maintains a table or materialized view, for example from an index
+-- expression. Such code belongs to the table's owner, but can run in another role's session, often a superuser's or autovacuum's.
+-- _authorized_caller checks the session's role, so it would let the table's owner use that role's privileges.
 --
--- PostgreSQL does not expose this state (a security-restricted operation), but it rejects UNLISTEN in that state, so the function tries
--- one. A successful UNLISTEN is rolled back immediately, because the session may be listening on that channel, and because an UNLISTEN
--- would prevent PREPARE TRANSACTION.
+-- PostgreSQL calls this state a security-restricted operation, and has no function that reports it. UNLISTEN fails in that state, so this
+-- function runs an UNLISTEN as a test. A successful UNLISTEN is rolled back immediately, because the session may be listening on that
+-- channel, and because an UNLISTEN would prevent PREPARE TRANSACTION.
 create or replace function pgqueue._reject_restricted_operation(p_function text)
 returns void
 language plpgsql

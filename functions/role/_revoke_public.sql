@@ -1,7 +1,7 @@
 -- Revokes PUBLIC's privileges on the functions and types in the schema pgqueue. PostgreSQL grants these privileges by default on new
 -- objects, and on all objects after a restore without ACLs (pg_dump --no-acl). There is one exception: as long as any role has a grant for
--- a single namespace, PUBLIC keeps USAGE on the type _namespaced_grants. That privilege is the flag that tells _authorized to check
--- namespaces.
+-- a single namespace, PUBLIC keeps USAGE on the type _namespaced_grants. That privilege is a flag that enables the namespace check in
+-- _authorized.
 --
 -- If pgqueue is installed as an extension, the row types of tables and views are skipped, because pg_dump warns about privileges on them.
 create or replace function pgqueue._revoke_public()

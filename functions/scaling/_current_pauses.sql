@@ -1,4 +1,5 @@
--- Returns the namespace's paused task types and fairness keys, each as the wait reason of the tasks that it blocks (see _pause_wait).
+-- Returns the namespace's paused task types and fairness keys. Each is formatted like the waits_for value of a task that the pause blocks,
+-- for example 'pause type send_email' (see _pause_wait).
 create or replace function pgqueue._current_pauses(p_namespace text)
 returns text[]
 language plpgsql
