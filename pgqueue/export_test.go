@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// PrefetchFirst makes the worker's first batches prefetch these numbers of tasks, and later ones none.
+// PrefetchFirst makes the worker's first claim prefetch sizes[0] tasks, its second claim sizes[1], and so on. Later claims prefetch none.
 func (w *Worker) PrefetchFirst(sizes ...int) {
 	w.prefetchSize = func(*prefetcher, bool) (n int) {
 		if len(sizes) > 0 {
@@ -18,7 +18,7 @@ func (w *Worker) PrefetchFirst(sizes ...int) {
 // SetTasksPerLease makes the worker replace its lease after n tasks.
 func (w *Worker) SetTasksPerLease(n int) { w.tasksPerLease = n }
 
-// ReplaceLease retires a running worker's lease and waits for the next.
+// ReplaceLease makes a running worker stop claiming with its current lease, and waits until the worker has opened a new one.
 func (w *Worker) ReplaceLease(ctx context.Context) {
 	w.leases.retire(w.leases.forClaims())
 	for w.leases.forClaims() == nil && ctx.Err() == nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// NoFailureTask is a value for [TaskOptions.OnFailure] that makes [Client.Register] remove the type's declared failure task. With
-// a nil OnFailure, Register keeps it.
+// NoFailureTask is a value for [TaskOptions.OnFailure] that makes [Client.Register] remove the failure task that is declared for the type
+// in the database. If OnFailure is nil, Register leaves the declared failure task unchanged.
 var NoFailureTask Definition = &TaskType[json.RawMessage]{}
 
 // Failure describes the task that a failure task was enqueued for; see [TaskOptions.OnFailure].
@@ -25,12 +25,13 @@ type Failure struct {
 	Name, Queue string
 	// Status is Failed, Lost or Discarded.
 	Status TaskStatus
-	// Attempt is the number of attempts that it used.
+	// Attempt is the number of attempts that the failed task used.
 	Attempt  int
 	FailedAt time.Time
-	// Error is that of the attempt that ended the task, or says why it was discarded. ErrorType and ErrorTrace may be empty.
+	// Error is the error message of the attempt that ended the task, or the reason why the task was discarded. ErrorType and ErrorTrace may
+	// be empty.
 	Error, ErrorType, ErrorTrace string
-	// Progress is the last value that it passed to SetProgress, or nil.
+	// Progress is the last value that the failed task's handler passed to SetProgress, or nil.
 	Progress json.RawMessage
 
 	generation uuid.UUID
@@ -43,8 +44,8 @@ type Failure struct {
 // a [StepTx], the step's writes were not committed.
 func (f *Failure) Saved(name string) bool { return f.steps[name].State == gen.StepStateDone }
 
-// Step decodes the result of a saved step, or the value of a received signal, into the value that result points to. It reports whether
-// there was one.
+// Step decodes the result of the failed task's named step, or the value of the named signal that it received, into the value that result
+// points to. If [Failure.Saved] is false for name, Step returns false and leaves result unchanged.
 func (f *Failure) Step(name string, result any) (bool, error) {
 	if !f.Saved(name) {
 		return false, nil
@@ -55,8 +56,8 @@ func (f *Failure) Step(name string, result any) (bool, error) {
 	return true, nil
 }
 
-// IdempotencyKey returns the key that the named [Step] of the failed task got, or would have got. Use it to find or undo an effect whose
-// result was lost in a crash or a timeout.
+// IdempotencyKey returns the idempotency key that the named [Step] of the failed task received, or would have received had it run. Use the
+// key to find or undo an external effect, such as a payment, if a crash or a timeout prevented the step from saving its result.
 func (f *Failure) IdempotencyKey(step string) string {
 	return uuid.NewSHA1(f.generation, []byte(step)).String()
 }
@@ -101,7 +102,8 @@ func failureFrom(g gen.TaskFailure) (*Failure, error) {
 	return f, nil
 }
 
-// FailureLinks returns a link for each of the tasks that has a failure task or is one; see pgqueue.list_failure_links.
+// FailureLinks returns a [FailureLink] for each of the given tasks that has a failure task (see [TaskOptions.OnFailure]) or is itself a
+// failure task. The link identifies the related task; see pgqueue.list_failure_links.
 func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) ([]FailureLink, error) {
 	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]FailureLink, error) {
 		return gen.ListFailureLinks(ctx, db, gen.ListFailureLinksParams{TaskIDs: page, Namespace: &c.namespace})

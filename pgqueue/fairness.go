@@ -9,13 +9,15 @@ import (
 // WithFairnessKey overrides the type's fairness key. See [Request.FairnessKey].
 func WithFairnessKey(key string) EnqueueOption { return func(r *Request) { r.FairnessKey = key } }
 
-// SetFairnessWeight sets how many tasks a fairness key, or each key of a class such as "tenant:*", starts in one turn:
-// from 1 to 100. It also applies to tasks that are already enqueued.
+// SetFairnessWeight sets the weight of a fairness key, from 1 to 100. Keys take turns, and the weight is the number of a key's tasks that
+// start in each of its turns. key can also be a class such as "tenant:*", which sets the weight of each key with that prefix. The weight
+// also applies to tasks that are already enqueued.
 func (c *Client) SetFairnessWeight(ctx context.Context, key string, weight int) error {
 	return c.setFairnessWeight(ctx, key, &weight)
 }
 
-// ResetFairnessWeight removes the weight of a key or class. A key then has the weight of its class, or 1.
+// ResetFairnessWeight removes a weight that [Client.SetFairnessWeight] has set for a key or class. A key without its own weight uses the
+// weight of its class, or 1 if the class has none.
 func (c *Client) ResetFairnessWeight(ctx context.Context, key string) error {
 	return c.setFairnessWeight(ctx, key, nil)
 }

@@ -41,13 +41,13 @@ type fetcher struct {
 	drainer   drainer
 	failures  int // consecutive failed claims
 
-	last  claimSummary // the latest round of claims
-	start time.Time    // when that round began
-	busy  bool         // the worker had unfinished tasks when that round began
+	last  claimSummary // the result of the latest call of claimScheduler.claim
+	start time.Time    // when that call began
+	busy  bool         // whether the worker had unfinished tasks when that call began
 }
 
-// claim makes one round of claims, and resets the state that its result makes obsolete: the cached next due time, the drain's idle time and
-// the failure count.
+// claim claims tasks with claimScheduler.claim, and stores the result in f.last. Depending on the result, it then resets the cached time at
+// which the next task is due, drainer.idleSince and the count of failed claims.
 func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.busy = f.w.leases.busy()
 	f.w.claimNow.reset()
@@ -84,8 +84,8 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 		f.pacer.found = time.Now()
 		f.pacer.countWake(f.last.tasks)
 		if f.last.prefetched {
-			// The outcomes of the last prefetched tasks may unblock other tasks before this worker has registered for notifications. It
-			// would not be notified of those, so poll again soon.
+			// Completing the last prefetched tasks may unblock other tasks. If that happens before this worker has registered for
+			// notifications, it is not notified of the unblocked tasks. So shorten the pause before the next poll.
 			f.pacer.pause = streamPollInterval
 		}
 	case !w.config.ExitWhenEmpty:
@@ -99,9 +99,11 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 // gatherTime is how long a claim may be delayed so that more slots become free.
 const gatherTime = 2 * time.Millisecond
 
-// awaitSlots waits for a free slot, and returns false if ctx ends. A claim for one task costs nearly as much as one for many, so if more is
-// true, meaning that further tasks may be due, it then waits up to gatherTime for the other slots. If no slot becomes free within
-// prefetchTimeout, it hands back the prefetched tasks.
+// awaitSlots waits until the worker has a free slot for a handler, and returns false if ctx ends. If no slot becomes free within
+// prefetchTimeout, it returns the prefetched tasks to the queue and continues to wait.
+//
+// more means that further tasks may be due. In that case, awaitSlots also waits up to gatherTime for the other slots to become free,
+// because claiming many tasks costs little more than claiming one.
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
@@ -119,8 +121,8 @@ func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	return true
 }
 
-// handBack gives up the prefetched tasks that have not started, and returns their number. It passes them to the outcome writer, which puts
-// them back at their old positions in the queue.
+// handBack returns to the queue the prefetched tasks that have not started, and reports how many there were. It passes them to the
+// outcomeWriter, which restores them to their previous positions in the queue.
 func (w *Worker) handBack() int {
 	var runs []*run
 	for _, r := range w.slots.withdraw() {

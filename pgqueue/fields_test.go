@@ -57,12 +57,13 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 		if name == "OnFailureDiscarded" {
 			with.options.OnFailure, without.options.OnFailure = &TaskType[int]{}, &TaskType[int]{}
 		}
-		// Only a declaration can name a failure task.
+		// A Request has no field for the OnFailure options, which take effect only through Register.
 		if !strings.HasPrefix(name, "OnFailure") && reflect.DeepEqual(with.Request(1), without.Request(1)) {
 			t.Errorf("Request drops TaskOptions.%s", name)
 		}
-		// The database cannot call a Go function, and the function may return no keys, so they cannot be required either.
-		// A declared type has no delay.
+		// Register omits four options. ResourceKeys and FairnessKey are Go functions, which the database cannot call. Register cannot
+		// declare those keys as required either, because the functions may return no key. Delay and DelayAtMost have no equivalent in a
+		// declaration.
 		if name != "ResourceKeys" && name != "FairnessKey" && name != "Delay" && name != "DelayAtMost" && reflect.DeepEqual(with.declaration(), without.declaration()) {
 			t.Errorf("Register drops TaskOptions.%s", name)
 		}
@@ -73,7 +74,8 @@ func TestArgumentsDropNoField(t *testing.T) {
 	t.Parallel()
 	c := &Client{}
 	for name, r := range eachField[Request]() {
-		if name != "Unique" && reflect.DeepEqual(c.single(r), c.single(Request{})) { // Unique selects the function
+		// Unique is not an argument: it selects try_enqueue_unique instead of try_enqueue.
+		if name != "Unique" && reflect.DeepEqual(c.single(r), c.single(Request{})) {
 			t.Errorf("a single enqueue drops Request.%s", name)
 		}
 		if name != "GroupID" && name != "NoWait" && reflect.DeepEqual(c.arrays([]Request{r}), c.arrays([]Request{{}})) {

@@ -14,10 +14,12 @@ const (
 	freshReadLimits  = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'" //sql:connection
 )
 
-// freshRead tries to resolve the race error in raced, which an enqueue gets at REPEATABLE READ or SERIALIZABLE if the pending task that
-// holds its active key has changed since the snapshot. It reads the key again on another connection at READ COMMITTED. If the same task
-// still holds the key and is pending, it returns a receipt for that task. In every other case, including an exhausted pool or a blocking
-// table lock, it returns nil in bounded time, and the caller reports ErrRace.
+// freshRead tries to spare the caller an ErrRace. At REPEATABLE READ or SERIALIZABLE, an enqueue fails with that error if the pending task
+// that holds its active key has changed since the transaction's snapshot. raced is the receipt of such an enqueue.
+//
+// freshRead reads the key again on another connection at READ COMMITTED. If the same task still holds the key and is pending, it returns a
+// receipt for that task. Otherwise it returns nil, and the caller reports ErrRace. It also returns nil if the read fails or times out, for
+// example because the pool is exhausted or a table is locked.
 func (c *Client) freshRead(ctx context.Context, taskName string, raced gen.Receipt) *gen.Receipt {
 	d := detailOf(string(raced.ErrorDetail))
 	if d.FreshReadKey == nil || d.HolderID == nil {

@@ -42,8 +42,9 @@ func Chain(requests ...Request) *Graph {
 	return g
 }
 
-// Add adds a task that starts after the given tasks have succeeded. If one does not succeed, the task is discarded; retrying that one
-// makes it wait again. Its handler reads their results with [GroupResults].
+// Add adds a task that starts after all the tasks in after have succeeded. If one of them does not succeed, the added task is discarded.
+// Retrying the unsuccessful task makes the added task wait again. The added task's handler can read the results of the tasks in after with
+// [GroupResults].
 func (g *Graph) Add(r Request, after ...Node) Node { return g.add(r, after, true) }
 
 // Finally adds a task that starts after the given tasks have ended, whether or not they succeeded. Its handler reads their outcomes with
@@ -59,14 +60,15 @@ func (g *Graph) add(r Request, after []Node, needsSuccess bool) Node {
 
 // GraphOptions control how a graph is enqueued.
 type GraphOptions struct {
-	// NoWait returns ErrRace immediately if an uncommitted transaction holds one of the keys.
+	// NoWait makes the enqueue return ErrRace instead of waiting if another open transaction has locked the key of one of the tasks.
 	NoWait bool
 }
 
-// EnqueueGraph enqueues all tasks of a graph atomically and returns their receipts in the order in which they were added.
+// EnqueueGraph enqueues all tasks of a graph atomically and returns their receipts in the order in which the tasks were added.
 //
-// If a request returns an existing task (Reused), its dependents wait for that task, but the task itself gains no dependencies.
-// All requests must have the same GroupID, if any. The limits of [Client.EnqueueMany] apply to both tasks and dependencies.
+// If a request matches an existing task (Reused), the tasks that depend on the request wait for the existing task. The existing task gains
+// no dependencies. If any request has a GroupID, all must have the same one. The size limits of [Client.EnqueueMany] apply to the number of
+// tasks and, separately, to the number of dependencies.
 func (c *Client) EnqueueGraph(ctx context.Context, g *Graph, options GraphOptions) ([]Receipt, error) {
 	return c.enqueueGraph(ctx, g, options, func(ctx context.Context, p gen.EnqueueManyParams) ([]gen.Receipt, error) {
 		return call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueMany(ctx, db, p) })

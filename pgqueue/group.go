@@ -11,8 +11,8 @@ import (
 
 // GroupOptions control when a group's final task starts.
 type GroupOptions struct {
-	// NeedsSuccess discards the final task if a member does not succeed. Retrying that member makes it wait again.
-	// By default the final task always runs, and can read the outcomes with GroupResults.
+	// NeedsSuccess discards the final task if a member of the group does not succeed. Retrying that member makes the final task wait again.
+	// By default the final task always runs, and its handler can read the members' outcomes with GroupResults.
 	NeedsSuccess bool
 }
 
@@ -26,9 +26,10 @@ func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Reque
 	return receipt, err
 }
 
-// EnqueueGroupTx is EnqueueGroup in the caller's transaction, which a rejection aborts. If the active key of
-// last matches an existing task (REUSED), its group is unchanged and no member is enqueued. Members cannot have
-// their own GroupID. For more members than EnqueueMany accepts, use OpenGroup and several batches.
+// EnqueueGroupTx is EnqueueGroup in the caller's transaction. If the server rejects a task, the transaction is aborted.
+//
+// If the active key of last matches an existing task (Reused), that task's group is unchanged and no member is enqueued. Members cannot
+// have their own GroupID. For more members than EnqueueMany accepts, use OpenGroup and enqueue the members in several batches.
 func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, members []Request, options GroupOptions) (Receipt, error) {
 	if err := checkBatchSize("members", len(members)); err != nil {
 		return Receipt{}, err
@@ -53,11 +54,12 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 	return group, c.SealGroupTx(ctx, tx, group.TaskID, options)
 }
 
-// OpenGroup enqueues a task that waits for a group. Members join with [Request.GroupID] or WithGroup until
-// SealGroup is called. If all members are known up front, use EnqueueGroup. A group without members works as an
-// approval step: its task starts when it is sealed.
+// OpenGroup enqueues last as the final task of a new group. The task waits for the group's members, which join with [Request.GroupID] or
+// WithGroup until SealGroup is called. If all members are known in advance, use EnqueueGroup. A group without members works as an approval
+// step: the final task starts when the group is sealed.
 //
-// If last has a GroupID, it also joins that group. A Replaced task keeps its members, and its group is reopened.
+// If last has a GroupID, the final task is itself a member of that other group. If last replaces an existing task (Replaced), that task
+// keeps its members, and its group is reopened and must be sealed again.
 func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 	return c.withMiddlewareOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		return receiptOrError(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))
@@ -80,8 +82,8 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, GroupID: optional(last.GroupID), Wait: new(!last.NoWait), Namespace: &c.namespace})
 }
 
-// SealGroup closes a group to new members. Its task starts when they have all finished, which may be
-// immediately. It returns [ErrInvalidState] if the group is already sealed or unknown.
+// SealGroup closes a group to new members. The group's final task starts when all members have finished, which may be immediately.
+// SealGroup returns [ErrInvalidState] if the group is already sealed or unknown.
 func (c *Client) SealGroup(ctx context.Context, id TaskID, options GroupOptions) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, c.sealGroup(ctx, db, id, options) })
 	return err
@@ -96,16 +98,17 @@ func (c *Client) sealGroup(ctx context.Context, db gen.DB, id TaskID, options Gr
 	return gen.SealGroup(ctx, db, gen.SealGroupParams{GroupID: id, NeedsSuccess: &options.NeedsSuccess, Namespace: &c.namespace})
 }
 
-// GroupResults returns the outcomes of a group's members in the order they joined. id is the waiting task's ID.
-// Outcomes are kept as long as that task can run or be retried.
+// GroupResults returns the outcomes of a group's members in the order they joined. id is the ID of the task that waits for the group. The
+// outcomes are kept as long as that task can run or be retried.
 func (c *Client) GroupResults(ctx context.Context, id TaskID) ([]MemberResult, error) {
 	return call(ctx, c, func(db gen.DB) ([]MemberResult, error) {
 		return gen.GroupResults(ctx, db, gen.GroupResultsParams{GroupID: id, Namespace: &c.namespace})
 	})
 }
 
-// GroupResults decodes the values that a group's members passed to SetResult. Call it from the waiting task's
-// handler. It returns [ErrUnsuccessful] if a member did not succeed, which [GroupOptions.NeedsSuccess] rules out.
+// GroupResults decodes the values that a group's members passed to SetResult. Call it from the handler of the task that waits for the
+// group, with that task's ID. It returns [ErrUnsuccessful] if a member did not succeed. That cannot happen with
+// [GroupOptions.NeedsSuccess], because the handler then runs only if all members have succeeded.
 func GroupResults[R any](ctx context.Context, c *Client, id TaskID) ([]R, error) {
 	members, err := c.GroupResults(ctx, id)
 	if err != nil {

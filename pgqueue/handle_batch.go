@@ -23,22 +23,22 @@ const (
 type BatchConfig struct {
 	// Size is the maximum number of tasks per call, up to 10,000. Defaults to 100.
 	Size int
-	// Wait is how long a due task may wait for its batch to fill, up to 24 hours. It stays READY meanwhile. The default, 0, runs whatever
-	// is due as soon as a slot is free. A worker with ExitWhenEmpty does not wait.
+	// Wait is how long a due task may wait for its batch to fill, up to 24 hours. The task stays READY while it waits. With the default, 0,
+	// due tasks run as soon as the worker has a free slot. A worker with ExitWhenEmpty does not wait.
 	Wait time.Duration
-	// MaxBytes limits the payloads and metadata of a batch, not counting its first task. Defaults to 4 MiB.
+	// MaxBytes limits the total size of the payloads and metadata in a batch, not counting the batch's first task. Defaults to 4 MiB.
 	MaxBytes int
 }
 
-// HandleBatch registers a handler that receives up to config.Size tasks of a type per call. A call uses one of the worker's Concurrency
-// slots. It must be called before Run, which validates config. It cannot be combined with [HandleOther].
+// HandleBatch registers f as a handler that receives up to config.Size tasks of a type per call. Each call of f uses one of the worker's
+// Concurrency slots. HandleBatch must be called before Run, which validates config. It cannot be combined with [HandleOther].
 //
-// The error that f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error
+// The error that f returns is the outcome of every task that f has not passed to [Batch.Fail]: nil completes those tasks, and an error
 // fails their attempts, as with [Handle].
 //
-// If one task in a batch causes a panic or a crash, is cancelled, or has a shorter timeout, the others do not lose an attempt.
-// They are passed to f again, so f must be idempotent. After a panic or crash the batches get smaller, until the task that causes
-// it fails alone.
+// One task can interrupt a whole batch: it may cause a panic or a crash, be cancelled, or have a shorter timeout than the other tasks. The
+// interruption does not count as an attempt of the other tasks. They are passed to f again, so f must be idempotent. After a panic or
+// crash, the tasks run in smaller and smaller batches, until the task that causes it runs alone and fails.
 //
 // [Middleware.Handle] runs once for each task, concurrently, around the call of f.
 func HandleBatch[T any](w *Worker, t *TaskType[T], config BatchConfig, f func(ctx context.Context, batch *Batch[T]) error) {
@@ -67,8 +67,8 @@ type batchType struct {
 	// call runs the handler, and sets each member's err.
 	call func(ctx context.Context, members []*batchMember)
 
-	slots   atomic.Int32 // number of slots that its batches occupy
-	stalled atomic.Bool  // middleware has delayed one of its batches for firstStallTimeout
+	slots   atomic.Int32 // number of worker slots that batches of this type occupy
+	stalled atomic.Bool  // whether a batch of this type has ever timed out waiting for middleware; see firstStallTimeout
 }
 
 func (w *Worker) checkBatches() error {
@@ -142,8 +142,8 @@ func (b *Batch[T]) Err(task *Task[T]) error {
 	return b.failures[task.currentRun()]
 }
 
-// Context returns the context that a single-task handler would get for a task, with the values that middleware has added, such as
-// its span. The batch handler's own context has none of those.
+// Context returns the context that a single-task handler would receive for task. It has the values that middleware has added for the task,
+// such as a tracing span. The batch handler's own context has none of those values.
 func (b *Batch[T]) Context(task *Task[T]) context.Context {
 	return cmp.Or(b.contexts[task.currentRun()], context.Background())
 }

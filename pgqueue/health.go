@@ -9,11 +9,11 @@ import (
 
 // Health is a snapshot of a worker's state.
 type Health struct {
-	// Healthy means that the worker is running, its lease is valid, its claims succeed, and not every slot is stuck. Otherwise Problem says
-	// why not.
+	// Healthy is true if the worker is running, its lease is valid, its claims succeed, and stuck handlers (see StuckHandlers) do not
+	// occupy all of its slots. If Healthy is false, Problem describes the reason.
 	Healthy bool   `json:"healthy"`
 	Problem string `json:"problem,omitempty"`
-	// Running is true during Run. Draining means that it has stopped claiming and waits for its handlers.
+	// Running is true during Run. Draining is true if the worker has stopped claiming tasks and is waiting for its handlers to return.
 	Running  bool `json:"running"`
 	Draining bool `json:"draining"`
 	// LeaseValid means that the worker is running and its last heartbeat is recent enough for it to keep its tasks.
@@ -22,14 +22,16 @@ type Health struct {
 	LastHeartbeat time.Time `json:"last_heartbeat,omitzero"`
 	// StuckHandlers counts the handlers that still run, and occupy a slot, after their context was cancelled.
 	StuckHandlers int `json:"stuck_handlers"`
-	// DetachedHandlers counts those that still run after WorkerConfig.ForceAfter has ended their attempt.
+	// DetachedHandlers counts the handlers that are still running although the worker has ended their attempt and reused their slot; see
+	// WorkerConfig.ForceAfter.
 	DetachedHandlers int `json:"detached_handlers"`
 }
 
 // healthState is the worker state that Health reports.
 type healthState struct {
-	heartbeat       atomic.Pointer[time.Time]
-	claimingSince   atomic.Pointer[time.Time] // when the oldest claim since the last successful one began; nil if none has begun
+	heartbeat atomic.Pointer[time.Time]
+	// claimingSince is the start time of the first claim after the last successful one. It is nil if no such claim has started.
+	claimingSince   atomic.Pointer[time.Time]
 	claimError      atomic.Pointer[string]
 	claimsReported  bool // recordClaim has logged that the worker cannot claim, and no claim has succeeded since
 	draining        atomic.Bool

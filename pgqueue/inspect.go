@@ -26,12 +26,13 @@ func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 	return singleRow(c, id, found, err)
 }
 
-// TaskExplanation says what keeps a task from running, other than its start time.
+// TaskExplanation describes what prevents a task from running, other than its start time.
 type TaskExplanation struct {
-	// WaitsFor lists everything that blocks the task, in the format of TaskInfo.WaitsFor, which is only the first. For a finished
-	// task, it lists what a retry would have to check.
+	// WaitsFor lists everything that blocks the task. Each entry has the format of TaskInfo.WaitsFor, which holds only the first entry. For
+	// a finished task, WaitsFor lists the conditions that would have to be checked again if the task were retried.
 	WaitsFor []string
-	// SupersededBy is the newer Latest task for which this one was discarded, or nil. Retrying a superseded task runs its old payload.
+	// SupersededBy is the ID of the newer task that caused this task to be discarded (see TaskOptions.Latest), or nil. Retrying a
+	// superseded task runs it with its own, outdated payload.
 	SupersededBy *TaskID
 	// FairnessKey is empty if the task has none.
 	FairnessKey string
@@ -64,20 +65,20 @@ func (c *Client) unknownTask(id TaskID) error {
 	return &Error{Code: codeUnknownTask, Message: fmt.Sprintf("unknown task: there is no task %s in namespace %q", id, c.namespace), err: ErrUnknownTask}
 }
 
-// Dependency is a task in a dependency graph. Name and Status are empty if the task was deleted without a record.
+// Dependency is a task in a dependency graph. Name and Status are empty if the task has been deleted and no group has a record of it.
 type Dependency struct {
 	TaskID TaskID
 	Name   string
 	Status TaskStatus
-	// Members are the returned tasks that this one depends on.
+	// Members are the tasks that this task depends on, limited to those in the result of Client.Dependencies.
 	Members []TaskID
-	// Truncated reports that it has members or dependents that were not returned.
+	// Truncated reports whether the result omits some tasks that this task depends on, or that depend on this task.
 	Truncated bool
 }
 
-// Dependencies returns a task and the tasks connected to it by dependencies in either direction, nearest first; see
-// pgqueue.group_graph. It returns up to 50 tasks, and follows up to 12 members and 12 dependents from each. It returns
-// [ErrUnknownTask] if the task does not exist.
+// Dependencies returns a task and the tasks connected to it by dependencies in either direction, nearest first; see pgqueue.group_graph. It
+// returns up to 50 tasks. From each task, it follows up to 12 tasks that the task depends on, and up to 12 that depend on the task. It
+// returns [ErrUnknownTask] if the task does not exist.
 func (c *Client) Dependencies(ctx context.Context, id TaskID) ([]Dependency, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.GraphNode, error) {
 		return gen.GroupGraph(ctx, db, gen.GroupGraphParams{TaskID: id, Namespace: &c.namespace})
@@ -114,36 +115,37 @@ type TaskFilter struct {
 	Queue    string
 	// ActiveKey matches the key that a task was enqueued with. ExplainKey finds the current holder faster.
 	ActiveKey string
-	// Error matches the last attempt's error as returned by Client.Errors, with # for numbers and IDs.
+	// Error matches the whole error of the last attempt, in the form that Client.Errors returns, in which # replaces numbers and IDs.
 	Error string
 	// Payload matches a substring of the payload's text.
 	Payload string
 	// CreatedFrom (inclusive) and CreatedBefore (exclusive) bound the creation time.
 	CreatedFrom   time.Time
 	CreatedBefore time.Time
-	// WaitStates selects READY tasks in these states, in addition to any Statuses.
+	// WaitStates selects the READY tasks that are in one of these states. If Statuses is also set, a task needs to match only one of the
+	// two lists.
 	WaitStates []WaitState
 	// ErrorContains matches part of the last error, in any letter case.
 	ErrorContains string
-	// Cause is the ID of the last error's cause; see Client.Causes.
+	// Cause selects the tasks whose last error has this cause ID, as returned by Client.Causes.
 	Cause string
 	// PayloadContains and MetadataContains match by JSON containment, like PostgreSQL's @> operator.
 	PayloadContains, MetadataContains json.RawMessage
-	// ResourceKey is a key that the task has, or a class such as "tenant:*".
+	// ResourceKey selects the tasks that have this resource key. A class such as "tenant:*" matches all keys with that prefix.
 	ResourceKey string
-	// FairnessKey is the task's fairness key, or a class such as "tenant:*".
+	// FairnessKey selects the tasks that have this fairness key. A class such as "tenant:*" matches all keys with that prefix.
 	FairnessKey string
 	// DiscardReason selects the tasks that the queue itself discarded for this reason.
 	DiscardReason DiscardReason
-	// AwaitedSignal selects the tasks that are suspended until this signal arrives, or any signal for "*".
+	// AwaitedSignal selects the tasks that are suspended until the signal with this name arrives. "*" matches any signal name.
 	AwaitedSignal string
-	// SequenceKey is the task's sequence key, or a class such as "customer:*".
+	// SequenceKey selects the tasks that have this sequence key. A class such as "customer:*" matches all keys with that prefix.
 	SequenceKey string
 }
 
-// FindTasks returns a page of matching task IDs, newest first. limit is the page size, from 1 to 10,000. Each call scans a
-// bounded number of tasks, so a page can be short or empty. Pass nil as before for the first page, then each page's NextID until
-// it is nil.
+// FindTasks returns a page of matching task IDs, newest first. limit is the page size, from 1 to 10,000. Each call scans a bounded number
+// of tasks, so a page can be short or empty. For the first page, before must be nil. For each later page, pass the previous page's NextID.
+// A nil NextID marks the last page.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
@@ -171,8 +173,8 @@ func (c *Client) ListTasks(ctx context.Context, ids []TaskID) ([]TaskSummary, er
 	})
 }
 
-// ExplainKey reports which task holds a key, since when and what would release it. It returns one result per
-// non-empty key.
+// ExplainKey reports which task holds an active key or window key, since when it has held the key, and what would release the key. It
+// returns one result for each of activeKey and windowKey that is not empty.
 func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey string) ([]KeyExplanation, error) {
 	return call(ctx, c, func(db gen.DB) ([]KeyExplanation, error) {
 		return gen.ExplainKey(ctx, db, gen.ExplainKeyParams{
@@ -181,15 +183,15 @@ func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey 
 	})
 }
 
-// Windows returns a task type's open window keys in order of expiry. An empty taskName selects all types. limit is the maximum
-// number of results, from 1 to 10,000.
+// Windows returns a task type's unexpired window keys in order of expiry. An empty taskName selects all types. limit is the maximum number
+// of results, from 1 to 10,000.
 func (c *Client) Windows(ctx context.Context, taskName string, limit int) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskName: optional(taskName), MaxWindows: &limit, Namespace: &c.namespace})
 	})
 }
 
-// TaskWindows returns up to 100 open window keys that refer to a task. It scans all open windows.
+// TaskWindows returns up to 100 unexpired window keys that refer to a task. It scans all unexpired window keys to find them.
 func (c *Client) TaskWindows(ctx context.Context, id TaskID) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskID: &id, Namespace: &c.namespace})
@@ -203,15 +205,16 @@ func (c *Client) Stats(ctx context.Context) ([]QueueStat, error) {
 	})
 }
 
-// Retention returns the retention periods: the namespace's first, then the overrides for queues and task types.
+// Retention returns the rules for how long settled tasks are kept. The namespace's rule is first, followed by the overrides for queues and
+// task types.
 func (c *Client) Retention(ctx context.Context) ([]RetentionRule, error) {
 	return call(ctx, c, func(db gen.DB) ([]RetentionRule, error) {
 		return gen.ListRetention(ctx, db, gen.ListRetentionParams{Namespace: &c.namespace})
 	})
 }
 
-// PreviewPrune counts what Prune would delete with the same options, by type and state. It does not support After, or the deprecated
-// DiscardedRetention and LostRetention.
+// PreviewPrune counts the tasks that Prune would delete with the same options, by type and state. It does not support options.After, or the
+// deprecated options.DiscardedRetention and options.LostRetention.
 func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts []Prunable, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err
@@ -226,7 +229,8 @@ func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts
 	return call(ctx, c, func(db gen.DB) ([]Prunable, error) { return gen.PreviewPrune(ctx, db, p) })
 }
 
-// Workers returns the worker sessions and their running task counts.
+// Workers returns the namespace's workers, each with its number of running tasks. The result includes workers that lost their lease in the
+// last day; see pgqueue.list_workers.
 func (c *Client) Workers(ctx context.Context) ([]WorkerSession, error) {
 	return call(ctx, c, func(db gen.DB) ([]WorkerSession, error) {
 		return gen.ListWorkers(ctx, db, gen.ListWorkersParams{Namespace: &c.namespace})
