@@ -51,8 +51,9 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	return f, cmp.Or(badPayload, badMetadata, badSince, badUntil)
 }
 
-// describeFilter describes a search in words, for previews and the audit log. It takes the statuses and the awaited signal from filter,
-// because a bulk action may have restricted those two to the tasks that it applies to. It takes all other conditions from query.
+// describeFilter describes a search in words, for confirmation pages and the audit log. It reads most conditions from query, but the
+// statuses and AwaitedSignal from filter. A bulk action may have narrowed those two fields, so that they match only tasks that the action
+// applies to.
 func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
 	text := "status " + joinWithOr(filter.Statuses)
 	query = maps.Clone(query)

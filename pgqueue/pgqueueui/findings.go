@@ -12,18 +12,19 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// finding is a result of Client.Diagnose, with a button (an offer) for each action that its remedy suggests.
+// finding is a problem that Client.Diagnose has reported. Offers has a button for each action that the suggested fix, Finding.Remedy,
+// mentions.
 type finding struct {
 	pgqueue.Finding
 
 	Offers []link
-	// Task is the task ID, and Resource the resource key, that the finding's remedy names. Each is empty if the remedy names none.
+	// Task is the task ID that Finding.Remedy mentions, and Resource is the resource key that it mentions. Either may be empty.
 	Task, Resource string
 }
 
-// callOrLiteral matches, in the SQL of a finding's remedy, either the start of a call to a pgqueue function or one argument of a call. An
-// argument is the literal true, or a string that SQL's format() has quoted with %L. The capture groups are the function's name, the
-// argument's name, the string's E prefix and the string's contents.
+// callOrLiteral parses the SQL in Finding.Remedy, the suggested fix for a diagnosed problem. It matches either the start of a call to a
+// pgqueue function, or one argument of a call. An argument is the literal true, or a string that SQL's format() has quoted with %L. The
+// capture groups are the function's name, the argument's name, the E prefix of an escape string, and the string's contents.
 var callOrLiteral = regexp.MustCompile(`pgqueue\.(\w+)\(|(?:(\w+) => )?(?:(E?)'((?:[^']|'')*)'|true\b)`)
 
 // remedyCall is a SQL function call with its literal arguments.
@@ -33,7 +34,8 @@ type remedyCall struct {
 	named      map[string]string
 }
 
-// argument returns the argument that was passed by this name or at this position.
+// argument returns the value of the named argument or, if the call has none of that name, the argument at the zero-based position. It
+// returns "" if the call has neither.
 func (c remedyCall) argument(name string, position int) string {
 	if value, found := c.named[name]; found || position >= len(c.positional) {
 		return value
@@ -60,14 +62,15 @@ func parseCalls(statement string) (calls []remedyCall) {
 	return calls
 }
 
-// actionsOfFunction maps the SQL functions in remedies to the web UI's actions. The function cancel maps to two actions, because the web UI
-// offers Cancel only for RUNNING tasks, and Discard for READY ones.
+// actionsOfFunction maps the SQL functions that Finding.Remedy can suggest to the names of the web UI's actions. The SQL function cancel
+// maps to two actions, because the web UI offers Cancel only for RUNNING tasks, and Discard for READY ones.
 var actionsOfFunction = map[string][]string{
 	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
 }
 
-// withOffers returns the cached findings with buttons for their remedies. The findings may be outdated, but each button leads to a
-// confirmation page that reads the current state. A finding about a pause that has since ended is dropped.
+// withOffers returns the cached results of Client.Diagnose, with buttons for their suggested fixes. It drops a result about a pause that
+// has since ended. Other results may be outdated too, which is safe because each button leads to a confirmation page that reads the current
+// state.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	for _, found := range cached {
 		f := finding{Finding: found}
@@ -78,7 +81,8 @@ func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	return current
 }
 
-// dropStaleOffers removes the buttons that do not apply to a finding's task in its current state, which may be newer than the finding.
+// dropStaleOffers removes from each finding the buttons whose action does not apply to the task's current state. Findings are cached, so
+// the task may have changed since it was diagnosed.
 func (s *Handler) dropStaleOffers(ctx context.Context, all []finding) error {
 	for i, f := range all {
 		all[i].Offers = nil
@@ -96,7 +100,8 @@ func (s *Handler) dropStaleOffers(ctx context.Context, all []finding) error {
 	return nil
 }
 
-// eligible reports whether the named action applies, in the task's current state, to the task with the given ID. It changes nothing.
+// eligible reports whether the named action applies to a task in its current state. The argument task is the task's ID. Nothing is
+// modified.
 func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, error) {
 	what, ids, err := selected(url.Values{"do": {actionName}, "id": {task}})
 	if err != nil {
@@ -106,8 +111,8 @@ func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, 
 	return found.Fit > 0, err
 }
 
-// addOffers adds a button for each action that the finding's remedy suggests. It returns false if the finding is obsolete, because its
-// remedy resumes something that is no longer paused.
+// addOffers adds a button for each action that f.Remedy suggests. It returns false if f is obsolete, which is the case if f.Remedy suggests
+// resuming a queue, task type or fairness key that is not in paused.
 func (f *finding) addOffers(paused pauses) bool {
 	var taskName string
 	for _, statement := range parse.CodeSpan.FindAllString(text(f.Remedy), -1) {
@@ -137,8 +142,8 @@ func (f *finding) addOffers(paused pauses) bool {
 			}
 		}
 	}
-	// The loop above finds only complete calls. A remedy mentions copy_task by name alone, because only the user knows the corrected
-	// payload to pass.
+	// The loop above finds only complete SQL calls. f.Remedy never has a complete call of copy_task, because only the user knows the
+	// corrected payload to pass. So search the text for the function's name.
 	if strings.Contains(text(f.Remedy), "copy_task") && taskName != "" {
 		f.offerAction("copy", "", url.Values{"name": {taskName}})
 	} else if strings.Contains(text(f.Remedy), "copy_task") {
@@ -178,7 +183,7 @@ func (f *finding) offerAction(name, task string, search url.Values) {
 		search.Set("do", name)
 		f.offer(link{Label: label, URL: "sweeps?" + search.Encode()})
 	} else if id, err := parse.ID(task); err == nil && cmp.Or(f.Task, id.String()) == id.String() {
-		// A button's label does not say which task it is for, so only the first task that the remedy names gets buttons.
+		// A button's label does not identify its task. If f.Remedy mentions several tasks, only the first one therefore gets buttons.
 		f.Task = id.String()
 		f.offer(link{Label: label, URL: "operate?" + url.Values{"do": {name}, "id": {f.Task}}.Encode(), taskAction: name})
 	}

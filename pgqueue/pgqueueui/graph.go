@@ -16,7 +16,7 @@ const (
 	columnGap, rowGap     = 40, 12
 )
 
-// graph is a dependency graph laid out for SVG. Tasks are to the right of those they wait for.
+// graph is a dependency graph of tasks, laid out for SVG. Each task is to the right of the tasks that it waits for.
 type graph struct {
 	Width, Height int
 	Nodes         []*graphNode
@@ -35,8 +35,8 @@ type graphNode struct {
 	column  int
 }
 
-// place sets and returns a node's column. A node's members are the tasks that it waits for. The node goes in the column after that of its
-// rightmost member, or in column 0 if it has no members. In a cycle, the edge that closes the cycle points backward.
+// place sets and returns n's column. That is one more than the highest column of the tasks that n waits for (n.members), or 0 if there are
+// none. If the graph has a cycle, one edge of the cycle ends up pointing from right to left.
 func (n *graphNode) place() int {
 	if !n.visited {
 		n.visited = true

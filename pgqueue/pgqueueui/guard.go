@@ -8,12 +8,12 @@ import (
 // maxForm limits the size of a request body. The largest form holds a payload of 1 MiB, which URL encoding can triple.
 const maxForm = 4 << 20
 
-// securityPolicy allows only the web UI's own files, and no inline scripts or styles.
+// securityPolicy is the Content-Security-Policy header. It allows only the web UI's own files, and no inline scripts or styles.
 const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'self'; frame-ancestors 'none'"
 
-// guard wraps pages to protect against other sites open in the user's browser: it rejects cross-site requests and sets the security
-// headers. It also limits the size of request bodies, and serves the static assets.
+// guard returns a handler that wraps pages and protects against other sites that are open in the user's browser. The handler rejects
+// cross-site requests and sets the security headers. It also limits the size of request bodies, and serves the static assets.
 func (s *Handler) guard(pages http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
 	crossOrigin.SetDenyHandler(s.page(func(*http.Request) (view, error) {
@@ -25,11 +25,12 @@ func (s *Handler) guard(pages http.Handler) http.Handler {
 		h.Set("Content-Security-Policy", securityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// With the stricter policy no-referrer, browsers would not reveal the origin when they post the web UI's own forms, and the
-		// cross-origin check needs the Origin header.
+		// The stricter policy no-referrer would break the cross-origin check, which needs the Origin header. Under that policy, browsers
+		// send "Origin: null" even when they post the web UI's own forms.
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		if !strings.HasPrefix(r.URL.Path, "/") { // the application's http.StripPrefix also removed the leading slash
+		// Restore the leading slash, which is missing if the application uses http.StripPrefix with a prefix that ends in a slash.
+		if !strings.HasPrefix(r.URL.Path, "/") {
 			r = r.Clone(r.Context())
 			r.URL.Path, r.URL.RawPath = "/"+r.URL.Path, "/"+r.URL.EscapedPath()
 		}

@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// windowsShown and scopesShown are the maximum numbers of open windows and of resource keys that the keys page lists.
+// windowsShown and scopesShown limit the lists on the keys page. windowsShown is the maximum number of unexpired window keys, and
+// scopesShown the maximum number of resource keys.
 const windowsShown, scopesShown = 100, 100
 
 type keysData struct {
@@ -15,9 +16,9 @@ type keysData struct {
 
 	Done     string // confirmation message for the change just made
 	NoEffect string // shown instead of Done if the request changed nothing
-	Warning  string // why the key's limits affect no task yet, or why that could not be checked
-	// Own holds the limits that are declared for the requested resource key itself, without those that it inherits from its class, such as
-	// tenant:*.
+	Warning  string // set if no pending task has the resource key, or if checking for such a task failed
+	// Own holds the limits that are declared for the requested resource key itself. It excludes limits that the key inherits from a pattern
+	// such as tenant:*.
 	Own pgqueue.ScopeDeclaration
 
 	Explanations []pgqueue.KeyExplanation
@@ -26,7 +27,7 @@ type keysData struct {
 	Windows      []pgqueue.OpenWindow
 }
 
-// MoreScopes and MoreWindows report whether a list may be truncated.
+// MoreScopes and MoreWindows report whether Scopes and Windows, respectively, have reached their maximum length and may be truncated.
 func (d keysData) MoreScopes() bool  { return len(d.Scopes) == scopesShown }
 func (d keysData) MoreWindows() bool { return len(d.Windows) == windowsShown }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// changeLimits saves a resource key's limits, closes the key or reopens it, depending on the form field "do". It then shows the keys page
-// with a confirmation message.
+// changeLimits saves a resource key's limits, closes the key or reopens it, depending on the form field "do". While a key is closed, no
+// task with that key starts. changeLimits then shows the keys page with a confirmation message.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	d := keysData{Resource: r.PostFormValue("resource")}
 	var err error

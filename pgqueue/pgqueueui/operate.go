@@ -34,14 +34,14 @@ func selected(form url.Values) (what action, ids []pgqueue.TaskID, err error) {
 	return what, ids, nil
 }
 
-// preview is what a confirmation page shows about an action, and the initial values of its form.
+// preview holds the details that a confirmation page shows about an action, and the initial values of the page's form.
 type preview struct {
 	action
 
 	Count    int
 	Warnings bulk.Warnings
-	// Step is the name of the step or signal that the action applies to. Payload is the task's current payload, for the user to edit, if
-	// the action copies a single task.
+	// Step is the name of the step or signal that the action applies to. Payload is set only if the action copies a single task. It is that
+	// task's current payload, which the user can edit.
 	Step, Payload string
 	// Queues are the queues that live workers serve. The form suggests them as the destination when tasks are moved.
 	Queues []string
@@ -93,8 +93,8 @@ type confirmData struct {
 	KeyHolder *pgqueue.TaskID
 }
 
-// dryRun plans an action before the user has entered its arguments, and changes nothing. The returned preview counts and lists the tasks
-// that the action applies to (Fit), and those that it does not apply to (Unfit).
+// dryRun determines which of the tasks an action applies to, without changing them. It is called before the user has entered the action's
+// arguments. The returned bulk.Preview counts and lists the tasks that the action applies to (Fit), and the remaining tasks (Unfit).
 func (s *Handler) dryRun(ctx context.Context, what action, ids []pgqueue.TaskID) (*bulk.Plan, bulk.Preview, error) {
 	unconfirmed, err := what.unconfirmed()
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	return view{template: "confirm", title: what.For(len(d.Eligible)) + "?", data: d}, nil
 }
 
-// confirmed builds an action with the arguments in the submitted confirmation form, and validates them.
+// confirmed builds the action from the arguments in the submitted confirmation form, and validates those arguments.
 func (s *Handler) confirmed(r *http.Request, what action) (bulk.Action, error) {
 	built, err := what.build(r.PostForm)
 	if err != nil {
@@ -197,8 +197,9 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	return view{template: "operated", title: title, data: results}, nil
 }
 
-// taskPage returns the URL of the task's page (or of its copy's page, if the action made a copy), with a query parameter that makes the
-// page report this result in a short message. It returns "" if the result needs more explanation than such a message can give.
+// taskPage returns the URL to redirect to after an action on a single task. That is the task's page, or the copy's page if the action
+// copied the task. A query parameter makes the page report the result in a short message. taskPage returns "" if the result needs a longer
+// explanation.
 func (o actionResult) taskPage(what action) string {
 	if what.Name == "run" && o.Outcome == bulk.Unchanged {
 		return "tasks/" + o.ID.String() + "?" + unchanged + "=waiting"

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// maxSelections limits how many selections (filters of the overview page) have their activity cached. When activities.cached has this many
-// entries, adding another first removes them all.
+// maxSelections limits the number of entries in activities.cached, which has one for each filter of the overview page that a user has
+// viewed. If the map is full, it is cleared before another entry is added.
 const maxSelections = 100
 
 // activities holds a cache of the throughput and latency for each selection (queue or task type, and period) that a user has viewed.
@@ -40,11 +40,12 @@ func (a *activities) of(s selection) *cache[activity] {
 type overviewData struct {
 	selection
 
-	Counted  *counts // nil until both the counts and the activity have been loaded
+	Counted  *counts // nil until both the task counts and Activity have been loaded
 	Activity *activity
 	Findings []finding
 	Pauses   pauses
-	// Rows has one entry per queue, and Shown is the selected queue or the sum of all. Their task counts are not filtered by task type.
+	// Rows has one entry per queue. Shown holds the numbers of the selected queue, or the sum of all rows if no queue is selected. Even if
+	// a task type is selected, the current task counts in both fields include tasks of all types.
 	Rows  []queueRow
 	Shown queueRow
 	All   int // number of matching queues, including those left out of Rows to stay within maxListed
@@ -89,7 +90,8 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, err
 }
 
-// Notices returns the pauses that need a notice of their own, because no finding has a Resume button for them.
+// Notices returns the pauses that the page must show in a separate notice. It omits those for which an entry of d.Findings already shows a
+// Resume button.
 func (d overviewData) Notices() pauses {
 	return slices.DeleteFunc(slices.Clone(d.Pauses), func(t target) bool {
 		resume := link{Label: "Resume", URL: t.URL("resume")}

@@ -12,7 +12,7 @@ import (
 
 // target is a queue, task type or fairness key that can be paused.
 type target struct {
-	// Kind is queue, type or fairness. It is also the name of the form field that holds Name.
+	// Kind is "queue", "type" or "fairness". Forms and URLs use Kind as the parameter name and Name as its value, as in queue=mail.
 	Kind, Name string
 }
 
@@ -20,7 +20,7 @@ var targetNouns = map[string]string{"queue": "queue", "type": "task type", "fair
 
 func (t target) String() string { return targetNouns[t.Kind] + " " + t.Name }
 
-// URL returns the address of the page that previews pausing or resuming the target.
+// URL returns the address of the confirmation page for pausing or resuming the target. The argument do is "pause" or "resume".
 func (t target) URL(do string) string {
 	return "pause?" + url.Values{"do": {do}, t.Kind: {t.Name}}.Encode()
 }
@@ -45,8 +45,8 @@ func (t target) filter() (f pgqueue.TaskFilter) {
 	return f
 }
 
-// pauses are the targets that are paused now. They are read for each request and never cached, because they decide whether a page shows a
-// Pause or a Resume button.
+// pauses lists the queues, task types and fairness keys that are currently paused. The list is read for each request and never cached,
+// because it determines whether a page shows a Pause or a Resume button.
 type pauses []target
 
 func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
@@ -67,8 +67,8 @@ func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
 // Has reports whether a target is paused.
 func (p pauses) Has(kind, name string) bool { return slices.Contains(p, target{kind, name}) }
 
-// pauseRequest returns a form's target, and whether to pause or resume it. kinds are the form fields that may name the target; the first
-// one that is not empty is used.
+// pauseRequest returns the queue, task type or fairness key that a form names, and whether to pause or resume it. kinds lists the form
+// fields that may hold the name. The first of these fields that is not empty is used.
 func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err error) {
 	do := form.Get("do")
 	if do != "pause" && do != "resume" {
@@ -129,7 +129,8 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	return view{template: "ask", title: q.Button + "?", data: q}, nil
 }
 
-// changePause returns a page handler that pauses or resumes a target of one of these kinds, and then redirects to the target's page.
+// changePause returns a page handler that pauses or resumes a queue, task type or fairness key, and then redirects to the page that shows
+// it. kinds lists the values of target.Kind that the handler accepts.
 func (s *Handler) changePause(kinds ...string) func(*http.Request) (view, error) {
 	return func(r *http.Request) (view, error) {
 		t, pause, err := pauseRequest(r.PostForm, kinds...)

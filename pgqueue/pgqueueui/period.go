@@ -44,11 +44,11 @@ func parsePeriod(text string) (period, error) {
 	return period{}, userError{http.StatusBadRequest, "There is no period " + strconv.Quote(text) + ". Choose 1h, 24h, 7d or 30d."}
 }
 
-// start returns when the period's first time bucket begins, given that its last bucket is the one that contains now.
+// start returns the start time of the period's first time bucket. The period ends with the bucket that contains the time now.
 func (p period) start(now time.Time) time.Time { return now.Truncate(p.step).Add(p.step - p.length) }
 
-// steps returns the number of time buckets in the period's charts. That includes the current, incomplete bucket, unless buckets are one
-// minute long.
+// steps returns the number of time buckets in the period's charts. Charts with one-minute buckets omit the current bucket, which is
+// incomplete. All other charts include it.
 func (p period) steps() int {
 	if p.step == time.Minute {
 		return chartMinutes
@@ -67,7 +67,7 @@ func (p period) Format(at time.Time) string {
 // Periods lists the periods to choose from.
 func (selection) Periods() []period { return periods }
 
-// Link returns the URL of the same selection over another period.
+// Link returns the URL of the overview page for the period p, with the same queue and task type filter as s.
 func (s selection) Link(p period) string {
 	query := url.Values{"period": {p.Code}}
 	if s.Queue != "" {

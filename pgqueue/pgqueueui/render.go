@@ -89,8 +89,8 @@ func parseTemplates() map[string]*template.Template {
 	return parsed
 }
 
-// code splits text, which is the remedy for a problem that the diagnostics found, at its `code spans`. The parts with an even index are
-// prose, and those with an odd index are code, without the backticks.
+// code splits text at the spans that are enclosed in backticks. Templates use it to format Finding.Remedy, the suggested fix for a
+// diagnosed problem. The parts with an even index are prose, and those with an odd index are code, without the backticks.
 func code(text string) (parts []string) {
 	end := 0
 	for _, at := range parse.CodeSpan.FindAllStringIndex(text, -1) {
@@ -100,14 +100,16 @@ func code(text string) (parts []string) {
 	return append(parts, text[end:])
 }
 
-// tasksOf is a task count that links to the matching search.
+// tasksOf is the template data for a count of the tasks with one queue and status. The count is shown as a link to a search for those
+// tasks.
 type tasksOf struct {
 	Queue  string
 	Status pgqueue.TaskStatus
 	N      int64
 }
 
-// unchanged is the query parameter that an action adds to its redirect if it had no effect. The next page then tells the user so.
+// unchanged is the query parameter that an action adds to its redirect URL if the action had no effect. The page at that URL then shows a
+// notice with the reason (see unchangedReasons).
 const unchanged = "unchanged"
 
 // unchangedReasons maps each value of the query parameter "unchanged" to the reason that the page shows.
@@ -125,15 +127,15 @@ type layoutData struct {
 	Root, Self string
 	Zone       string
 	Data       any
-	// Unchanged says why the previous action had no effect. It is usually empty.
+	// Unchanged is the reason why the action that redirected to this page had no effect. It is empty in all other cases.
 	Unchanged string
-	// CountedAt is when the cached counts on the page were computed, or zero if it has none. CountErr is the error of their latest refresh,
-	// if that failed.
+	// CountedAt is when the cached task counts on the page were computed, or zero if the page shows no such counts. CountErr is the error
+	// message from the latest refresh of the counts, if that refresh failed.
 	CountedAt time.Time
 	CountErr  string
 }
 
-// root returns the relative URL of the start page from the request's path.
+// root returns the URL of the start page, relative to the request's path.
 func root(r *http.Request) string {
 	return "./" + strings.Repeat("../", max(strings.Count(r.URL.Path, "/")-1, 0))
 }
@@ -163,6 +165,6 @@ func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v v
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Length", strconv.Itoa(len(page)))
 	w.WriteHeader(status)
-	// A write error means that the browser has disconnected, so it cannot be reported.
+	// A write error means that the browser has disconnected, so there is no way to send it an error response.
 	_, _ = w.Write(page)
 }

@@ -56,13 +56,13 @@ func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error)
 	return slices.Compact(queues), err
 }
 
-// offered returns the actions that can have an effect on the task. It omits those that delete a step or signal, because the task's timeline
-// has a button for them next to each step.
+// offered returns the actions that can have an effect on the task. It omits the actions that delete a step or signal, because the task page
+// shows those buttons next to each step instead.
 func (d *taskData) offered(steps []pgqueue.StepInfo) []action {
 	status, reason := d.Status, waits.Parse(d.WaitsFor)
 	if d.Sequence != nil && d.Sequence.Halts {
-		// The task has halted its sequence. Offer the actions of a FAILED task even if it is DISCARDED, because they include Discard, and
-		// discarding it again lets the sequence continue.
+		// The task has halted its sequence, and discarding it lets the sequence continue. That works even if the task is already DISCARDED.
+		// So always offer the actions of a FAILED task, which include Discard.
 		status = pgqueue.Failed
 	}
 	return slices.DeleteFunc(actionsFor(status), func(a action) bool {

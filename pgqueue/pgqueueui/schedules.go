@@ -28,8 +28,8 @@ var scheduleActions = map[string]question{
 	"resume": {Button: "Resume", Description: "It enqueues its task again at the scheduled times."},
 }
 
-// scheduleUnchanged reports whether do, a key of scheduleActions, would have no effect: it pauses a schedule that is already paused, or
-// resumes a schedule that is not paused.
+// scheduleUnchanged reports whether the action do would have no effect on the named schedule. That is the case if do is "pause" and the
+// schedule is already paused, or if do is "resume" and the schedule is not paused.
 func (s *Handler) scheduleUnchanged(r *http.Request, name, do string) (bool, error) {
 	if _, found := scheduleActions[do]; !found {
 		return false, unknownAction(do)

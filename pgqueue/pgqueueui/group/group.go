@@ -13,15 +13,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Deleted is the status of a member whose row is gone.
+// Deleted is the status shown for a group member whose task has been deleted from the database.
 const Deleted pgqueue.TaskStatus = "DELETED"
 
-// order is the display order of the states: unsuccessful first, then pending, then successful.
+// order lists the statuses in the order in which members are displayed: unsuccessful first, then pending, then successful.
 var order = []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded, Deleted, pgqueue.Running, pgqueue.Ready, pgqueue.Successful}
 
-// Group holds the members that a task waits for, or has waited for.
+// Group holds the tasks that one task waits for, or has waited for. These tasks are the group's members.
 type Group struct {
-	// Members are in the order in which they joined.
+	// Members lists the members in the order in which they joined the group.
 	Members []pgqueue.MemberResult
 }
 
@@ -42,7 +42,7 @@ type Count struct {
 	Number int
 }
 
-// Counts returns the number of members by state, omitting empty states.
+// Counts returns the number of members with each status, omitting statuses that no member has.
 func (g Group) Counts() []Count {
 	numbers := map[pgqueue.TaskStatus]int{}
 	for _, m := range g.Members {
@@ -82,7 +82,8 @@ func Waits(status pgqueue.TaskStatus, waitsFor *string) bool {
 	return status == pgqueue.Ready && waits.Parse(waitsFor).OfGroup()
 }
 
-// State describes what a task needs from its group, or which member caused it to be discarded. It is empty for any other reason.
+// State describes waitsFor, the value of a task's waits_for column, if that value concerns the task's group. The text states either what
+// the task is waiting for, or which unsuccessful member caused the task to be discarded. For any other value, State returns "".
 func State(waitsFor *string) string {
 	switch reason := waits.Parse(waitsFor); {
 	case reason.Kind == waits.Member:

@@ -18,7 +18,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Key is a resource key, or a class of them such as tenant:*.
+// Key is the state of a resource key, or of a class of keys. A class is a pattern such as tenant:*, which matches all keys with that
+// prefix.
 type Key struct {
 	pgqueue.ScopeState
 	// Tasks are the running tasks that occupy the key's slots, oldest first.
@@ -53,7 +54,7 @@ func WaitedFor(status pgqueue.TaskStatus, waitsFor *string) (key string, found b
 	return reason.Key, true
 }
 
-// Class reports whether k is a class rather than a single key.
+// Class reports whether k is a pattern such as tenant:* rather than a single key.
 func (k Key) Class() bool { return k.Running == nil }
 
 // Places formats the concurrency limit. It is empty if the key has only a rate limit.
@@ -64,7 +65,8 @@ func (k Key) Places() string {
 	return strconv.Itoa(k.Capacity)
 }
 
-// unlimited is the capacity that the database reports for a key that has only a rate limit.
+// unlimited is the highest capacity (concurrency limit) that a key can have. It is also the default for a key that is declared with only a
+// rate limit.
 const unlimited = 1000
 
 // Starts formats the rate limit, such as "5 in 1m". It is empty if there is none.
@@ -75,7 +77,7 @@ func (k Key) Starts() string {
 	return fmt.Sprintf("%d in %s", *k.Rate, length(*k.Per))
 }
 
-// State describes whether a task may start now, and if not, why. span formats a duration.
+// State describes whether a task with this key may start now and, if not, why. It calls span to format durations.
 func (k Key) State(span func(time.Duration) string) string {
 	switch {
 	case k.OpensAt != nil:

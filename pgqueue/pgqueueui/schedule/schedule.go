@@ -13,7 +13,7 @@ import (
 // State adds display methods to a schedule's state.
 type State struct{ pgqueue.ScheduleState }
 
-// Times formats the schedule's interval, or its cron expression and zone.
+// Times formats the schedule's interval or its cron expression. A cron expression is followed by its time zone, unless that is UTC.
 func (s State) Times() string {
 	switch {
 	case s.Every != nil:
@@ -24,7 +24,8 @@ func (s State) Times() string {
 	return *s.Cron
 }
 
-// Last describes the result of the last run, and is empty before the first. span formats a duration.
+// Last describes the result of the schedule's most recent run. It returns "" if the schedule has never run. It calls span to format
+// durations.
 func (s State) Last(span func(time.Duration) string) string {
 	switch {
 	case s.Error != nil:
