@@ -1,11 +1,13 @@
--- Selects the next tasks for find_tasks to check. The search goes down through the IDs from p_before (exclusive) to p_from, in small steps
--- because each task may cost a disk read.
+-- Selects the next tasks for find_tasks to check against its filters. find_tasks searches in descending ID order, from p_before (exclusive)
+-- down to p_from. Each call of this function covers only a small part of that range, because each task may cost a disk read.
 --
--- p_attempted: true if the search can match only tasks that have a row in attempt. p_successful: true if it can match SUCCESSFUL tasks.
--- p_candidates: see _history_candidates.
--- next_id: this step covers the IDs from next_id up to p_before. Null if it reaches p_from.
--- live, history: the IDs to check in task_live and task_history. They include every possible match in the step's range, and may include
--- lower IDs. Null means all tasks in that range, which a range scan reads more cheaply than a lookup per ID.
+-- p_attempted: true if the search can match only tasks that have a row in the attempt table.
+-- p_successful: true if the search can match SUCCESSFUL tasks.
+-- p_candidates: the only IDs in task_history that can match, or null if they are not known (see _history_candidates).
+-- next_id: the lower end of the range that this call covers. It is null if the call covers all remaining IDs, down to p_from.
+-- live, history: the IDs to check in task_live and task_history respectively. Each array includes every possible match in the covered
+-- range, and may also include lower IDs. If an array is null, the caller must check all of that table's tasks in the range. A range scan
+-- reads those more cheaply than one lookup per ID.
 create or replace function pgqueue._search_step(
 	p_namespace text, p_from uuid, p_before uuid, p_attempted boolean, p_successful boolean, p_candidates uuid[],
 	out live uuid[], out history uuid[], out next_id uuid)
@@ -23,8 +25,9 @@ begin
 	where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
 	order by t.id desc offset v_step - 1 limit 1;
 	if p_attempted and next_id is not null then
-		-- Every match in task_live also has a row in attempt, so either table can supply the IDs. Use the table in which the next v_step
-		-- IDs cover the wider range. Using attempt skips a backlog of tasks that have never run.
+		-- Every matching task in task_live also has a row in the attempt table, so either table can supply the IDs. Use the table whose
+		-- next v_step IDs reach further down. The attempt table has no rows for tasks that have never run, so it lets the search skip a
+		-- backlog of such tasks.
 		v_attempted := array(
 			select distinct a.task_id from pgqueue.attempt a
 			where a.namespace = p_namespace and a.task_id >= p_from and a.task_id < p_before

@@ -51,9 +51,10 @@ declare
 	v_by_error boolean := num_nonnulls(find_tasks.error, v_search_text, v_cause) > 0;
 	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
 	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
-	-- The time filters use the indexed ID, which contains a timestamp. That timestamp is rounded to milliseconds and can be slightly
-	-- earlier than created_at. So the scan covers the wider range from v_from to v_before, and compares created_at only for IDs outside the
-	-- range from v_inner_from to v_inner_before.
+	-- The created_from and created_before filters are converted to ranges of IDs, because the ID is indexed and contains a timestamp. That
+	-- timestamp is rounded to milliseconds, and is assumed to be at most a second earlier than created_at. The scan therefore covers a
+	-- range with margins, from v_from to v_before. IDs from v_inner_from to v_inner_before are far enough from both ends to match without a
+	-- check of created_at.
 	v_from uuid := pgqueue._min_id_at(v_since - interval '1 second');
 	v_inner_from uuid := pgqueue._min_id_at(v_since + interval '1 millisecond');
 	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');
@@ -81,7 +82,8 @@ begin
 		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}',
 			'SUCCESSFUL' = any (v_statuses), v_candidates) s;
 		v_oldest := coalesce(v_page.next_id, v_from);
-		-- For each partition, read the tasks that _search_step has listed or, if that list is null, all tasks from v_oldest up to v_before.
+		-- Read the tasks whose IDs _search_step returned: v_live from task_live, and v_history from task_history. If one of these arrays is
+		-- null, read all tasks of its table from v_oldest up to v_before instead.
 		select array_agg(c.id order by c.id desc) into v_found
 		from (
 			select t.* from unnest(v_live) i (id)

@@ -1,6 +1,6 @@
--- Validates the on_failure argument of declare_task. Raises an error unless p_on_failure is a declared type, and following on_failure from
--- type to type never leads back to p_task_name. If p_on_failure differs from the type's stored value, it locks all of the namespace's task
--- types.
+-- Validates the on_failure argument of declare_task, which names the task type to enqueue when a task of type p_task_name fails. Raises an
+-- error if p_on_failure is not a declared type, or if the chain of on_failure settings that starts there leads back to p_task_name. If
+-- p_on_failure differs from the stored setting, the function locks all rows of the namespace in task_type.
 create or replace function pgqueue._check_on_failure(p_namespace text, p_task_name text, p_on_failure text)
 returns void
 language plpgsql
@@ -16,8 +16,8 @@ begin
 	if found then
 		return;
 	end if;
-	-- Serialize changes, because two concurrent declarations could each add half of a loop. Above READ COMMITTED, the later declaration
-	-- fails with 40001.
+	-- Lock all task types to serialize changes. Otherwise, two concurrent declarations could form a loop that neither of them sees, such as
+	-- A -> B and B -> A. At REPEATABLE READ or SERIALIZABLE, the later declaration fails with a serialization error (40001).
 	perform from pgqueue.task_type y where y.namespace = p_namespace order by y.name for no key update;
 	while v_next is not null loop
 		if v_next = any (v_chain) then

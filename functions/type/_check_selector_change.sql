@@ -1,6 +1,7 @@
--- Raises an error if a type's active_key_selector is being changed to p_selector while the type has pending tasks with active keys. Those
--- tasks keep their keys. The new selector could produce the same key from another field, and two different tasks would then count as
--- duplicates. Removing the selector, or changing it to '$' (a hash of the whole payload), is always allowed.
+-- Raises an error if p_selector would change the active_key_selector of a type that has pending tasks with active keys. The selector is the
+-- JSON path that extracts the active key from the payload. Pending tasks keep their old keys. The new selector could extract an equal key
+-- from another field, and two unrelated tasks would then count as duplicates. Removing the selector, or changing it to '$' (a hash of the
+-- whole payload), is always allowed.
 create or replace function pgqueue._check_selector_change(p_namespace text, p_task_name text, p_selector jsonpath)
 returns void
 language plpgsql

@@ -1,5 +1,5 @@
--- Parses a selector as a JSON path. If it is invalid, this raises an error. p_what: the name of the caller's argument, for the error
--- message.
+-- Parses p_selector as a JSON path, and raises an error if it is not valid.
+-- p_what: the name of the argument that p_selector came from, for the error message.
 create or replace function pgqueue._selector(p_what text, p_selector text)
 returns jsonpath
 language plpgsql

@@ -45,7 +45,7 @@ begin
 		offset 0
 	) k
 	cross join lateral (select coalesce((k.refusal).error_message, (pgqueue._key_error('active_key', k.key)).error_message) as error) e;
-	-- Among tasks with the same key, the oldest gets it.
+	-- If several tasks have the same key, _take_keys assigns it to the oldest one.
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
 	with adopted as (
 		update pgqueue.task_live t

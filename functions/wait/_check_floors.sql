@@ -1,8 +1,11 @@
--- Turns the floors of resource keys (see _move_floors) on or off in resource_state, every 128th time that a claim writes a key's state. The
--- key gets or keeps floors if a snapshot still exists that is older than resource_state.checked_xid, the transaction in which this function
--- last examined the key. Such a snapshot keeps dead index entries. If there is none, the key's floors are removed. The caller has locked
--- the keys.
--- p_capacities: the keys' states as they were read before _save_holders counted this write.
+-- Turns floors on or off for resource keys that the caller has locked. A floor lets a scan for the key's waiting tasks skip dead index
+-- entries (see _move_floors), so it is useful only while an old snapshot prevents the removal of those entries.
+--
+-- A key is checked on every 128th write of its state by a claim. The ID of the transaction that ran the previous check is in
+-- resource_state.checked_xid. If a snapshot older than that transaction still exists, the key's floors are created or kept. Otherwise they
+-- are removed.
+--
+-- p_capacities: the keys' states, read before _save_holders incremented their write counters.
 create or replace function pgqueue._check_floors(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql

@@ -1,5 +1,5 @@
--- Whether a wait reason is for a resource key or a pause. A task gets such a reason only if it has no other. The reason is safe to remove
--- from the task, because the next claim checks resource keys and pauses again.
+-- Whether p_reason is a wait reason (see _is_wait) for a resource key or a pause. A task is given such a reason only if it has no other
+-- reason to wait. Removing such a reason is always safe, because the next claim of the task checks resource keys and pauses again.
 create or replace function pgqueue._checked_by_claims(p_reason text)
 returns boolean
 language sql

@@ -1,4 +1,5 @@
--- Whether a task can be claimed once it is due. task.claimable stores the result for the claim index.
+-- Whether a task can be claimed once it is due. The result is stored in the column task.claimable, which is the predicate of the partial
+-- index task_claim_idx.
 create or replace function pgqueue._claimable(p_status pgqueue.task_status, p_waits_for text)
 returns boolean
 language sql

@@ -1,5 +1,8 @@
--- Returns the READY tasks that wait for a LATEST predecessor, for their group, or for a member of it that did not succeed. It reads at most
--- p_limit tasks of each of these three kinds, or all if p_limit is null. waits: all of the task's wait reasons.
+-- Returns the READY tasks that wait for other tasks. They have one of three kinds of wait reason (see _is_wait):
+--   - task: the task waits for an older task with the same active key.
+--   - member: the task waits for the retry of an unsuccessful member of its group.
+--   - group: the task waits for its group to be sealed, or for the group's members to finish.
+-- At most p_limit tasks of each kind are returned, or all of them if p_limit is null. The column "waits" has all of a task's wait reasons.
 create or replace function pgqueue._dependent_tasks(p_namespace text, p_limit integer)
 returns table (id uuid, name text, created_at timestamptz, run_after timestamptz, waits text[])
 language sql

@@ -1,5 +1,6 @@
--- Returns why pgqueue discarded a task automatically, as an error text: it expired, it was superseded, or a member of its group did not
--- succeed. Returns null if the task is not DISCARDED, or a handler or operator discarded it.
+-- Returns an error text that explains why pgqueue discarded a task automatically. There are three causes: the task expired, a newer task
+-- with the same active key superseded it (on_duplicate = LATEST), or a member of its group did not succeed. Returns null if the task is not
+-- DISCARDED, or if a handler or operator discarded it.
 create or replace function pgqueue._discard_reason(p_status pgqueue.task_status, p_waits_for text, p_superseded_by uuid, p_expired boolean)
 returns text
 language sql

@@ -1,5 +1,8 @@
--- Removes the sequence wait reason from READY tasks that the caller has locked, and returns the queues to notify. A task becomes claimable
--- if it has no other reason. The sequence reason always sorts last, so it is in waits_for only if also_waits_for is null.
+-- Ends the wait of READY tasks for the earlier tasks of their sequences, and returns the queues to notify. The caller has locked the tasks'
+-- rows, p_ctids. A task becomes claimable if it has no other wait reason (see _is_wait).
+--
+-- The sequence's reason is always the last of a task's reasons (see _ordered_waits). So it is stored in waits_for if it is the only one,
+-- and in also_waits_for otherwise.
 create or replace function pgqueue._end_sequence_waits(p_namespace text, p_ctids tid[], p_now timestamptz)
 returns text[]
 language plpgsql

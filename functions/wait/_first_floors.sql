@@ -1,5 +1,6 @@
--- Computes the initial floors of a resource key (see _move_floors): the due time of the first waiting task of each queue and priority. It
--- is slow under an old snapshot, because it reads all of the key's dead entries in task_wait_idx.
+-- Computes the initial floors of a resource key (see _move_floors). For each queue and priority, the floor is the earliest due time of the
+-- tasks that wait for the key. This function is slow while an old snapshot prevents vacuuming, because it reads all of the key's dead
+-- entries in task_wait_idx.
 create or replace function pgqueue._first_floors(p_namespace text, p_key text)
 returns pgqueue._wait_floor[]
 language plpgsql

@@ -1,6 +1,7 @@
--- For each resource key in p_capacities, finds the first tasks of p_queue that wait for that key, as many as the key has free slots. The
--- output arrays have one element per task, and are ordered by key and then in claim order. key_indexes: the index of the task's key in
--- p_capacities. priorities, dues, ids: the task's priority, run_after and ID.
+-- For each resource key in p_capacities, finds the tasks of p_queue that are first in line for that key, up to the key's number of free
+-- slots. The output arrays have one element per task. They are ordered by key, then by descending priority, then by due time.
+-- key_indexes: the index of the task's key in p_capacities.
+-- priorities, dues, ids: the task's priority, run_after and ID.
 create or replace function pgqueue._first_waiters(
 	p_namespace text, p_queue text, p_capacities pgqueue._room[],
 	out key_indexes integer[], out priorities integer[], out dues timestamptz[], out ids uuid[])

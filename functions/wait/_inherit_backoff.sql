@@ -1,6 +1,9 @@
--- If the settled task p_task_id failed, was lost or was superseded, copies its count of consecutive failures and its backoff to its LATEST
--- follower, and delays the follower until that backoff ends. The caller has locked the follower. Without this, a failing task would be
--- retried with no delay as long as new requests for its active key keep arriving.
+-- Passes the retry backoff of the settled task p_task_id on to its follower, which the caller has locked. A follower is a newer task with
+-- the same active key, enqueued with on_duplicate = LATEST (see _supersede).
+--
+-- If p_task_id is FAILED or LOST, or was discarded in favor of the follower, the function copies its count of consecutive failures and its
+-- backoff_until to the follower. It also delays the follower until that time. Otherwise, each follower would start immediately, and failing
+-- work would be repeated without a backoff for as long as new requests arrive.
 create or replace function pgqueue._inherit_backoff(p_namespace text, p_task_id uuid, p_follower_id uuid)
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- The wait reason of a task that needs a free slot of a resource key.
+-- Returns the wait reason (see _is_wait) of a task that waits for the concurrency or rate limit of the resource key p_key.
 create or replace function pgqueue._key_wait(p_key text)
 returns text
 language sql

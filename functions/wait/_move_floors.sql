@@ -1,16 +1,22 @@
--- Updates the floors of resource keys that the caller has locked, in resource_state. A floor is the due time at which a scan of
--- task_wait_idx starts, for one key, queue and priority. Under an old snapshot, every woken task leaves a dead index entry in front of the
--- tasks that still wait. Claims and outcomes skip those entries by reading only the queues and priorities that have a floor, starting at
--- the floor.
+-- Updates resource_state.floors during a claim, for resource keys that the caller has locked.
 --
--- A claim calls this function. If p_blocked is true, and on every fourth write of a key's state, it lowers each floor to the earliest due
--- time of that claim's tasks. On every fourth write, it also raises the floor to the due time of the first task that waits or is in this
--- claim, or to one second ago if there is none. A raise is first stored in next_due, and takes effect only at the following raise. The
--- delay is needed because a claim that finds the key locked makes its tasks wait for the key without lowering the floor. wake_step ignores
--- floors, so it finds any task whose due time still ends up below its floor.
+-- Every task that stops waiting for a key leaves a dead entry in task_wait_idx, in front of the tasks that still wait. While an old
+-- snapshot exists, these entries cannot be removed. Floors let scans skip them. A floor is the due time at which to start scanning for the
+-- waiting tasks of one key, queue and priority. If a key has floors, scans also skip the queues and priorities that have none.
 --
--- p_capacities: the keys' states as they were read before _save_holders counted this write. p_tasks: the claim's tasks. p_blocked: whether
--- the claim has blocked some of them on a resource key.
+-- The function moves a floor in two ways:
+--   - It lowers the floor to the earliest due time of the claim's tasks, if that is earlier. This happens if p_blocked is true, and also on
+--     every fourth write of the key's state.
+--   - On every fourth write, it computes a higher floor: the earliest due time among the waiting tasks and the claim's tasks, or one second
+--     ago if there are no such tasks. This value is stored in next_due, and takes effect only four writes later.
+--
+-- Raising is delayed because a concurrent claim that cannot lock the key makes its tasks wait without lowering the floor. Raising the floor
+-- immediately could hide those tasks from scans. If a task still ends up below its floor, maintenance finds it, because _wake_step
+-- periodically searches without floors.
+--
+-- p_capacities: the keys' states, read before _save_holders incremented their write counters.
+-- p_tasks: the claim's tasks.
+-- p_blocked: whether the claim has made some of those tasks wait for a resource key.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_capacities pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void

@@ -1,7 +1,11 @@
--- Removes duplicates from a task's wait reasons, and returns them sorted for storage: member, predecessor, group ('open', 'success',
--- 'end'), sequence. But for a READY task, the wait for its LATEST predecessor comes first. That lets _release_followers find the task,
--- because only the first reason (waits_for) is indexed. Reasons for a resource key or a pause are dropped: a task gets one only when
--- nothing else blocks it, and the next claim checks both again.
+-- Returns a task's wait reasons (see _is_wait) without duplicates, in the order in which they are stored. The order by kind is: member,
+-- task, group ('open', 'success', 'end'), sequence.
+--
+-- If p_status is READY, a reason of the kind "task" is sorted first instead. Only the first reason (waits_for) is indexed, and
+-- _release_followers uses that index to look up reasons of this kind.
+--
+-- Reasons for a resource key or a pause are dropped. A task has such a reason only when nothing else blocks it, and the next claim of the
+-- task checks resource keys and pauses again.
 create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
 returns text[]
 language plpgsql

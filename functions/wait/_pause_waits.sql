@@ -1,5 +1,5 @@
--- Returns the distinct wait reasons of the tasks that a pause blocks. The recursion is a loose index scan, which reads one entry of
--- task_wait_idx per reason.
+-- Returns the distinct wait reasons (see _pause_wait) of the tasks that are blocked by a pause. The recursive query emulates a loose index
+-- scan: it reads one entry of task_wait_idx per distinct reason.
 create or replace function pgqueue._pause_waits(p_namespace text)
 returns setof text
 language sql

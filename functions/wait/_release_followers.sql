@@ -1,5 +1,6 @@
--- For each of the settled tasks p_task_ids, removes the wait for that task from its LATEST follower, and passes the task's backoff on to
--- the follower (_inherit_backoff). Followers that another transaction has locked are left to maintenance. Returns the queues to notify.
+-- Ends the wait of the followers of the settled tasks p_task_ids, and returns the queues to notify. A follower is a newer task with the
+-- same active key, which starts only after the older task has settled (see _supersede). Each follower also inherits the older task's retry
+-- backoff (see _inherit_backoff). Followers that another transaction has locked are skipped, and maintenance releases them later.
 create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -17,7 +18,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._task_wait(i.id) and t.status = 'READY'
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
+			order by t.queue, t.priority desc, t.run_after, t.id -- This ORDER BY makes the planner use task_wait_idx.
 			for no key update skip locked
 		) f
 	loop

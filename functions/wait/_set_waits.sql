@@ -1,4 +1,5 @@
--- Replaces the wait reasons of a READY task whose row the caller has locked. Returns the queues to notify.
+-- Replaces the wait reasons (see _is_wait) of a READY task with p_waits, and returns the queues to notify. The caller has locked the task's
+-- row.
 create or replace function pgqueue._set_waits(p_namespace text, p_task_id uuid, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,5 @@
--- The wait reason of a LATEST follower, which waits until its predecessor has settled.
+-- Returns the wait reason (see _is_wait) of a task that must not start until p_task_id, an older task with the same active key, has
+-- settled. An enqueue with on_duplicate = LATEST creates such a task (see _supersede).
 create or replace function pgqueue._task_wait(p_task_id uuid)
 returns text
 language sql

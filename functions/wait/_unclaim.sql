@@ -1,7 +1,9 @@
--- Undoes the claim of tasks that may not start. They become READY again, spend no attempt and keep their place in the queue.
+-- Undoes the claim of tasks that are not allowed to start. They become READY again and keep their position in the queue. The claim does not
+-- count as an attempt.
 --
--- p_keys and p_reasons are parallel to p_task_ids, and either may be null. If a task has a resource key in p_keys, it is made to wait for
--- that key. Otherwise it gets its wait reason from p_reasons. With neither, it stays claimable.
+-- p_keys and p_reasons have one element per task in p_task_ids, and either array may be null. If a task has a resource key in p_keys, it is
+-- made to wait for that key. Otherwise, its element of p_reasons becomes its wait reason (see _is_wait). If both elements are null, the
+-- task can be claimed again immediately.
 create or replace function pgqueue._unclaim(p_namespace text, p_task_ids uuid[], p_keys text[], p_reasons text[] default null)
 returns void
 language plpgsql

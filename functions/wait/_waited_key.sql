@@ -1,4 +1,4 @@
--- Extracts the resource key from a wait reason. Returns null for other kinds of reason.
+-- Extracts the resource key from a wait reason that _key_wait has built. Returns null for other kinds of reason.
 create or replace function pgqueue._waited_key(p_reason text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- Extracts the ID of the predecessor or member from a wait reason. Returns null for other kinds of reason.
+-- Extracts the task ID from a wait reason that _task_wait or _member_wait has built. Returns null for other kinds of reason.
 create or replace function pgqueue._waited_task(p_reason text)
 returns uuid
 language sql

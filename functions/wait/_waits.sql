@@ -1,4 +1,4 @@
--- Combines the two columns that store a task's wait reasons into one array.
+-- Returns all of a task's wait reasons (see _is_wait) as one array, given its columns waits_for and also_waits_for.
 create or replace function pgqueue._waits(p_waits_for text, p_also_waits_for text[])
 returns text[]
 language sql

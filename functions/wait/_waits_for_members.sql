@@ -1,4 +1,5 @@
--- Whether the wait reasons p_waits show that a task's group is sealed, and that the task still waits for the members to succeed or end.
+-- Whether the wait reasons p_waits (see _group_wait) show that task p_task_id waits for the members of its group to succeed or settle, and
+-- that the group is sealed (closed to new members).
 create or replace function pgqueue._waits_for_members(p_task_id uuid, p_waits text[])
 returns boolean
 language sql

@@ -1,6 +1,8 @@
--- Makes the first tasks that wait for each resource key claimable, in each queue. The next claim decides whether they start. Tasks that
--- another transaction has locked are left to maintenance. Returns the queues to notify.
--- p_slots: how many tasks to wake per queue for each element of p_keys, by default 1. p_exhaustive: ignore floors (see _move_floors).
+-- For each resource key in p_keys and each queue, wakes the tasks that are first in line for the key. Returns the queues to notify. Waking
+-- only makes a task claimable: the next claim checks the key's limits and decides whether the task starts. Tasks that another transaction
+-- has locked are skipped, and maintenance wakes them later.
+-- p_slots: for each element of p_keys, how many tasks to wake per queue. The default is 1.
+-- p_exhaustive: if true, scan all of a key's entries in task_wait_idx, instead of starting at the saved positions (see _move_floors).
 create or replace function pgqueue._wake(
 	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
 returns setof text
@@ -28,11 +30,13 @@ begin
 		select o.floors from pgqueue.resource_state o where o.namespace = p_namespace and o.key = k.key order by o.epoch desc limit 1
 	) s on not p_exhaustive
 	where s.floors is not null or (
-		-- Skip keys that no task waits for. The ORDER BY forces task_wait_idx. Any other index would be scanned from its beginning.
+		-- Skip keys that no task waits for. The ORDER BY makes the planner use task_wait_idx. With any other index, the query would have to
+		-- scan from the beginning and filter on waits_for.
 		select true from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = k.name
 		order by t.queue, t.priority desc, t.run_after, t.id limit 1);
 	if v_reasons is not null or v_floored_keys is not null then
-		-- _wake_first writes, so it gets its own statement. Inside the join below, the executor might skip the call.
+		-- _wake_first updates rows, so it is called in a separate statement. If the call were part of the join below, the executor might
+		-- skip it.
 		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_slots, v_floored_keys, v_floored_slots);
 		return query select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q;
 	end if;

@@ -1,4 +1,5 @@
--- Returns p_waits without the reasons that make task p_task_id wait for the members of its group. The reason for an open group stays.
+-- Returns the wait reasons p_waits (see _is_wait) without those that make task p_task_id wait for the members of its group. If the task
+-- also waits for the group to be sealed (closed to new members), that reason is kept.
 create or replace function pgqueue._without_members(p_task_id uuid, p_waits text[])
 returns text[]
 language sql
