@@ -14,8 +14,8 @@ const (
 	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
 	// tasks' sizes.
 	maxPrefetchBytes = 4 << 20
-	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. That happens when the running
-	// tasks are slower than the earlier ones that the prefetch size was based on.
+	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. They wait that long only if the
+	// running tasks are much slower than the earlier tasks from which the prefetch size was computed.
 	prefetchTimeout = 100 * time.Millisecond
 )
 
@@ -34,8 +34,9 @@ func (a *prefetcher) recordClaim(result claimResult) {
 	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
 }
 
-// sawFreeSlot records the time at which a slot is free again, which means that all tasks of the last claim have started. Only the first
-// call after a claim counts. Otherwise, time that the worker then spends on batch handlers would make those tasks appear slow.
+// sawFreeSlot records that a slot is free again, which means that all tasks of the last claim have started. nextSize uses the recorded time
+// to measure how long those tasks took to start. Only the first call after a claim has an effect, so that the measurement excludes any time
+// that the worker then spends on batch handlers.
 func (a *prefetcher) sawFreeSlot() {
 	if a.slotFreed.IsZero() {
 		a.slotFreed = time.Now()
@@ -45,9 +46,8 @@ func (a *prefetcher) sawFreeSlot() {
 // nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked
 // for.
 func (a *prefetcher) nextSize(more bool) int {
-	// The size drops to 0 if the last claim was not full, or its tasks took prefetchTimeout to start. It is halved if they took over
-	// prefetchTarget, or the claim query took over prefetchTimeout. It doubles if both times were under half of those two limits. The query
-	// is allowed more time than the tasks, because prefetching saves the most when claim queries are slow.
+	// The new size depends on how long the last claim query ran (claiming), and on how long its tasks then took to start (took). The limit
+	// for claiming is higher than the target for took, because prefetching saves the most time when claim queries are slow.
 	a.sawFreeSlot()
 	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
 	a.claimStart = time.Now()
@@ -64,6 +64,6 @@ func (a *prefetcher) nextSize(more bool) int {
 	return a.size
 }
 
-// startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database gives such a task only to a free
-// slot, and never as a prefetch. Asking to prefetch from a queue of such tasks is wasted work.
+// startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database never lets a worker prefetch such a
+// task (see pgqueue._unsafe_to_prefetch), so trying to prefetch from a queue of such tasks is wasted work.
 func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }

@@ -10,12 +10,12 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// reconcile runs until ctx ends. After each failover, it repairs the effects of commits that the new primary, as an asynchronous standby,
-// may never have received.
+// reconcile runs until ctx ends. After each failover, it repairs the effects of lost commits. A commit is lost if the new primary was an
+// asynchronous standby and had not received it.
 //
-// If an outcome was lost, its task is RUNNING under a live lease but has no handler. So reconcile stops claiming under the existing leases,
-// and has the worker return their tasks without a handler to the queue. If a claim was lost, a handler is running a task that this worker
-// does not hold, so reconcile cancels that handler.
+// If an outcome was lost, its task is RUNNING under a live lease, but no handler is running it. reconcile therefore stops claims under the
+// existing leases, and wakes leases.maintain to return such tasks to the queue. If a claim was lost, a handler is running a task that this
+// worker does not hold, so reconcile cancels that handler.
 func (l *leases) reconcile(ctx context.Context) {
 	for {
 		select {

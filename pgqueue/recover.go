@@ -12,15 +12,16 @@ import (
 const (
 	// maxErrorDepth is the length at which a chain of wrapped errors is assumed to be a cycle.
 	maxErrorDepth = 10000
-	// maxErrorBytes is where an error's text is truncated. It is enough for the 65,536 characters that the database keeps of an error, at
-	// up to 4 bytes each.
+	// maxErrorBytes is the length at which an error's text is truncated. The database stores the first 65,536 characters of an error, and
+	// each character takes up to 4 bytes.
 	maxErrorBytes = 4 << 16
 )
 
-// frozenError is a copy of a handler's error whose methods run no user code, so the worker's own goroutines can use it.
+// frozenError is a copy of an error that a handler returned. Unlike the original's methods, its methods run no user code, so the worker's
+// own goroutines can call them safely.
 type frozenError struct {
 	text, kind string
-	directives []error // copies of the original's Snooze, Discard and RetryAfter errors, and of its request to close resource keys
+	directives []error // copies of the Snooze, Discard and RetryAfter errors in the original, with any resource keys that they block
 	original   error
 }
 

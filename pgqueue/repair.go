@@ -14,23 +14,23 @@ const (
 	RepairChanged = gen.RepairOutcomeChanged
 	// RepairUnchanged means that the task already had the requested state.
 	RepairUnchanged = gen.RepairOutcomeUnchanged
-	// RepairSkipped means that the repair does not apply to the task now.
+	// RepairSkipped means that the task could not be changed; see [RepairResult.Reason].
 	RepairSkipped = gen.RepairOutcomeSkipped
 )
 
-// SkipReason says why a bulk repair skipped a task.
+// SkipReason is the reason why a bulk repair, such as [Client.ChangeTasks], skipped a task.
 type SkipReason string
 
 // Values of [RepairResult.Reason].
 const (
 	SkipRunning    SkipReason = "running"     // the task is running
-	SkipFinished   SkipReason = "finished"    // it has finished
-	SkipUnknown    SkipReason = "unknown"     // it does not exist
-	SkipLocked     SkipReason = "locked"      // another transaction has locked it
-	SkipSuspended  SkipReason = "suspended"   // it sleeps, or waits for a signal or children
-	SkipExpiry     SkipReason = "expiry"      // it would expire before the new start time
-	SkipAttempts   SkipReason = "attempts"    // it has already used that many attempts
-	SkipNotWaiting SkipReason = "not waiting" // it does not wait for that signal
+	SkipFinished   SkipReason = "finished"    // the task has finished
+	SkipUnknown    SkipReason = "unknown"     // the task does not exist
+	SkipLocked     SkipReason = "locked"      // another transaction has locked the task
+	SkipSuspended  SkipReason = "suspended"   // the task is sleeping, or waiting for a signal or for child tasks
+	SkipExpiry     SkipReason = "expiry"      // the task would expire before the new start time
+	SkipAttempts   SkipReason = "attempts"    // the task has already used at least the new MaxAttempts
+	SkipNotWaiting SkipReason = "not waiting" // the task is not waiting for the signal passed to Client.TimeOutSignals
 )
 
 var skipExplanations = map[SkipReason]string{
@@ -52,7 +52,7 @@ func (r SkipReason) Explain() string {
 	return string(r)
 }
 
-// RepairResult is the result of a bulk repair for one task.
+// RepairResult is the result for one task of a bulk repair, such as [Client.ChangeTasks].
 type RepairResult struct {
 	TaskID  TaskID
 	Outcome RepairOutcome
@@ -77,18 +77,17 @@ func repairResults(rows []gen.RepairResult, err error) ([]RepairResult, error) {
 type TaskChange struct {
 	Queue    string
 	Priority *int
-	// RunAfter is the new start time, and Delay the same from now. Set at most one.
+	// RunAfter is the new start time. Delay instead gives the start time relative to now. Set at most one of them.
 	RunAfter time.Time
 	Delay    *time.Duration
-	// MaxAttempts includes the attempts that the task has used.
+	// MaxAttempts is the new attempt limit. Attempts that the task has already used count toward it.
 	MaxAttempts int
 }
 
-// ChangeTasks changes up to 10,000 tasks in one transaction, and returns a result for each, oldest first; see
-// pgqueue.change_tasks.
+// ChangeTasks changes up to 10,000 tasks in one transaction, and returns a result for each, oldest first; see pgqueue.change_tasks.
 //
-// It applies to READY tasks. If change has no start time, it also applies to FAILED, LOST and DISCARDED tasks. Others are
-// skipped, such as a task that has just started. With no IDs, it only validates change.
+// It applies to READY tasks. If change sets neither RunAfter nor Delay, it also applies to FAILED, LOST and DISCARDED tasks. All other
+// tasks are skipped, including any that has just started running. If ids is empty, ChangeTasks only validates change.
 func (c *Client) ChangeTasks(ctx context.Context, ids []TaskID, change TaskChange) ([]RepairResult, error) {
 	if err := checkText("Queue", change.Queue); err != nil {
 		return nil, err
@@ -122,18 +121,18 @@ type CopyOptions struct {
 	DiscardOriginal bool
 }
 
-// CopyTask enqueues a copy of a task and links the two; see pgqueue.copy_task. The copy is deduplicated like any request, and repeating
-// a call returns the first call's copy as Reused. It has none of the original's steps, so it repeats their work.
+// CopyTask enqueues a copy of a task and links the two; see pgqueue.copy_task. The copy is deduplicated like any other enqueue, and
+// repeating a call returns the first call's copy as Reused. The copy has none of the original's saved steps, so it repeats their work.
 //
-// It returns the errors of [Client.Enqueue], [ErrUnknownTask], or [ErrInvalidState] if the task is RUNNING, or if DiscardOriginal is
-// set and another task has the copy's key. [ErrRace] means that an uncommitted enqueue has held one of the copy's keys for over two
-// seconds.
+// CopyTask returns the errors of [Client.Enqueue], and [ErrUnknownTask] if the task does not exist. It returns [ErrInvalidState] if the
+// task is RUNNING, or if DiscardOriginal is set and another task has the copy's key. [ErrRace] means that an uncommitted enqueue has held
+// one of the copy's keys for over two seconds.
 func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receipt, error) {
 	if err := errors.Join(checkJSON("Payload", o.Payload), checkJSON("Patch", o.Patch), checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err
 	}
-	// If an uncommitted transaction holds one of the copy's keys, copy_task returns ErrRace, because it must not wait while it has the
-	// original task locked. Retry here, where no lock is held.
+	// If an uncommitted transaction holds one of the copy's keys, copy_task returns ErrRace. It cannot wait for the key, because it has
+	// locked the original task and could deadlock. Wait and retry here instead, where no lock is held.
 	const firstPause, maxPause = 5 * time.Millisecond, 2 * time.Second
 	for pause := firstPause; ; pause *= 2 {
 		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
@@ -148,22 +147,23 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 	}
 }
 
-// Copies returns the links in which a task is the original or the copy, oldest first.
+// Copies returns the links that [Client.CopyTask] has recorded between the given task and its original or its copies, oldest first.
 func (c *Client) Copies(ctx context.Context, id TaskID) ([]CopyLink, error) {
 	return call(ctx, c, func(db gen.DB) ([]CopyLink, error) {
 		return gen.ListCopies(ctx, db, gen.ListCopiesParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
 
-// ExportTasks returns up to 10,000 tasks as requests, in input order, skipping unknown IDs; see pgqueue.export_tasks.
+// ExportTasks returns the payload and options of up to 10,000 tasks, in the format that pgqueue.enqueue_many accepts. The results are in
+// the order of ids, and unknown IDs are skipped. See pgqueue.export_tasks.
 func (c *Client) ExportTasks(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {
 	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) {
 		return gen.ExportTasks(ctx, db, gen.ExportTasksParams{TaskIDs: ids, Namespace: &c.namespace})
 	})
 }
 
-// ScopeWarning helps to detect a mistyped resource key. It returns a warning if no pending task has the key, so that its limits
-// have no effect, and otherwise "". It may have to read all pending tasks.
+// ScopeWarning helps to detect a mistyped resource key. If no pending task has the key, the key's limits have no effect, and ScopeWarning
+// returns a warning. Otherwise it returns "". It may have to read all pending tasks.
 func (c *Client) ScopeWarning(ctx context.Context, key string) (string, error) {
 	if err := checkText("key", key); err != nil {
 		return "", err

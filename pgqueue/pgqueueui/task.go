@@ -35,7 +35,7 @@ type taskData struct {
 	Expiry       pgqueue.Expiry
 	// BlockingKey is the resource key that the task waits for.
 	BlockingKey *resource.Key
-	// Group has the tasks that this one waits for, or has waited for.
+	// Group holds the tasks that this task waits for, or has waited for.
 	Group     group.Group
 	Children  []children.Step
 	Graph     graph
@@ -44,10 +44,12 @@ type taskData struct {
 	Audit     []pgqueue.TaskAction
 	Parents   []pgqueue.Dependency
 	Copies    []pgqueue.CopyLink
-	// FailedName is set for a failure task. It is the type of the task that failed, or empty if that task has been pruned.
+	// FailedName is set if this is a failure task, which is enqueued when another task fails permanently (see docs/failures.md). It is the
+	// name of the task that failed, or empty if that task has been pruned.
 	FailedName string
 	Done       string
-	// KeyHolder is set on the page that follows a retry, if a newer task holds this task's active key.
+	// KeyHolder is the ID of a newer task that holds this task's active key, if any. It is set only when the user is redirected to this
+	// page after retrying the task.
 	KeyHolder *pgqueue.TaskID
 }
 
@@ -84,8 +86,8 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data := taskData{TaskInfo: info}
-	// The order matters: loadTimeline and loadObstacles use what loadWaits has loaded, and loadTimeline also needs the sequence to choose
-	// the actions.
+	// The order matters. loadTimeline and loadObstacles use the results of loadWaits. loadTimeline also uses the result of loadSequence, to
+	// choose which actions the page offers.
 	for _, load := range []func(context.Context, *taskData) error{
 		s.loadWaits, s.loadSequence, s.loadTimeline, s.loadObstacles, s.loadDependencies, s.loadRelatives, s.loadKeyHolder,
 	} {
@@ -123,7 +125,8 @@ func (s *Handler) loadWaits(ctx context.Context, data *taskData) (err error) {
 	if data.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}
-	// WaitsFor comes from task_view, where it is null for a task that sleeps or awaits a signal. ExplainTask does report those waits.
+	// data.WaitsFor comes from the SQL view task_view, where it is null for a task that sleeps or awaits a signal. ExplainTask does report
+	// those waits, so fall back to its result.
 	if data.WaitsFor == nil && len(data.Reasons) > 0 {
 		data.WaitsFor = &explained.WaitsFor[0]
 	}
@@ -193,8 +196,8 @@ func (s *Handler) loadDependencies(ctx context.Context, data *taskData) error {
 	return err
 }
 
-// loadRelatives loads the links to related tasks: the failure task that was enqueued when this task failed, the failed task if this is
-// itself a failure task, the original if this is a copy, and any copies of this task.
+// loadRelatives loads the links to related tasks. A failure link connects a failed task with the task that was enqueued to handle the
+// failure (see docs/failures.md). A copy link connects an original task with a copy of it. This task can be at either end of a link.
 func (s *Handler) loadRelatives(ctx context.Context, data *taskData) error {
 	links, err := s.client.FailureLinks(ctx, []pgqueue.TaskID{data.ID})
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 const (
 	// perPage is the number of tasks per page.
 	perPage = 50
-	// maxAutoContinues is how many times in a row the browser continues a search by itself while it has fewer than perPage matches.
+	// maxAutoContinues limits how many consecutive requests the browser makes automatically to fill a page of search results; see
+	// setContinuation.
 	maxAutoContinues = 200
 )
 
@@ -47,7 +48,7 @@ type tasksData struct {
 	Age          string
 	Queues       []string
 	Tasks        []pgqueue.TaskSummary
-	Found        int    // matches since the user started the search or last continued it manually
+	Found        int    // number of matches since the user started the search or last asked for more results
 	Shown        int    // matches on all pages so far
 	NextURL      string // URL that continues the search; empty at the end
 	SearchedTo   time.Time
@@ -95,7 +96,7 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data.setContinuation(query, page.NextID)
-	// The list does not depend on the counts, and the overview reports their errors.
+	// If the counts could not be read, render the list without them. The overview page reports the error.
 	counted, fresh := s.counts.read(r.Context())
 	if counted != nil {
 		data.Total = counted.total(data.Form, data.Filter.Statuses)

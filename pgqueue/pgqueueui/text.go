@@ -7,8 +7,8 @@ import (
 	"unicode"
 )
 
-// formValueOrColor matches the value attribute of a form field, or a terminal's color code. Text from users cannot be mistaken for such an
-// attribute, because the templates escape its quotes.
+// formValueOrColor matches the value attribute of a form field, or an ANSI escape sequence such as a color code. User-supplied text cannot
+// be mistaken for such an attribute, because the templates escape any quotes in that text.
 var formValueOrColor = regexp.MustCompile(` value="[^"]*"|\x1b\[[0-9;]*[A-Za-z]`)
 
 // neutralize makes the text of a rendered page safe to read: it removes terminal color codes, and replaces other control characters with
@@ -42,8 +42,8 @@ func reveal(text []byte) []byte {
 	return safe
 }
 
-// isControl reports whether c is a control character other than a tab or line break, or a Unicode bidirectional control, which reorders the
-// text around it.
+// isControl reports whether c is a control character or a Unicode bidirectional control, which reorders the text around it. Tabs and line
+// breaks do not count as control characters.
 func isControl(c rune) bool {
 	return unicode.IsControl(c) && c != '\t' && c != '\n' && c != '\r' || c > unicode.MaxLatin1 && unicode.Is(unicode.Bidi_Control, c)
 }

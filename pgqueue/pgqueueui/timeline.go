@@ -27,15 +27,15 @@ type event struct {
 	Trace     string
 	// Value is a step's result or a signal's value, truncated if it is long.
 	Value string
-	// Step is the name of a stored step or signal, and Delete the action that deletes it.
+	// Step is the name of the stored step or signal that the event shows. Delete is the name of the UI action that deletes it, if any.
 	Step, Delete string
 }
 
 // Ahead reports whether the event is in the future.
 func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
-// timeline lists a task's events in order of time. attempts has only the unsuccessful attempts, so a running or successful attempt is read
-// from t.
+// timeline lists the events of task t in chronological order. The attempts parameter holds only unsuccessful attempts, so the event for a
+// running or successful attempt is built from t.
 func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
 	events := []event{{At: t.CreatedAt, Title: "Created"}}
 	for _, a := range attempts {
@@ -81,8 +81,8 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	overdue := s.State == gen.StepStateWaiting && s.Deadline != nil && time.Until(*s.Deadline) <= 0
 	switch e.Step = s.Name; {
 	case s.Kind == gen.StepKindSignal && (overdue || s.State == gen.StepStateTimedOut):
-		// The wait for a signal has timed out, and deleting its step lets it start again. delete-signal would do that for AwaitSignal, but
-		// not for AwaitAnySignal.
+		// The wait for a signal has timed out. Offer to delete its step, so that the handler can wait again. The action delete-signal would
+		// also delete the step of an AwaitSignal call, but not that of an AwaitAnySignal call.
 		e.Delete = "delete-step"
 	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
 	case s.Kind == gen.StepKindSignal:

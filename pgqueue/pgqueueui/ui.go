@@ -1,11 +1,10 @@
-// Package pgqueueui is the web UI for inspecting and managing a queue. It is an http.Handler that you can mount
-// at any path:
+// Package pgqueueui is the web UI for inspecting and managing a queue. It is an http.Handler that you can mount at any path:
 //
 //	ui := pgqueueui.New(client, pgqueueui.Options{})
 //	mux.Handle("/queue/", signedIn(http.StripPrefix("/queue", ui)))
 //
-// It shows task payloads and has no authentication, so put it behind your own, and name the user with
-// [Options.Identify]. The command pgqueue ui serves the same UI.
+// The UI shows task payloads and does not authenticate users. Wrap it in your own authentication middleware (signedIn above), and set
+// [Options.Identify] to identify the user. The command "pgqueue ui" serves the same UI.
 package pgqueueui
 
 import (
@@ -121,7 +120,7 @@ type view struct {
 	template string
 	title    string
 	data     any
-	// counted is the freshness of the cached values in data, or zero if there are none.
+	// counted records when the cached values in data were computed, and any error from refreshing them. It is zero if data has none.
 	counted freshness
 	// location, if set, is a redirect target relative to the start page.
 	location string

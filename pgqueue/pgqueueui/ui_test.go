@@ -118,7 +118,8 @@ func TestNeutralize(t *testing.T) {
 	}
 }
 
-// Names in remedies reach the buttons unchanged, whatever they contain.
+// A finding's remedy is SQL text, from which withOffers builds buttons. A name in that SQL, such as a queue's, must appear intact in the
+// button's URL, even if it contains quotes, backslashes or what looks like a function call.
 func TestOffersKeepNames(t *testing.T) {
 	const name, literal = "it's `pgqueue.retry(` \\", "E'it''s `pgqueue.retry(` \\\\'"
 	escaped := url.QueryEscape(name)
@@ -127,7 +128,8 @@ func TestOffersKeepNames(t *testing.T) {
 		"`select pgqueue.pause_tasks(task_name => NAME, namespace => 'n')`":                                       "pause?do=pause&type=" + escaped,
 		"`select pgqueue.discard(i, 'n') from pgqueue.find_tasks('{READY}', NAME, namespace => 'n') f`":           "sweeps?do=discard&name=" + escaped + "&status=READY",
 		"`select from pgqueue.find_tasks('{READY}', queue => NAME) f, pgqueue.change_tasks(f.ids, queue => 'q')`": "sweeps?do=change&queue=" + escaped + "&status=READY",
-		"`select pgqueue.resume_tasks(fairness_key => NAME)`":                                                     "", // no longer paused
+		// no button, because this fairness key is not paused
+		"`select pgqueue.resume_tasks(fairness_key => NAME)`": "",
 	} {
 		var got []string
 		for _, f := range withOffers([]pgqueue.Finding{{Remedy: new(strings.ReplaceAll(remedy, "NAME", literal))}}, pauses{{"queue", name}}) {
@@ -141,7 +143,8 @@ func TestOffersKeepNames(t *testing.T) {
 	}
 }
 
-// A refresh that began before a change may have missed it, so it must not delay the next one.
+// If expire is called during a refresh, that refresh may have missed the change. The next read must then start another refresh immediately,
+// without the usual pause between refreshes.
 func TestCacheExpiresDuringRefresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBackground()
