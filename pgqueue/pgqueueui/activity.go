@@ -111,16 +111,15 @@ func busiest[T any](all []T, size func(T) int64) []T {
 	if len(all) <= maxListed {
 		return all
 	}
-	sizes := make([]int64, len(all))
-	for i, entry := range all {
-		sizes[i] = size(entry)
+	order := make([]int, len(all))
+	for i := range order {
+		order[i] = i
 	}
-	slices.SortFunc(sizes, func(a, b int64) int { return cmp.Compare(b, a) })
-	least, picked := sizes[maxListed-1], make([]T, 0, maxListed)
-	for _, entry := range all {
-		if len(picked) < maxListed && size(entry) >= least {
-			picked = append(picked, entry)
-		}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(size(all[b]), size(all[a])) })
+	slices.Sort(order[:maxListed])
+	picked := make([]T, maxListed)
+	for i := range picked {
+		picked[i] = all[order[i]]
 	}
 	return picked
 }

@@ -100,6 +100,9 @@ func TestBusiest(t *testing.T) {
 	if got := busiest(make([]int64, maxListed+5), itself); len(got) != maxListed {
 		t.Errorf("picked %d of equal ones", len(got))
 	}
+	if got := busiest(append(make([]int64, maxListed), 7), itself); len(got) != maxListed || got[maxListed-1] != 7 {
+		t.Errorf("picked %v, want the only busy entry last", got)
+	}
 	if got := busiest(sizes[:3], itself); len(got) != 3 {
 		t.Errorf("picked %v of 3", got)
 	}
