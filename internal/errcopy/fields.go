@@ -74,7 +74,9 @@ func plain(t reflect.Type, depth int) bool {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.UnsafePointer, reflect.Interface, reflect.Func, reflect.Chan:
 		return false
-	case reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Map:
+		return depth < maxDepth && plain(t.Key(), depth+1) && plain(t.Elem(), depth+1)
+	case reflect.Slice, reflect.Array:
 		return depth < maxDepth && plain(t.Elem(), depth+1)
 	case reflect.Struct:
 		for field := range t.Fields() {
