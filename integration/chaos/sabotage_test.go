@@ -34,7 +34,7 @@ func (e edit) statement() string {
 
 var (
 	killPlan    = plan{name: "kills and stops", tasks: 2500, length: 9 * time.Second, kills: 4, stops: 5}
-	restartPlan = plan{name: "server restarts", tasks: 2500, length: 5 * time.Second, restarts: 4}
+	restartPlan = plan{name: "server restarts", tasks: 8000, length: 16 * time.Second, restarts: 5}
 	networkPlan = plan{name: "network", tasks: 500, length: 4 * time.Second, network: 1, cutCommits: true}
 	noFencing   = edit{"pgqueue.complete_many", "t.lease_number = i.lease_number", "t.lease_number >= i.lease_number"}
 )
@@ -51,13 +51,16 @@ var sabotages = []struct {
 	{name: "a settled task can be settled again", plan: killPlan, want: []string{"settled twice"},
 		edits: []edit{noFencing, {"pgqueue.complete_many", "and t.status = 'RUNNING'", ""}}},
 	{name: "live leases are reaped", plan: killPlan, want: []string{"without a fault"}, edits: []edit{
-		{"pgqueue.reap_lost", "l.expires_at > v_now", "l.expires_at > v_now + interval '1.8 s'"},
-		{"pgqueue._lock_expired_lease", "l.expires_at > p_now", "l.expires_at > p_now + interval '1.8 s'"},
+		{"pgqueue.reap_lost", "l.expires_at > v_now", "l.expires_at > v_now + interval '2.6 s'"},
+		{"pgqueue._lock_expired_lease", "l.expires_at > p_now", "l.expires_at > p_now + interval '2.6 s'"},
 	}},
 	{name: "commits are not durable", plan: restartPlan, want: []string{"lost: ", "twice under one lease number"},
 		settings: map[string]string{"synchronous_commit": "off", "wal_writer_delay": "10s", "wal_writer_flush_after": "1GB"}},
-	{name: "a window key does not last", plan: networkPlan, want: []string{"and the retry got CREATED"},
-		edits: []edit{{"pgqueue._window_receipt", "elsif (v_now < p_state.expires_at) is not true then", "elsif true then"}}},
+	{name: "a window key does not last", plan: networkPlan, want: []string{"and the retry got CREATED"}, edits: []edit{
+		{"pgqueue._take_window", "r.window_length)", "interval '1 ms')"},
+		{"pgqueue._take_windows", "i.window_length)", "interval '1 ms')"},
+		{"pgqueue._update_key_rows", "r.window_length)", "interval '1 ms')"},
+	}},
 }
 
 // Each edit in sabotages must still match the source of its SQL function. CI does not run the slow TestSabotage, so without this test an
