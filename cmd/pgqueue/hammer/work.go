@@ -91,10 +91,9 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Send only a window key: the one that windowOf pairs with active key number Keys-1-n. Another request in this batch may use
-			// that active key. A concurrent single enqueue that sends both keys then competes with the batch for two locks, which tests the
-			// lock order.
-			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
+			// Send only a window key: the one that windowOf pairs with an even-numbered active key at the other end of the batch. A
+			// concurrent single enqueue that sends both keys then competes with the batch for two locks, which tests the lock order.
+			key = r.windowOf(fmt.Sprint("key ", (r.options.Keys-1-n)/2*2))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
 			key += " declared"
