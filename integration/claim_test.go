@@ -261,7 +261,7 @@ func TestRenewalRewritesNoTask(t *testing.T) {
 	// pg_stat_get_xact_tuples_updated can include updates from this session's earlier transactions, so compare its values before and after
 	// the renewal.
 	const updated = "select pg_stat_get_xact_tuples_updated($1::regclass)"
-	leases, tasks := value[int64](t, tx, updated, "pgqueue.lease"), value[int64](t, tx, updated, "pgqueue.task")
+	leases, tasks := value[int64](t, tx, updated, "pgqueue.lease"), value[int64](t, tx, updated, "pgqueue.task_live")
 	renewal, err := gen.RenewLease(t.Context(), tx, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
 	if err != nil || !renewal.Renewed || len(renewal.Cancelled) != 0 {
 		t.Fatalf("renewal %s, %v", show(renewal), err)
@@ -269,7 +269,7 @@ func TestRenewalRewritesNoTask(t *testing.T) {
 	if n := value[int64](t, tx, updated, "pgqueue.lease") - leases; n != 1 {
 		t.Errorf("%d lease rows updated, want 1", n)
 	}
-	if n := value[int64](t, tx, updated, "pgqueue.task") - tasks; n != 0 {
+	if n := value[int64](t, tx, updated, "pgqueue.task_live") - tasks; n != 0 {
 		t.Errorf("%d task rows updated, want none", n)
 	}
 	if err := tx.Rollback(t.Context()); err != nil {

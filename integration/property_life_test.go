@@ -113,13 +113,11 @@ func (l *propertyEnv) enqueue(rt *rapid.T) {
 	}
 	var got gen.Receipt
 	var err error
-	switch rapid.IntRange(0, 2).Draw(rt, "way") {
-	case 0: // a single enqueue
-		got, err = (&differentialEnv{env: l.e}).single(l.ctx, l.e.pool, batchItem{p, unique})
-	default: // enqueue_many with one item
-		all := []batchItem{{p, unique}}
+	if item := (batchItem{p, unique}); rapid.Bool().Draw(rt, "single enqueue") {
+		got, err = (&differentialEnv{env: l.e}).single(l.ctx, l.e.pool, item)
+	} else {
 		var receipts []gen.Receipt
-		if receipts, err = gen.EnqueueMany(l.ctx, l.e.pool, l.e.batch(all, continueOnConflict)); err == nil {
+		if receipts, err = gen.EnqueueMany(l.ctx, l.e.pool, l.e.batch([]batchItem{item}, continueOnConflict)); err == nil {
 			got = receipts[0]
 		}
 	}
@@ -188,10 +186,7 @@ func (l *propertyEnv) claimOne(rt *rapid.T) {
 		l.openLease(rt)
 	}
 	lease := l.anyLease(rt)
-	// If the claim follows the previous action immediately, the test accepts any due task. Otherwise it advances the clock by just over a
-	// second, and requires the task that has been due the longest.
-	anyDue := rapid.Bool().Draw(rt, "at once")
-	if !anyDue {
+	if rapid.Bool().Draw(rt, "wait before the claim") {
 		l.forward(rt, time.Second+time.Microsecond)
 	}
 	got, err := gen.Claim(l.ctx, l.e.pool, gen.ClaimParams{LeaseID: lease.id, Namespace: &l.e.ns})
@@ -202,12 +197,6 @@ func (l *propertyEnv) claimOne(rt *rapid.T) {
 		return
 	}
 	want := l.due(lease)
-	if anyDue && len(got) == 1 && want != nil {
-		want = l.task(got[0].ID)
-		if want == nil || want.status != gen.TaskStatusReady || want.runAfter.After(l.now) {
-			rt.Fatalf("claim: %s, which is %+v", show(got), want)
-		}
-	}
 	if want != nil {
 		want.claim(lease)
 	}

@@ -134,7 +134,7 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 		return hex.EncodeToString(sum[:])
 	}
 	for value, want := range map[string]string{
-		`"text"`: "text", `"é 😀"`: "é 😀", `" a "`: " a ", `42`: "42", `1.0`: "1.0", `1e2`: "100", `-0.10`: "-0.10",
+		`"text"`: "text", `"é 😀"`: "é 😀", `" a "`: " a ", `42`: "42", `1`: "1", `1.0`: "1.0", `1e2`: "100", `-0.10`: "-0.10",
 		`12345678901234567890`: "12345678901234567890", `true`: "true", `false`: "false", `"true"`: "true",
 		`{"b": 2, "a": 1}`: hash(`{"a": 1, "b": 2}`), `{}`: hash(`{}`), `[1, [2]]`: "", `"` + strings.Repeat("k", 512) + `"`: strings.Repeat("k", 512),
 	} {
