@@ -33,6 +33,8 @@ begin
 		if not found then
 			exit when pgqueue._transfer_key(p_namespace, p_key, v_holder, p_task_id);
 		elsif pgqueue._past_expiry(v_expires_at, pgqueue._now()) then
+			-- Unlike a new task, a retried one does not wait for an expired holder that is still running, because a retry bypasses
+			-- deduplication.
 			exit when (pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id)).taken;
 		else
 			return v_holder;
