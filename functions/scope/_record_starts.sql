@@ -1,7 +1,9 @@
--- For each rate-limited resource key in p_capacities, records in resource_start how many tasks start now (those in the field "asking"). It
--- counts the starts in time buckets of 1% of the rate's period, and deletes buckets that are older than two periods. A key with floors (see
--- _move_floors) keeps its buckets. Floors indicate an old snapshot, under which deleting would only leave dead index entries for every
--- later claim to read.
+-- Records task starts in resource_start, for each rate-limited resource key in p_capacities. The field "asking" lists the tasks that start
+-- now. Starts are counted in time buckets, each 1% as long as the rate's period.
+--
+-- The function also deletes buckets that are older than two periods, unless the key's field "floors" is set. That field is set only while
+-- an old snapshot prevents the removal of dead rows (see _move_floors). Deleted buckets would then remain as dead index entries, which
+-- every later claim would have to read.
 create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

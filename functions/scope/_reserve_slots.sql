@@ -1,11 +1,12 @@
 -- Reserves slots for tasks that need several resource keys. Such a task could otherwise starve, because busy keys are rarely all free at
--- the same time. The candidates are the tasks with several keys that this claim has blocked and that have been due for a minute. For each
--- key, the first candidate in claim order is stored in the column first_id, unless the key already has a reservation for an earlier task.
--- Tasks that come later in claim order then leave one slot of the key free. Claim order is the same for all keys, so two reservations
--- cannot block each other.
+-- the same time. The candidates are the tasks with several keys that this claim has blocked and that have been due for over a minute.
 --
--- The reservation expires after a minute unless another claim renews it, because the task might not start for a long time: its workers may
--- have stopped, or another of its keys may be closed.
+-- For each key, the function stores the first candidate in the column first_id, unless the key already has a reservation for an earlier
+-- task. Tasks are compared in claim order: by descending priority, then due time, then ID. Tasks that come later in that order must leave
+-- one slot of the key free. The order is the same for all keys, so two reservations cannot block each other.
+--
+-- A reservation expires after a minute unless another claim renews it, because the task might not start for a long time. For example, its
+-- workers may have stopped, or close_scope may have closed another of its keys.
 create or replace function pgqueue._reserve_slots(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,8 +1,12 @@
 -- Returns a row for each resource key in p_requests, with its limits and current state. The main fields are:
--- free: how many more tasks may start. The tasks in p_requests (returned in the field "asking") are not admitted yet, so they use no slot.
--- opens_at: when the key's closure by close_scope ends or its exhausted rate limit allows a start again, or null.
--- holders: the RUNNING tasks that hold the key, except those in p_requests. waiting: whether any task waits for the key.
--- first_id, first_priority, first_due: the task for which a slot is reserved, if any. place: the ctid of the row with the key's state.
+-- asking: the tasks that request the key, copied from p_requests.
+-- holders: the RUNNING tasks that hold the key. The tasks in "asking" are excluded, because the caller has yet to decide whether they
+-- start.
+-- free: how many tasks may start in addition to the holders.
+-- opens_at: when tasks may start again, if close_scope has closed the key or its rate limit is exhausted. Otherwise it is null.
+-- waiting: whether any task waits for the key.
+-- first_id, first_priority, first_due: the task for which a slot is reserved, if any (see _reserve_slots).
+-- place: the ctid of the row that stores the key's state.
 --
 -- The result is exact only if the caller locked the keys' rows in an earlier statement.
 create or replace function pgqueue._resource_capacity(p_namespace text, p_requests pgqueue._asking[], p_now timestamptz)
@@ -24,8 +28,9 @@ left join lateral (
 	where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
 ) c on true
 cross join lateral (
-	-- The capacity is the first of these that applies: the key's own, its class's, 1000 if a rate is set, that of the scope named *, or 1.
-	-- Only the upgrade from schema 3, which did not enforce resource keys, creates the scope *.
+	-- Use the first capacity that applies: the key's own, that of its class (see _key_class), 1000 if a rate is set, the default in the row
+	-- of pgqueue.scope whose key is *, and finally 1. The row * exists only after an upgrade from schema version 3, which did not enforce
+	-- the limits of resource keys.
 	select coalesce(s.capacity, c.capacity, case when coalesce(s.rate, c.rate) is not null then 1000 end,
 			(select o.capacity from pgqueue.scope o where o.namespace = p_namespace and o.key = '*' limit 1), 1),
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
@@ -34,8 +39,9 @@ cross join lateral (
 -- Convert the rate's period to seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	-- Read the key's state in resource_state or, if it has no row there, in resource_key. The column "writes" tells the caller which
-	-- table the ctid belongs to: resource_state if the value is at least 8, and otherwise resource_key.
+	-- Read the key's state from resource_state or, if it has no row there, from resource_key. The state moves to resource_state on its
+	-- eighth write (see _save_holders). The caller therefore uses the column "writes" to determine which table the ctid belongs to:
+	-- resource_state if the value is at least 8, and otherwise resource_key.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
 	where o.namespace = p_namespace and o.key = a.key
@@ -54,7 +60,8 @@ cross join lateral (
 		cross join lateral (
 			select t.status, t.resource_keys from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1
 		) t
-		-- Check that the task still has this key: a LATEST enqueue may have replaced its keys after it was recorded as a holder.
+		-- Check that the task still has this key. After the task was recorded as a holder, an enqueue with on_duplicate => 'LATEST' may
+		-- have replaced its resource keys.
 		where t.status = 'RUNNING' and a.key = any (t.resource_keys))
 	offset 0
 ) h (holders)
@@ -92,8 +99,9 @@ cross join lateral (
 	-- here. The number is then reported as the maximum integer, so that nothing starts.
 	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
-	-- started_at is the end of a bucket, whose width depends on the rate's period when the bucket was written. That period may have been
-	-- much longer than the current one, so use the time of the bucket's last actual start (last_at) if it is before started_at.
+	-- Each row counts the starts in one time bucket, and started_at is the end of that bucket (see _record_starts). A bucket that was
+	-- written when the rate had a much longer period can end long after its last actual start, last_at. Use the earlier of the two times,
+	-- so that those starts are not counted for too long.
 	cross join lateral (select least(o.started_at, o.last_at) as at) e
 	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
 ) r (tasks, since)

@@ -1,9 +1,12 @@
 -- Adds the tasks that start (listed in the field "asking" of each element of p_capacities) to the holders of their resource keys, and
 -- stores the fencing token p_fence. The caller has locked the keys' rows.
 --
--- A key's eighth write moves its state from resource_key to resource_state. That write also updates the row in resource_key, so a
--- transaction whose snapshot is older than the move fails to lock that row, and cannot use the outdated state in it.
--- p_min_writes, p_max_writes: the lowest and highest write counter in p_capacities, to skip statements that would change nothing.
+-- The state of a frequently used key is kept in resource_state: the key's eighth write moves it there from resource_key. That write also
+-- updates the row in resource_key. A transaction whose snapshot predates the move therefore gets a serialization failure when it locks that
+-- row, and cannot use the outdated state in it.
+--
+-- p_min_writes and p_max_writes are the lowest and highest value of the field "writes" in p_capacities. They let the function skip
+-- statements that would change nothing.
 create or replace function pgqueue._save_holders(
 	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
 returns void

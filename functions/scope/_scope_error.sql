@@ -1,4 +1,5 @@
--- Validates a resource key or class whose limits are to be changed. Returns the error message, or null if it is valid.
+-- Validates the namespace and key passed to a function that changes limits. p_key is a resource key, or a class of keys such as tenant:*.
+-- Returns the error message, or null if both are valid.
 create or replace function pgqueue._scope_error(p_namespace text, p_key text)
 returns text
 language sql

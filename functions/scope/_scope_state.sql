@@ -1,4 +1,4 @@
--- The result row of explain_scope and list_scopes for a resource key or class.
+-- Builds the result row of explain_scope and list_scopes for p_key, which is a resource key or a class of keys such as tenant:*.
 create or replace function pgqueue._scope_state(p_namespace text, p_key text, p_now timestamptz)
 returns setof pgqueue.scope_state
 language sql

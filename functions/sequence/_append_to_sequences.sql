@@ -1,9 +1,9 @@
 -- Appends tasks, in input order, to sequences that the caller has locked, by inserting their rows in sequence_entry. A task with a null key
--- is skipped. Returns each task's wait reason, which is null if the task was skipped, or if its sequence was empty so that it need not
--- wait.
+-- is skipped. Returns, for each task, the value for task.waits_for that blocks it until its turn (see _sequence_wait). The value is null if
+-- the task was skipped or is the first in its sequence.
 --
--- A task can be appended behind a task whose outcome has not committed yet. That outcome cannot see the new entry, so it sets check_at on
--- the ended task's entry, and maintenance unblocks the new task (see _leave_sequences).
+-- A task can be appended while another transaction is ending the task ahead of it. That transaction cannot see the new entry, so it cannot
+-- unblock the new task. It sets check_at on the ended task's entry instead, and maintenance unblocks the new task (see _leave_sequences).
 create or replace function pgqueue._append_to_sequences(p_namespace text, p_sequence_keys text[], p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -46,9 +46,10 @@ begin
 		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_vacant);
 	end if;
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- After this transaction took its snapshot, the sequence may have advanced past the entry that appears to be its last (v_lasts),
-		-- and past the numbers just inserted, so that the insert found no conflict. That entry has then been deleted, and locking it causes
-		-- a serialization failure. FOR KEY SHARE does not block the outcome of the entry's task.
+		-- v_lasts are the entries that are last in their sequences according to this transaction's snapshot. Since that snapshot, other
+		-- transactions may have appended entries and deleted them again, so that the insert above reused their numbers without a conflict.
+		-- Entries are deleted from the front, so the entry in v_lasts has then been deleted too, and locking it raises a serialization
+		-- failure. FOR KEY SHARE is used because it does not block a worker that records the outcome of the entry's task.
 		perform from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_lasts) for key share;
 	end if;
 	return array(

@@ -1,12 +1,12 @@
--- For _on_ended: removes ended tasks from their sequences and unblocks the next task of each. A task that halts its sequence keeps its
--- entry instead, with the column "halts" set to true. Returns the queues to notify.
+-- Removes ended tasks from their sequences and unblocks the next task of each. A task that halts its sequence keeps its row in
+-- sequence_entry instead, with the column "halts" set to true. Returns the queues to notify. The caller is _on_ended.
 --
--- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because a member of its group did not succeed. Any
--- other discard is deliberate and lets the sequence continue. The sequence also continues if the task that is already halting it is
--- discarded. A task with the option continue_sequence never halts its sequence.
+-- A task halts its sequence if it is FAILED or LOST, if its handler discarded it, or if it was discarded because a task that it depends on
+-- did not succeed. Any other discard lets the sequence continue, including the discard of a task that is already halting the sequence. A
+-- task with the option continue_sequence never halts its sequence.
 --
--- This function never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot pass the turn to a
--- next task, it keeps the ended task's entry, clears its task_id, and sets check_at so that maintenance tries again (_check_sequences).
+-- This function never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot unblock a next task,
+-- it keeps the ended task's entry, clears its task_id, and sets check_at so that maintenance tries again (see _check_sequences).
 create or replace function pgqueue._leave_sequences(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql

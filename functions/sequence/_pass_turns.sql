@@ -1,8 +1,11 @@
--- Lets the next task of each sequence run: gives its entry the turn (has_turn), removes the task's sequence wait reason, and deletes the
--- entries before it. p_keys, p_numbers and p_ctids identify the entries that have the turn now, whose tasks have left the sequence. If the
--- next task was already discarded and halts the sequence, its entry gets the turn, but no task is unblocked. The function never waits. It
--- skips a sequence if the next task is uncommitted or locked, or if more than 100 taskless entries lie before that task's entry.
--- passed: the keys of the sequences that advanced. woken: the queues to notify.
+-- Advances sequences to their next tasks. p_keys, p_numbers and p_ctids identify each sequence's first row in sequence_entry, whose task
+-- has left the sequence. The function sets has_turn on the next task's entry, deletes the entries before that one, and unblocks the task.
+-- If the next task was already discarded and halts the sequence, its entry still gets has_turn, but no task is unblocked.
+--
+-- The function never waits. It skips a sequence if the next task is uncommitted or locked, or if more than 100 entries without a task lie
+-- between the first entry and that task's entry.
+-- passed: the keys of the sequences that advanced.
+-- woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_ctids tid[], p_now timestamptz, out passed uuid[], out woken text[])
 returns record

@@ -1,6 +1,8 @@
--- For _revive: puts a task that becomes READY again back into its sequence. If the task still has its entry, it keeps its position and no
--- longer halts the sequence. Otherwise it is appended. Returns the task's wait reasons p_waits, with the sequence's reason included only if
--- the task must wait for its turn. The caller has locked the sequence and the task.
+-- Puts a task back into its sequence when _revive makes it READY again. If the task still has its row in sequence_entry, it keeps its
+-- position and stops halting the sequence. Otherwise it is appended. The caller has locked the sequence and the task.
+--
+-- p_waits lists what the task waits for (see _set_waits). The function returns that list, with the sequence included only if another entry
+-- precedes the task's.
 create or replace function pgqueue._rejoin_sequence(p_namespace text, p_task_id uuid, p_sequence_key text, p_waits text[])
 returns text[]
 language plpgsql

@@ -35,7 +35,8 @@ begin
 	if p_keys is null then
 		return null;
 	end if;
-	-- A separate statement, so that its snapshot includes the entries of every producer that held these locks before.
+	-- Check again that the sequences are empty. This must be a separate statement, so that its snapshot includes the entries of all
+	-- producers that committed before the locks were acquired.
 	select array_agg(h.key), array_agg(e.row_id) filter (where not e.idle), array_agg(e.row_id) filter (where e.idle),
 		array_agg(h.lock_row_id) filter (where e.idle)
 	into p_keys, v_emptied, v_expired, v_locks
@@ -45,9 +46,9 @@ begin
 		where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
-	-- Mark the entry as idle, and increase its number from n to n + 1. A producer whose snapshot still shows a task in entry n tries to
-	-- insert entry n + 1, and so gets a serialization failure. Otherwise that producer would append a task that waits for its turn, with no
-	-- task ahead of it to pass the turn on.
+	-- Mark the entry as idle, and change its number from n to n + 1. The new number guards against a producer whose old snapshot still
+	-- shows a task in entry n. That producer would append a blocked task that is never unblocked, because the task ahead of it has already
+	-- ended. Its insert of entry n + 1 conflicts with this row instead, and raises a serialization failure.
 	update pgqueue.sequence_entry e
 	set number = e.number + 1, idle = true, check_at = v_expires_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);
