@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// WaitState says why a READY task waits. A Blocked task can also be Retrying or Scheduled.
+// WaitState is the reason why a READY task is waiting. A Blocked task can also be Retrying or Scheduled.
 type WaitState string
 
 // Values of [TaskFilter.WaitStates].
@@ -18,8 +18,8 @@ const (
 	Retrying WaitState = "RETRYING"
 	// Scheduled tasks wait for their first attempt to become due.
 	Scheduled WaitState = "SCHEDULED"
-	// Blocked tasks wait for a resource key, a group, an older task, their sequence, or the end of a pause of their type or
-	// fairness key. Tasks that sleep, or wait for a signal or children, are Blocked too.
+	// Blocked tasks wait for a resource key, a group, an older task with the same active key, their turn in a sequence, or the end of a
+	// pause of their type or fairness key. Tasks that sleep, or wait for a signal or children, are Blocked too.
 	Blocked WaitState = "BLOCKED"
 )
 
@@ -61,8 +61,8 @@ type Cause struct {
 	ID string
 	// Pattern is the error with # for the parts that vary. Example is the start of the error of LastTaskID.
 	Pattern, Example string
-	// Retrying and Failed count the tasks. Failed includes LOST tasks, and those that were superseded or expired after a failed
-	// attempt.
+	// Retrying and Failed count the tasks. Failed includes LOST tasks. It also includes tasks that were discarded after a failed attempt
+	// because they expired or a newer task replaced them; see [ReasonSuperseded].
 	Retrying, Failed  int64
 	FirstAt, LastAt   time.Time
 	TaskNames, Queues []string
@@ -98,11 +98,11 @@ const MaxSpread = 30 * 24 * time.Hour
 
 // RunNowOptions control RunNow.
 type RunNowOptions struct {
-	// Spread makes the tasks due evenly over this period, oldest first, so that a recovering service is not flooded.
-	// A task can then become due later than it was.
+	// Spread distributes the tasks' due times evenly over this period, oldest task first, so that a recovering service is not flooded. A
+	// task's new due time can then be later than its old one.
 	Spread time.Duration
-	// Delay postpones the start of that period, so that several calls can cover consecutive periods. Spread and Delay together
-	// can be up to MaxSpread.
+	// Delay postpones the start of the Spread period, so that several calls can cover consecutive periods. The sum of Spread and Delay must
+	// not exceed MaxSpread.
 	Delay time.Duration
 	// OnResult, if set, is called for each task once its batch has committed. Returning an error stops RunNow.
 	OnResult func(RunNowResult) error
@@ -111,15 +111,16 @@ type RunNowOptions struct {
 // RunNowResult is what RunNow did to a task.
 type RunNowResult struct {
 	TaskID TaskID
-	// Err says why the task was skipped: ErrUnknownTask, or ErrInvalidState if it is not READY or another transaction has locked it.
+	// Err is non-nil if the task was skipped. It is ErrUnknownTask, or ErrInvalidState if the task is not READY or another transaction has
+	// locked it.
 	Err error
 	// RunAfter is when the task is due.
 	RunAfter time.Time
 	// WaitsFor is what still blocks the task, or nil.
 	WaitsFor *string
-	// Paused reports that its queue is paused.
+	// Paused reports whether the task's queue is paused.
 	Paused bool
-	// Status is the task's status, or empty if it is unknown.
+	// Status is the task's status, or empty if the task does not exist.
 	Status TaskStatus
 }
 

@@ -15,8 +15,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
-// writeFunc writes the outcomes of runs, which are all of one kind, such as successes. If a task is locked, it fails instead of waiting
-// long. lost lists the tasks whose outcome was ignored because the worker no longer holds them.
+// writeFunc writes the outcomes of runs, which are all of one kind, such as successes. If another transaction has locked one of the tasks,
+// the call returns an error rather than wait long for the lock. lost lists the tasks whose outcome was ignored because the worker no longer
+// holds them.
 type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err error)
 
 // byKind divides runs into batches that one statement can write: tasks handed back without having started, successes, failures and snoozes.
@@ -150,9 +151,9 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 	return lost, err
 }
 
-// report logs a failure that has been written, and passes it to pgqueuetest's observer, if any. It increments w.failed if the task will not
-// be retried, unless the handler discarded it or returned ErrCancelled. Permanent failures and panics need an operator's attention, so they
-// are logged as errors. Retries and discards get a lower level.
+// report logs a failure that has been written, and passes it to the worker's observer, which only package pgqueuetest sets. It increments
+// w.failed if the task will not be retried, unless the handler discarded the task or returned ErrCancelled. Permanent failures and panics
+// need an operator's attention, so they are logged as errors. Retries and discards get a lower level.
 func (o *outcomeWriter) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"

@@ -25,7 +25,7 @@ func (c *Client) PauseTasks(ctx context.Context, t PauseTarget) (changed bool, e
 	})
 }
 
-// ResumeTasks ends a pause of PauseTasks. changed is false if there was none.
+// ResumeTasks ends a pause that [Client.PauseTasks] started. changed is false if the target was not paused.
 func (c *Client) ResumeTasks(ctx context.Context, t PauseTarget) (changed bool, err error) {
 	if err := checkText("TaskName or FairnessKey", t.TaskName+t.FairnessKey); err != nil {
 		return false, err

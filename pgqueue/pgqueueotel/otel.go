@@ -29,8 +29,8 @@ import (
 type Config struct {
 	TracerProvider trace.TracerProvider
 	MeterProvider  metric.MeterProvider
-	// Propagator encodes the trace context. Defaults to W3C Trace Context, whose fields are ignored when requests
-	// are compared.
+	// Propagator encodes the trace context in a task's metadata. Defaults to W3C Trace Context. pgqueue ignores that format's fields when
+	// it compares requests with the same window key, so a repeated request from another trace does not cause a conflict.
 	Propagator propagation.TextMapPropagator
 }
 
@@ -100,9 +100,9 @@ func (h *telemetry) instruments(m metric.Meter) error {
 	return errors.Join(errs...)
 }
 
-// Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, and its stuck handlers as
-// pgqueue.stuck_handlers, until you call Unregister on the result. Each collection reads the pending tasks of the client's
-// namespace.
+// Observe registers two gauges. pgqueue.tasks counts the tasks of each queue by state. pgqueue.stuck_handlers counts the handlers that are
+// still running after their timeout or cancellation. Both are reported until you call Unregister on the result. Each collection reads the
+// pending tasks of the client's namespace.
 func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Registration, error) {
 	m := provider.Meter(scope)
 	gauge, err := m.Int64ObservableGauge("pgqueue.tasks", metric.WithUnit("{task}"), metric.WithDescription("Tasks by queue and state"))

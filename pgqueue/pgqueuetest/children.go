@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Child is a task that a handler under [NewTask] has spawned. It does not run: the test ends it with Complete or Fail.
+// Child is a task spawned by a handler that is being tested with [NewTask]. The child's own handler does not run. Instead, the test ends
+// the child with Complete or Fail.
 type Child struct {
 	ID      pgqueue.TaskID
 	Name    string
@@ -19,8 +20,8 @@ type Child struct {
 	stored *checkpoint.Child
 }
 
-// Children returns the children of a [pgqueue.SpawnChildren] step, one for each request: keys have no effect without a database.
-// The test fails if the handler has not reached that step.
+// Children returns the children that the named [pgqueue.SpawnChildren] step spawned. There is one for each request, because active and
+// window keys do not deduplicate tasks without a database. The test fails if the handler has not reached that step.
 func (k *Task[T]) Children(step string) []Child {
 	k.t.Helper()
 	spawned, found := k.memory.Spawned(step)
@@ -34,7 +35,7 @@ func (k *Task[T]) Children(step string) []Child {
 	return children
 }
 
-// Complete makes the child SUCCESSFUL with this result. After Fail, it simulates an operator's retry that succeeds.
+// Complete makes the child SUCCESSFUL with this result. Calling it after Fail simulates a manual retry of the child that succeeds.
 func (c Child) Complete(result any) {
 	c.t.Helper()
 	text, err := checkpoint.Encode("result", result)

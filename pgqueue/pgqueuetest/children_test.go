@@ -16,7 +16,7 @@ import (
 
 var quote = pgqueue.Define("quote", pgqueue.TaskOptions[int]{})
 
-// withChildren runs a handler that spawns n children and passes them to then.
+// withChildren returns a script whose handler spawns n children (at most 3) and passes them to the function then.
 func withChildren(t *testing.T, n int, then func(s *script, children *pgqueue.Children[int]) error) *script {
 	return newScript(t, nil, func(s *script) error {
 		children, err := pgqueue.SpawnChildren[int](s.ctx, s.task, "quotes", quote.Requests([]int{1, 2, 3}[:n])...)
@@ -40,7 +40,8 @@ func kindOf(err error) string {
 	return fmt.Sprint(err)
 }
 
-// E14: each wait returns the same after every child has succeeded.
+// E14: once a wait for children has returned, it returns the same result in every later run of the handler, even after all children have
+// succeeded.
 func TestWaitsForChildrenKeepTheirOutcomes(t *testing.T) {
 	var seen []string
 	s := withChildren(t, 3, func(s *script, children *pgqueue.Children[int]) error {
@@ -84,7 +85,8 @@ func TestWaitsForChildrenKeepTheirOutcomes(t *testing.T) {
 	}
 }
 
-// E14: a failed wait is decided again only if no step has depended on it.
+// E14: after a wait has failed because of a failed child, a retry of the parent checks the children again, but only if the handler started
+// no step after the wait. Here the child succeeds before the retry, but a parent that has already run the step "refund" must still fail.
 func TestRetriedChild(t *testing.T) {
 	for want, refunds := range map[string]bool{"SUCCESSFUL in 2: ship": false, "FAILED in 2: refund": true} {
 		s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
@@ -92,7 +94,7 @@ func TestRetriedChild(t *testing.T) {
 			switch {
 			case err == nil:
 				return s.step("ship")
-			case refunds: // a suspension gets here too, and must start no step
+			case refunds: // also reached when AwaitAll suspends the task, in which case the step must not run
 				return errors.Join(err, s.step("refund"))
 			}
 			return err
@@ -107,7 +109,7 @@ func TestRetriedChild(t *testing.T) {
 	}
 }
 
-// An error of the handler's own reopens the wait too.
+// A retry also checks the children again if the handler returned its own error instead of the error from AwaitAll.
 func TestRetriedChildAfterOwnError(t *testing.T) {
 	s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
 		_, err := children.AwaitAll(s.ctx, time.Hour)
@@ -165,7 +167,8 @@ func TestChildResultOfAnotherType(t *testing.T) {
 	}
 }
 
-// E12: a rejected spawn is a failed step, and neither a crash nor a suspension before it leaves children.
+// E12: SpawnChildren behaves like any other step. If it rejects a request, later runs of the handler get the same error. It creates no
+// children if an earlier Sleep has suspended the task, or if the worker crashes before the step is stored.
 func TestSpawnIsAStep(t *testing.T) {
 	request := quote.Request(1, pgqueue.WithNoWait())
 	newScript(t, nil, func(s *script) error {

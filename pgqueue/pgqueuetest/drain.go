@@ -19,9 +19,9 @@ import (
 
 // DrainOptions control DrainWith.
 type DrainOptions struct {
-	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. It works in rounds:
-	// each makes all such tasks that the worker can run due, in the order of their start times. The clock does not move, so
-	// schedules, windows, expiry and rate limits are unaffected.
+	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. DrainWith then works in rounds.
+	// In each round, it makes all such tasks that the worker can run due now, in the order of their original due times, and runs the worker
+	// again. The clock does not move, so schedules, window keys, expiry and rate limits are unaffected.
 	Delayed bool
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int
@@ -33,7 +33,7 @@ type DrainOptions struct {
 	TimeOutChildren bool
 }
 
-// Outcomes has one entry per attempt, in the order in which they were stored.
+// Outcomes has one entry per attempt, in the order in which the worker stored the attempts' outcomes.
 type Outcomes []Outcome
 
 // Count returns how many attempts left their task with this status. Retries and snoozes count as Ready.

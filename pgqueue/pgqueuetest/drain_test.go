@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// delayedWorker returns a worker for reminders. A reminder and an invoice are due in an hour.
+// delayedWorker enqueues a reminder task and an invoice task, both due in an hour. It returns a worker that handles only the reminder.
 func delayedWorker(t *testing.T, pool *pgxpool.Pool, handler func(context.Context, *pgqueue.Task[order]) error) *pgqueue.Worker {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{})

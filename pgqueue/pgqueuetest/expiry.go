@@ -9,8 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Expire makes a READY task, as returned by [RequireEnqueued], reach its expiry now. Its active key is free immediately, and the next
-// drain discards it. The test fails if the task was enqueued without an expiry.
+// Expire makes a READY task, as returned by [RequireEnqueued], reach its expiry now. Its active key is free immediately, and the next call
+// to [Drain] or [DrainWith] discards the task. The test fails if the task was enqueued without an expiry.
 func Expire(t testing.TB, db pgqueue.DB, task pgqueue.TaskInfo) {
 	t.Helper()
 	found, err := gen.GetExpiry(t.Context(), db, gen.GetExpiryParams{TaskID: task.ID, Namespace: &task.Namespace})

@@ -29,8 +29,9 @@ func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	return k.last
 }
 
-// NewFailureTask returns the failure task that the database would enqueue for a task that has ended, without running its handler yet.
-// The test fails unless the last outcome of failed leads to a task of this type; see pgqueue.TaskOptions.OnFailure.
+// NewFailureTask returns the task that the database would enqueue when the task failed ends unsuccessfully; see
+// pgqueue.TaskOptions.OnFailure. It does not run the handler yet. The test fails unless taskType is the OnFailure type of failed, and the
+// last outcome of failed would enqueue such a task.
 func NewFailureTask[T, F any](
 	failed *Task[T], taskType *pgqueue.TaskType[F], handler func(context.Context, *pgqueue.Task[F]) error,
 ) *Task[F] {
@@ -61,8 +62,8 @@ func NewFailureTask[T, F any](
 	return task
 }
 
-// failureRequest builds a failure task's request as the database would: from the type's declaration alone. It does not call the Go
-// functions in the type's options, such as its key functions.
+// failureRequest builds the request for an OnFailure task. Like the database, it uses only the options of taskType that Client.Register
+// stores. It does not call the Go functions in the type's options, such as those that compute keys.
 func failureRequest(taskType pgqueue.Definition, payload, metadata json.RawMessage) pgqueue.Request {
 	d := checkpoint.Declaration(taskType)
 	r := pgqueue.Request{TaskName: d.TaskName, Payload: payload, Metadata: metadata, Priority: d.Priority}

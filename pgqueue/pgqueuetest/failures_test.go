@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// script runs a handler whose steps log their calls, and fail as often as errs says.
+// script is a test task that records each execution of a step by appending the step's name to calls. A step returns the errors in
+// errs[name], one per execution, and succeeds once they are used up.
 type script struct {
 	*pgqueuetest.Task[int]
 
@@ -46,7 +47,8 @@ func (s *script) step(name string) error {
 
 func (s *script) sleep(name string) error { return pgqueue.Sleep(s.ctx, s.task, name, time.Hour) }
 
-// finish runs the task to its end, and compares its status, last attempt and calls.
+// finish runs the task until it is settled, and returns the last outcome. want is the expected status, last attempt number and executed
+// steps. For example, "SUCCESSFUL in 2: a a" means that the task succeeded in attempt 2 and that step a ran twice.
 func (s *script) finish(want string) (o pgqueuetest.Outcome) {
 	s.t.Helper()
 	for range 50 {
@@ -61,32 +63,34 @@ func (s *script) finish(want string) (o pgqueuetest.Outcome) {
 	return o
 }
 
-// E8: which failed steps a retry runs again.
+// E8: a retry runs a failed step again only if the handler returned that step's error, or an error or snooze of its own. In each case,
+// steps a and b fail on their first execution.
 func TestRetryAfterHandledErrors(t *testing.T) {
 	once := []error{errDeclined}
 	for want, handler := range map[string]func(s *script) error{
-		// The fallback stands when a later step fails.
+		// The handler handles the error of step a and returns that of step b, so only step b runs again.
 		"SUCCESSFUL in 2: a c b b": func(s *script) error {
 			if s.step("a") != nil {
 				return errors.Join(s.step("c"), s.step("b"))
 			}
 			return nil
 		},
-		// The handler's own error retries all.
+		// The handler returns an error of its own, so all failed steps run again.
 		"SUCCESSFUL in 2: a b c a b": func(s *script) error {
 			if errors.Join(s.step("a"), s.step("b"), s.step("c")) != nil {
 				return errors.New("some uploads failed")
 			}
 			return nil
 		},
-		// So does its own snooze.
+		// A Snooze that the handler itself returns also makes all failed steps run again.
 		"SUCCESSFUL in 1: a c a": func(s *script) error {
 			if s.step("a") != nil {
 				return errors.Join(s.step("c"), pgqueue.Snooze(time.Minute))
 			}
 			return nil
 		},
-		// A stored error that is returned later uses no attempt.
+		// In attempt 2, the handler returns the error of step a that was stored in attempt 1. Step a then runs again without using a third
+		// attempt.
 		"SUCCESSFUL in 2: b a c b a": func(s *script) error {
 			for _, err := range []error{s.step("b"), s.step("a"), s.step("c")} {
 				if err != nil {
@@ -121,7 +125,8 @@ func TestStoredErrorOnTheLastAttempt(t *testing.T) {
 	}
 }
 
-// A handler that needs more of an error than can be stored gets the real one, from another run of the step.
+// If errors.As asks for a type that cannot be restored from a step's stored error, the step runs again, so that the handler gets a real
+// error of that type.
 func TestErrorThatCannotBeRestored(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Addr: &net.TCPAddr{Port: 1}, Err: errDeclined}
 	for want, target := range map[string]func() any{
@@ -169,7 +174,7 @@ func TestUnstorableResultEndsTheTask(t *testing.T) {
 	}
 }
 
-// E10: a failure takes precedence over a suspension.
+// E10: if a handler joins a failure with the error by which Sleep suspends the task, the failure takes precedence.
 func TestFailureWinsOverSuspension(t *testing.T) {
 	for i, c := range []struct {
 		outcome func(suspended error) error
@@ -222,7 +227,7 @@ func TestCrash(t *testing.T) {
 	}
 	s.finish("SUCCESSFUL in 2: card invoice invoice")
 
-	// A result that was lost before it was stored must not trigger the fallback.
+	// If the worker crashes before it stores the result of the step "card", the handler must not run the fallback step "invoice".
 	s = newScript(t, nil, handler, pgqueue.WithMaxAttempts(1))
 	if o := s.Crash("card"); o.Status != pgqueue.Lost || len(s.calls) != 1 {
 		t.Errorf("%+v after %q", o, s.calls)

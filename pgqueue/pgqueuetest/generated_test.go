@@ -31,7 +31,8 @@ func newWorld(program statement, f fault, slow bool) *world {
 	}
 }
 
-// runInMemory returns the last outcome, and how long the task was suspended.
+// runInMemory runs w.program without a database until its task is settled. It returns the last outcome and the simulated time for which the
+// task was suspended.
 func (w *world) runInMemory(t *testing.T) (last pgqueuetest.Outcome, elapsed time.Duration) {
 	task := pgqueuetest.NewTask(t, generated, w.handle, 0)
 	signalled := false
@@ -68,7 +69,9 @@ func (w *world) runInMemory(t *testing.T) (last pgqueuetest.Outcome, elapsed tim
 	return last, elapsed
 }
 
-// summary is what must not depend on interruptions. Only a crash may repeat a call, and only under the same idempotency key.
+// summary describes the task's final outcome and the side effects of its steps. The description must be the same whether or not the handler
+// was interrupted. A step may have its effect twice only after a crash, and only with the same idempotency key. Any other repetition
+// changes the description.
 func (w *world) summary(last pgqueuetest.Outcome) string {
 	effects := slices.Sorted(maps.Values(w.effects))
 	for i, name := range effects {
@@ -79,7 +82,8 @@ func (w *world) summary(last pgqueuetest.Outcome) string {
 	return fmt.Sprintf("%s, error %v, result %s, effects %q", last.Status, last.Err, last.Result, effects)
 }
 
-// variants runs a program straight through. It returns the summary, and a world for each interruption.
+// variants runs a program without interruption, and returns the summary of that run as want. It also returns the variants that must produce
+// the same summary: one in which waits take time, and one for each crash or sleep that can be injected into the program.
 func variants(t *testing.T, program statement) (want string, worlds []*world) {
 	straight := newWorld(program, fault{}, false)
 	last, _ := straight.runInMemory(t)
@@ -120,7 +124,7 @@ func TestGeneratedHandlers(t *testing.T) {
 	}
 }
 
-// A worker and the database agree with the straight run in memory.
+// A generated handler has the same effects and result with a real worker and database as in an uninterrupted run in memory.
 func TestGeneratedHandlersWithWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -19,7 +19,8 @@ func runChild(_ context.Context, task *pgqueue.Task[int]) error {
 	return task.SetResult(task.Args)
 }
 
-// finishInMemory ends the children of a step as runChild would, and reports whether it did so for the first time.
+// finishInMemory ends the children of a step as runChild would, and returns true. If it was already called for that step, it does nothing
+// and returns false.
 func (w *world) finishInMemory(task *pgqueuetest.Task[int], step string, args []int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -37,7 +38,9 @@ func (w *world) finishInMemory(task *pgqueuetest.Task[int], step string, args []
 	return true
 }
 
-// spawning waits for children, and acts on what it sees. Each child's ID counts as an effect, so a second spawn would show.
+// spawning returns a statement that spawns a child for each of args, waits for the children in the way that until selects (see
+// awaitChildren), and then runs a step named after the wait's error. Each child's ID is recorded as a side effect, so the test detects
+// children that are spawned twice.
 func spawning(until string, args ...int) statement {
 	return statement{text: fmt.Sprint(until, " of ", args), run: func(x *execution, name string) (string, error) {
 		requests := generatedChild.Requests(args)
@@ -88,7 +91,8 @@ func awaitChildren(x *execution, children *pgqueue.Children[int], until string) 
 	return describe(child), err
 }
 
-// Their outcomes do not depend on the order in which a worker runs the children.
+// families lists statements that spawn children and wait for them. The arguments are chosen so that no statement's result depends on the
+// order in which a worker runs the children.
 var families = []statement{
 	spawning("all", 1, 2), spawning("all", 1, -1), spawning("all"), spawning("timeout", 0), spawning("first", 0, 2), spawning("first", -1, 0),
 	spawning("first success", -1, 2, 0), spawning("first success", -1, -2),
