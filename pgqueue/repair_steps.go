@@ -6,8 +6,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// TimeOutSignals ends the waits of up to 10,000 tasks for a signal, or for any signal if name is empty, as if their deadlines had passed.
-// It returns a result for each task, oldest first; see pgqueue.time_out_signals.
+// TimeOutSignals makes up to 10,000 tasks stop waiting for the named signal, as if their deadlines had passed. If name is empty, it applies
+// to whichever signal a task is waiting for. It returns a result for each task, oldest first; see pgqueue.time_out_signals.
 func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) ([]RepairResult, error) {
 	if err := checkText("name", name); err != nil {
 		return nil, err
@@ -17,9 +17,9 @@ func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) 
 	}))
 }
 
-// DeleteSignal deletes a task's signal, or the wait for it if that is past its deadline, so that the signal can be sent again; see
-// pgqueue.delete_signal. deleted is false if there is neither. It returns [ErrUnknownTask], or [ErrInvalidState] if the task is
-// RUNNING or SUCCESSFUL.
+// DeleteSignal deletes a task's signal, so that the signal can be sent again; see pgqueue.delete_signal. If the task's wait for that signal
+// is past its deadline, it deletes the record of that wait. deleted is false if there was nothing to delete. It returns [ErrUnknownTask] if
+// the task does not exist, or [ErrInvalidState] if the task is RUNNING or SUCCESSFUL.
 func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -29,9 +29,9 @@ func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (dele
 	})
 }
 
-// ReplaceSignal sends a signal, and replaces any earlier signal with that name or the record that the wait for it timed out; see
-// pgqueue.replace_signal. changed is false if the task already has this value. It does not retry an unsuccessful task. It returns
-// the same errors as [Client.DeleteSignal].
+// ReplaceSignal sends a signal even if the task already has one with that name, or its wait for the signal has timed out. The new signal
+// replaces the earlier signal or the timeout; see pgqueue.replace_signal. changed is false if the task already has this value.
+// ReplaceSignal does not retry an unsuccessful task. It returns the same errors as [Client.DeleteSignal].
 func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, value any) (changed bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -57,13 +57,14 @@ func (c *Client) DeleteStep(ctx context.Context, id TaskID, name string) (delete
 	})
 }
 
-// SignalExplanation says why a signal may not have had the intended effect.
+// SignalExplanation describes why a signal may not have had the intended effect.
 type SignalExplanation struct {
 	// Differs reports that the task has a signal of this name with another value.
 	Differs bool
-	// Awaited are the signals for which the task is still suspended.
+	// Awaited lists the names of the signals that the task is still waiting for.
 	Awaited []string
-	// TimedOut reports that [AwaitSignal] reached its deadline without this signal, even if the task has not run since.
+	// TimedOut reports whether the deadline of [AwaitSignal] passed before this signal arrived. It is true even if the handler has not yet
+	// run again and received the timeout.
 	TimedOut bool
 }
 

@@ -10,27 +10,28 @@ import (
 	"unicode/utf8"
 )
 
-// Request describes an enqueue without a [TaskType]. Zero fields use the defaults of the type declared in the
-// database, or the built-in ones.
+// Request describes an enqueue without a [TaskType]. A field with the zero value uses the default that is declared in the database for
+// TaskName, or else the built-in default.
 type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
-	// Unique derives the active key from name, queue and payload if neither ActiveKey nor WindowKey is set. With Latest, it does
-	// so even if WindowKey is set.
+	// Unique derives the active key from the task name, queue and payload. It has no effect if ActiveKey is set. If WindowKey is set, it
+	// has an effect only together with Latest.
 	Unique bool
 	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
 	// characters.
 	ActiveKey string
-	// WindowKey is an idempotency key that identifies this request for Window after it is first accepted.
+	// WindowKey is an idempotency key. For the duration Window after the first request is accepted, repeating the request returns the same
+	// task.
 	WindowKey string
 	Window    time.Duration
-	// WindowKeyOnly makes any request with the key of an open window return its task, instead of ErrConflict or
-	// ErrCompositionConflict. Use it if repetitions can differ, as redelivered webhooks do.
+	// WindowKeyOnly compares requests by WindowKey alone. Until Window has elapsed, any request with that key returns the first request's
+	// task, instead of ErrConflict or ErrCompositionConflict. Use it if repeated requests can differ, as redelivered webhooks do.
 	WindowKeyOnly bool
-	// Latest is for work that must see the newest state, such as indexing. If a task with the active key is waiting, it gets this
-	// payload. If one is running, a single follow-up task is enqueued to run after it. With Delay it debounces: the task starts
-	// after that long without a request, but no later than DelayAtMost after the first.
+	// Latest is for work that must see the newest state, such as indexing. If a task with the active key is waiting, its payload is
+	// replaced with this one. If one is running, a single follow-up task is enqueued to run after it. Together with Delay, Latest debounces
+	// requests: the task starts once no request has arrived for the duration Delay, but no later than DelayAtMost after the first request.
 	Latest      bool
 	DelayAtMost time.Duration
 	// GroupID is an open group that the new or existing task joins; see Client.OpenGroup.
@@ -51,7 +52,8 @@ type Request struct {
 	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
 	RunAfter time.Time
 	Delay    time.Duration
-	// ScheduledAt is the task's logical time, passed to its handler. Defaults to the requested start.
+	// ScheduledAt is the time that the task is meant for, such as the date of a report. It is passed to the handler and does not delay the
+	// task. Defaults to the requested start time.
 	ScheduledAt time.Time
 	// ExpiresAt is the time from which no attempt starts. The task is then discarded, and its active key is free. A running
 	// attempt is not interrupted. ExpiresAfter sets it relative to when the task is first due. Set at most one.
@@ -62,14 +64,16 @@ type Request struct {
 	// default to 5 s and 1 h. Timeout limits each attempt, and defaults to none.
 	MaxAttempts                  int
 	Backoff, MaxBackoff, Timeout time.Duration
-	// Lease is the minimum time a worker keeps this task without a heartbeat. Defaults to the worker's lease.
+	// Lease is the minimum time without a heartbeat before this task can be reclaimed from its worker. Defaults to the length of the
+	// worker's lease.
 	Lease time.Duration
 
 	// ResourceKeys name up to 16 resources that the task uses. It starts only when each has a free slot; see
 	// Client.DeclareScope.
 	ResourceKeys []string
 	Metadata     json.RawMessage
-	// NoWait returns ErrRace immediately if an uncommitted transaction holds the key.
+	// NoWait makes the enqueue return ErrRace immediately, instead of waiting, if an uncommitted transaction has locked one of the
+	// request's active, window or sequence keys.
 	NoWait bool
 
 	err error // an error from building the request, which is returned when it is enqueued; see TaskType.Request
@@ -77,9 +81,11 @@ type Request struct {
 	byPayload bool
 }
 
-// bind copies the fields of a.requests to the arguments of an SQL call. For each field, it gives three destinations, of which a.form
-// selects one: a key in a JSON item, an argument of a single enqueue, and an array of a batch. The callers handle GroupID, NoWait and, for
-// a single enqueue, Unique, because these select the SQL function or apply to the whole call.
+// bind copies the fields of a.requests to the arguments of an SQL call. Each line below names three possible destinations for a field: a
+// key in a JSON item, an argument of a single enqueue, and an array argument of a batch. a.form selects which one is used.
+//
+// The callers handle GroupID, NoWait and, for a single enqueue, Unique, because these fields select the SQL function or apply to the whole
+// call.
 func (a *arguments) bind() {
 	one, many := &a.single, &a.arrays
 	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
@@ -194,7 +200,7 @@ func (r Request) checkNumbers() error {
 type TaskOptions[T any] struct {
 	// Queue defaults to "default".
 	Queue string
-	// Priority from -100 to 100, higher first. Defaults to 0.
+	// Priority ranges from -100 to 100, and higher runs first. Defaults to 0.
 	Priority int
 	// MaxAttempts defaults to 10.
 	MaxAttempts int
@@ -203,7 +209,8 @@ type TaskOptions[T any] struct {
 	Backoff, MaxBackoff time.Duration
 	// Timeout limits each attempt by cancelling its context. Defaults to none.
 	Timeout time.Duration
-	// Lease is the minimum time a worker keeps a task without a heartbeat. Defaults to the worker's lease.
+	// Lease is the minimum time without a heartbeat before a task can be reclaimed from its worker. Defaults to the length of the worker's
+	// lease.
 	Lease time.Duration
 	// ExpiresAfter is how long after a task is first due an attempt may still start. After that the task is discarded instead of
 	// being started or retried, and its active key is free. A running attempt is not interrupted. Defaults to never.
@@ -215,17 +222,19 @@ type TaskOptions[T any] struct {
 	// UniquePayload derives the active key from name, queue and payload. It cannot be combined with UniqueWhileActive. Arguments
 	// with invalid UTF-8 are rejected, because JSON would make different strings equal.
 	UniquePayload bool
-	// UniqueRequest returns the window key, an idempotency key. For Window after the first accepted request,
-	// repeating it returns the same task, and a different request with that key fails with ErrConflict.
+	// UniqueRequest returns the window key, an idempotency key. For the duration Window after the first request is accepted, repeating that
+	// request returns the same task, and a different request with that key fails with ErrConflict.
 	UniqueRequest func(args T) string
 	Window        time.Duration
-	// WindowKeyOnly compares only the key of UniqueRequest, so a different request also returns the first one's task.
+	// WindowKeyOnly compares requests only by the key that UniqueRequest returns. A different request with the same key then returns the
+	// first request's task instead of ErrConflict.
 	WindowKeyOnly bool
 	// Latest is for work that must see the newest state. If a task with the same key is waiting, an enqueue replaces its payload.
 	// If one is running, a single follow-up task is enqueued to run after it. It requires an active key.
 	Latest bool
-	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no
-	// enqueue has come for Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
+	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. Together with Latest, it debounces enqueues: the task
+	// starts once there has been no enqueue for the duration Delay, but no later than DelayAtMost after the first enqueue. Delay and
+	// DelayAtMost apply only to enqueues through this TaskType, not to other producers of the same task name.
 	Delay, DelayAtMost time.Duration
 
 	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
@@ -238,7 +247,8 @@ type TaskOptions[T any] struct {
 	// LOST. It must have the same argument type, or json.RawMessage. The failure task gets the same payload and metadata, and no
 	// keys. Its handler calls Task.Failure for details. OnFailure takes effect only through Client.Register.
 	OnFailure Definition
-	// OnFailureDiscarded also enqueues OnFailure for a task that is cancelled or discarded, unless it is superseded.
+	// OnFailureDiscarded also enqueues the OnFailure task when a task is cancelled or discarded, unless it is discarded because a newer
+	// task replaced it (see Latest).
 	OnFailureDiscarded bool
 
 	// SequenceKey returns the key, such as "customer:42", whose tasks run one at a time and in order. It must not be empty. See
@@ -334,8 +344,8 @@ func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAf
 // WithDelay delays the task, by the server's clock. A negative delay counts as zero.
 func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
 
-// WithDelayAtMost bounds debouncing: repeated enqueues with WithDelay postpone the task to at most this long
-// after the first. See [Request.Latest].
+// WithDelayAtMost limits debouncing. Repeated enqueues with WithDelay postpone the task until at most d after the first enqueue. See
+// [Request.Latest].
 func WithDelayAtMost(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.DelayAtMost = d }
 }
@@ -382,10 +392,12 @@ func WithResourceKeys(keys ...string) EnqueueOption {
 // WithMaxAttempts overrides the type's attempt limit.
 func WithMaxAttempts(n int) EnqueueOption { return func(r *Request) { r.MaxAttempts = n } }
 
-// WithMetadata stores a JSON value with the task. It is part of the comparison between requests with the same window key.
+// WithMetadata stores a JSON value with the task. Two requests with the same window key count as different requests if their metadata
+// differs.
 func WithMetadata(metadata json.RawMessage) EnqueueOption {
 	return func(r *Request) { r.Metadata = metadata }
 }
 
-// WithNoWait returns [ErrRace] immediately if an uncommitted transaction holds the key.
+// WithNoWait makes the enqueue return [ErrRace] immediately, instead of waiting, if an uncommitted transaction has locked one of the
+// request's active, window or sequence keys.
 func WithNoWait() EnqueueOption { return func(r *Request) { r.NoWait = true } }

@@ -12,9 +12,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not
-// need it. The pool skips an unresponsive host after 3 s unless connect_timeout is set, tries the last working host first, and
-// closes all its connections to the old primary once a new one is found. Call it after setting the pool's hooks and before
+// ConfigureFailover makes your own queries on a pool switch to a new primary quickly after a failover. A Client or Worker already does so
+// for its own queries, without this call.
+//
+// The configured pool skips an unresponsive host after 3 s unless connect_timeout is set, tries the last working host first, and closes all
+// its connections to the old primary once a new one is found. Call ConfigureFailover after setting the pool's hooks and before
 // pgxpool.NewWithConfig.
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
@@ -38,12 +40,14 @@ func (c *Client) trackTx(ctx context.Context, db DB) error {
 	return c.db.Track(ctx, tx.Conn())
 }
 
-// RouterConfig configures a [Router]. The zero value suits a cluster whose nodes are reachable at their registered addresses.
+// RouterConfig configures a [Router]. The zero value suits a Citus cluster whose nodes are reachable at the addresses registered on the
+// coordinator.
 type RouterConfig struct {
 	// ConfigureNode adjusts the pool of a node, for example to go through its pooler. It gets a copy of the coordinator
 	// pool's configuration with the node's host and port.
 	ConfigureNode func(*pgxpool.Config)
-	// RefreshInterval is how often a namespace in use is looked up again, to follow shard moves. Defaults to 5 seconds.
+	// RefreshInterval is how often the router checks which node stores a namespace in use, so that it notices when Citus moves a shard.
+	// Defaults to 5 seconds.
 	RefreshInterval time.Duration
 }
 
@@ -67,5 +71,6 @@ func NewRouter(pool *pgxpool.Pool, config RouterConfig) (*Router, error) {
 	return &Router{nodes}, nil
 }
 
-// Close waits for running calls and closes the router's connections, but not the pool that it was given. Later calls use that pool.
+// Close waits for running calls and closes the router's connections. It does not close the pool passed to [NewRouter], which later calls
+// use instead.
 func (r *Router) Close() { r.nodes.Close() }

@@ -13,14 +13,15 @@ import (
 type ScheduleOptions struct {
 	// Name identifies the schedule within its namespace.
 	Name string
-	// Cron is an expression such as "0 9 * * mon-fri" or "@every 90m". Zone is its IANA time zone, such as
-	// "Europe/Berlin", and defaults to UTC. A CRON_TZ= prefix in Cron overrides Zone. Storing a schedule logs a
-	// warning if a step exceeds its field ("*/90") or a zone has no effect.
+	// Cron is an expression such as "0 9 * * mon-fri" or "@every 90m". Zone is its IANA time zone, such as "Europe/Berlin", and defaults to
+	// UTC. A CRON_TZ= prefix in Cron overrides Zone. Storing a schedule logs a warning if the zone has no effect, or if a step value
+	// exceeds the range of its cron field, such as "*/90" for minutes.
 	Cron, Zone string
-	// Every is an interval of at least one second, in elapsed time from the first declaration, regardless of Zone.
+	// Every is the interval between runs, and must be at least one second. It is measured in elapsed time from when the schedule was first
+	// stored, so Zone does not affect it.
 	Every time.Duration
-	// CatchUp handles runs missed while no worker was running. If nil, only the latest is enqueued. Otherwise every
-	// missed run within this duration is.
+	// CatchUp selects which runs are enqueued after they were missed because no worker was running. If it is nil, only the latest missed
+	// run is enqueued. Otherwise every missed run that is at most this old is enqueued.
 	CatchUp *time.Duration
 }
 
@@ -75,7 +76,8 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	return next, err
 }
 
-// ScheduleTx is Schedule in the caller's transaction, so they commit together. An error from the database aborts the transaction.
+// ScheduleTx is like [Client.Schedule], but stores the schedule in the caller's transaction, so that it commits together with the caller's
+// other writes. An error from the database aborts the transaction.
 func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.Time, err error) {
 	p, err := c.scheduleParams(s)
 	if err != nil {
@@ -133,8 +135,9 @@ func (c *Client) logCronWarning(ctx context.Context, s Schedule, warning *string
 	}
 }
 
-// Schedules replaces all of an owner's schedules, typically at startup. Its earlier schedules that are not
-// listed are ended. Other owners are not affected. If one schedule is invalid, nothing changes, and the error names it.
+// Schedules replaces all schedules of an owner, which is a name for the application that declares them. It is typically called at startup.
+// The owner's existing schedules that are not listed are ended. Other owners are not affected. If one schedule is invalid, nothing changes,
+// and the error names that schedule.
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items := make([]map[string]any, len(all))
 	for i, s := range all {
@@ -171,7 +174,7 @@ func (c *Client) EndSchedule(ctx context.Context, name string) error {
 	return err
 }
 
-// ListSchedules returns the namespace's schedules by name, with the results of their last runs.
+// ListSchedules returns the namespace's schedules, sorted by name, with the results of their last runs.
 func (c *Client) ListSchedules(ctx context.Context) ([]ScheduleState, error) {
 	return call(ctx, c, func(db gen.DB) ([]ScheduleState, error) {
 		return gen.ListSchedules(ctx, db, gen.ListSchedulesParams{Namespace: &c.namespace})

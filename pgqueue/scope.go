@@ -17,9 +17,9 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 	return err
 }
 
-// CloseScope blocks tasks with a resource key or class from starting for a duration. Running tasks continue. If the key is
-// already closed, the later of the two end times applies, except that a delay of 0 reopens the key. Handlers can close keys with
-// Snooze and RetryAfter.
+// CloseScope prevents tasks with a resource key from starting for the duration delay. key can also be a class of keys, such as "api:*".
+// Running tasks continue. If the key is already closed, the later of the two end times applies, except that a delay of 0 reopens the key.
+// Handlers can close keys with Snooze and RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
@@ -27,15 +27,16 @@ func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration
 	return err
 }
 
-// ScopeDeclaration holds what was set on a resource key or class itself. Nil fields are inherited or have their default.
+// ScopeDeclaration holds the settings made directly on a resource key, or on a class of keys such as "tenant:*". A nil field means that the
+// setting is inherited from the key's class or has its default.
 type ScopeDeclaration struct {
 	Capacity, Rate *int
 	Per            *time.Duration
 	ClosedUntil    *time.Time
 }
 
-// DeclaredScope returns what [Client.DeclareScope] and [Client.CloseScope] have set on this key itself, without what it inherits
-// from its class. [Client.ExplainScope] returns the limits in effect.
+// DeclaredScope returns what [Client.DeclareScope] and [Client.CloseScope] have set directly on this key. It omits the settings that a key
+// such as "tenant:42" inherits from its class, "tenant:*". [Client.ExplainScope] returns the limits in effect.
 func (c *Client) DeclaredScope(ctx context.Context, key string) (ScopeDeclaration, error) {
 	declared, err := call(ctx, c, func(db gen.DB) (gen.ScopeDeclaration, error) {
 		return gen.GetScope(ctx, db, gen.GetScopeParams{Key: key, Namespace: &c.namespace})
@@ -43,15 +44,16 @@ func (c *Client) DeclaredScope(ctx context.Context, key string) (ScopeDeclaratio
 	return ScopeDeclaration(declared), err
 }
 
-// ExplainScope returns a resource key's limits, its running tasks, the number waiting and when it reopens.
+// ExplainScope returns a resource key's limits, its running tasks and the number of tasks that wait for it. If the key is closed (see
+// [Client.CloseScope]) or has exhausted its rate limit, the result also includes when tasks can start again.
 func (c *Client) ExplainScope(ctx context.Context, key string) (ScopeState, error) {
 	return call(ctx, c, func(db gen.DB) (ScopeState, error) {
 		return gen.ExplainScope(ctx, db, gen.ExplainScopeParams{Key: key, Namespace: &c.namespace})
 	})
 }
 
-// ListScopes returns resource keys and classes: those that block the most tasks first, then other declared ones. limit is the
-// maximum number of results, from 1 to 1,000.
+// ListScopes returns the resource keys that are declared or are blocking tasks, and the declared classes of keys, such as "tenant:*". Those
+// that block the most tasks are listed first. limit is the maximum number of results, from 1 to 1,000.
 func (c *Client) ListScopes(ctx context.Context, limit int) ([]ScopeState, error) {
 	return call(ctx, c, func(db gen.DB) ([]ScopeState, error) {
 		return gen.ListScopes(ctx, db, gen.ListScopesParams{MaxScopes: &limit, Namespace: &c.namespace})

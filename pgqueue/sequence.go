@@ -38,8 +38,8 @@ func (c *Client) ListHaltedSequences(ctx context.Context, filter HaltedSequenceF
 	return call(ctx, c, func(db gen.DB) ([]HaltedSequence, error) { return gen.ListHaltedSequences(ctx, db, filter) })
 }
 
-// SequencePositions returns the positions of those tasks that are pending in a sequence or halt it. Sort them by Number for the order in
-// which they run, which can differ from that of their IDs.
+// SequencePositions returns the position in its sequence of each task in ids that is pending or halts its sequence. Other tasks are
+// omitted. Sort the results by Number to get the order in which the tasks run, which can differ from the order of their IDs.
 func (c *Client) SequencePositions(ctx context.Context, ids []TaskID) ([]SequencePosition, error) {
 	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]SequencePosition, error) {
 		return gen.ListSequencePositions(ctx, db, gen.ListSequencePositionsParams{TaskIDs: page, Namespace: &c.namespace})

@@ -23,7 +23,7 @@ const (
 	SignalSent = gen.SignalDispositionSent
 	// SignalDuplicate means that the task already has a signal with this name, which is kept.
 	SignalDuplicate = gen.SignalDispositionDuplicate
-	// SignalTooLate means that the wait has timed out or the task has succeeded.
+	// SignalTooLate means that the task's wait for the signal has already timed out, or that the task has already succeeded.
 	SignalTooLate = gen.SignalDispositionTooLate
 )
 
@@ -31,7 +31,7 @@ const (
 type SignalReceipt struct {
 	Disposition SignalDisposition
 	TaskID      TaskID
-	// Status is the task's status. An unsuccessful task keeps the signal for a retry.
+	// Status is the task's status. If the task has ended unsuccessfully, the signal is kept in case the task is retried.
 	Status TaskStatus
 }
 
@@ -43,8 +43,8 @@ func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
 	})
 }
 
-// SignalTx is Signal in the caller's transaction, which remains usable after [ErrUnknownTask]. The wait cannot time out until the
-// transaction ends.
+// SignalTx is like [Client.Signal], but sends the signal in the caller's transaction. The transaction remains usable if SignalTx returns
+// [ErrUnknownTask]. The task's wait for the signal cannot time out until the transaction ends.
 func (c *Client) SignalTx(ctx context.Context, tx DB, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
 		if err := c.passAudit(ctx, tx); err != nil {

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// slots limits how many handlers run concurrently. Slots are reserved before a claim. Prefetching reserves more slots than exist, and the
-// extra runs wait in a list.
+// slots limits how many handlers run concurrently. The worker reserves a slot for each task before it claims the task. To prefetch tasks,
+// it reserves more slots than exist. The extra tasks wait in the field runs until a handler finishes.
 type slots struct {
 	execute func(r *run)
 
@@ -14,7 +14,7 @@ type slots struct {
 	capacity   int
 	free       int    // negative while prefetched tasks wait for a slot
 	wanted     int    // how many free slots await is waiting for
-	ready      signal // notified when that many are free
+	ready      signal // notified when free reaches wanted
 	runs       []*run // claimed, but not started yet
 	spawning   bool   // a goroutine has been started and will take the next run
 	goroutines int    // number of goroutines that execute runs
@@ -101,8 +101,8 @@ func (s *slots) start(runs []*run) {
 }
 
 // spawn starts a goroutine if runs are waiting, no new goroutine is about to take them, and there are fewer goroutines than slots. Each
-// goroutine calls spawn before it executes a run, in case that run is slow, and takes the next run afterward. So short runs share a few
-// goroutines, while long runs get a goroutine each. It requires s.mu.
+// goroutine calls spawn before it executes a run, so that a slow run does not delay the remaining ones. Afterward, the goroutine takes the
+// next waiting run. As a result, short runs share a few goroutines, while long runs get a goroutine each. The caller must hold s.mu.
 func (s *slots) spawn() {
 	if len(s.runs) > 0 && !s.spawning && s.goroutines < s.capacity {
 		s.spawning = true
