@@ -5,9 +5,9 @@
 alter table pgqueue.schema_compatibility drop constraint schema_compatibility_pkey, replica identity full;
 alter table pgqueue.schema_compatibility alter column breaking_version set default 1;
 comment on table pgqueue.schema_migration is
-'The default of version is the number of the newest migration that this database has. The row repeats it for tern.';
+'The default value of the column version is the number of the newest migration applied to this database. The default is authoritative, and the table''s row holds a copy for the migration tool tern.';
 comment on table pgqueue.schema_compatibility is
-'The default of breaking_version is the number of the newest migration that older programs cannot work with. The row repeats it.';
+'The default value of the column breaking_version is the number of the newest migration that older programs cannot work with. The default is authoritative, and the table''s row holds a copy for older programs.';
 
 -- A publication with publish_via_partition_root sends the changes of both partitions under the replica identity of this parent table. This
 -- setting adds nothing to the WAL, where each partition's own replica identity applies.
@@ -15,7 +15,7 @@ alter table pgqueue.task replica identity full;
 
 alter table pgqueue.task_type add column policy jsonb;
 comment on column pgqueue.task_type.policy is
-'backoff, max_backoff, timeout and lease as tasks store them. Null if all have their default, or if the type was declared before schema 14.';
+'The type''s backoff, max_backoff, timeout and lease, in the format of task.policy. Null if all have their default values, or if the type was declared before schema version 14.';
 
 alter type pgqueue._request
 	add attribute policy jsonb,
@@ -26,11 +26,15 @@ alter type pgqueue._request
 	add attribute task_id uuid,
 	add attribute batch_time timestamptz;
 comment on column pgqueue._request.group_id is 'The open group that the task joins, if _enqueue has to add it.';
-comment on column pgqueue._request.resolved is 'True if the batch has resolved the request already.';
-comment on column pgqueue._request.policy is 'From _resolve: see task.policy. The four settings themselves keep the caller''s values.';
-comment on column pgqueue._request.lock_key is 'From _resolve: the key in unique_lock; null without an active key.';
-comment on column pgqueue._request.window_hash is 'From _resolve: the key in unique_window. Only with it are fingerprint and policy_hash set.';
-comment on column pgqueue._request.task_id is 'With batch_time, the ID and the due time that keep a new task in its batch''s order.';
+comment on column pgqueue._request.resolved is
+'True if _resolve has already processed the request as part of a batch, so that _enqueue must not do so again.';
+comment on column pgqueue._request.policy is
+'Set by _resolve: the value to store in task.policy. The fields backoff, max_backoff, timeout and lease keep the caller''s values.';
+comment on column pgqueue._request.lock_key is 'Set by _resolve: the value for unique_lock.key; null if the request has no active key.';
+comment on column pgqueue._request.window_hash is
+'Set by _resolve: the value for unique_window.key; null if the request has no window key. fingerprint and policy_hash are set only if this field is.';
+comment on column pgqueue._request.task_id is
+'The ID that a batch has assigned to the new task. Together with batch_time, the default due time, it makes the batch''s tasks sort in input order.';
 
 create type pgqueue._key_state as (
 	ordinal integer,
@@ -43,6 +47,7 @@ create type pgqueue._key_state as (
 	policy_hash bytea,
 	window_task pgqueue.receipt
 );
-comment on type pgqueue._key_state is 'The rows of an active key and a window key, with the tasks that they point to as receipts.';
+comment on type pgqueue._key_state is
+'The state of a request''s active key and window key: their rows in unique_lock and unique_window, and a receipt for the task that each row refers to.';
 
 {{ .functions }}

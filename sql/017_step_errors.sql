@@ -3,11 +3,11 @@
 
 alter type pgqueue.step_state add value 'FAILED';
 comment on type pgqueue.step_state is
-'DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from save_step_error; returned only on request.';
+'The state of a step. DONE: the result is saved, the sleep is over or the signal was received. WAITING: the sleep or wait has not ended. TIMED_OUT: the wait reached its deadline. UNREAD: a signal was sent, but the handler has not received it yet. FAILED: the result is an error from save_step_error. list_steps and get_checkpoint return FAILED steps only if their argument errors is true.';
 
 alter table pgqueue.step add column signals text[] collate "C";
 comment on column pgqueue.step.signals is
-'The signals of await_any_signal, and once it is DONE only the one that it received. Null for await_signal, whose signal has the name of the step.';
+'The signal names passed to await_any_signal. Once the step is DONE, only the name of the received signal remains. Null for await_signal, whose signal has the same name as the step.';
 
 create type pgqueue.signal_wait as (
 	state pgqueue.step_state,

@@ -4,15 +4,16 @@
 
 alter table pgqueue.task add column requeued_at timestamptz;
 comment on column pgqueue.task.requeued_at is
-'When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position.
-Also set on a new task whose ID is older than its insert. Null in task_history.';
+'When an update last made the task claimable or moved its entry in task_claim_idx. Claims use it to find tasks outside the ranges cached in claim_position. It is also set on a new task whose ID was generated before its insert. Null in task_history.';
 
 alter type pgqueue._claimed drop attribute keyed_priority;
-comment on column pgqueue.rotation.heads is 'Unused, as are heads_at, first_timer and first_timer_at. A subscriber needs them for changes made at schema 13.';
+comment on column pgqueue.rotation.heads is
+'Unused, as are heads_at, first_timer and first_timer_at. These columns remain so that a logical replication subscriber can apply changes that were made at schema version 13.';
 comment on column pgqueue.rotation.first_timer is null;
-comment on type pgqueue._lane_head is 'The type of rotation.heads.';
-comment on column pgqueue.rotation.queue is 'The cursor of queue * takes turns among queues instead of lanes.';
-comment on column pgqueue.rotation.used_at is 'Rounded to 50 ms. It is in the key so that a lookup passes few row versions under an old snapshot.';
+comment on type pgqueue._lane_head is 'The element type of the unused column rotation.heads.';
+comment on column pgqueue.rotation.queue is 'The queue name. A cursor with the name * rotates among queues instead of lanes.';
+comment on column pgqueue.rotation.used_at is
+'When the cursor was last used, rounded to 50 ms. It is in the primary key so that a lookup reads few dead row versions while an old snapshot prevents their removal.';
 
 create type pgqueue._lane_start as (
 	lane text collate "C",
@@ -20,7 +21,8 @@ create type pgqueue._lane_start as (
 	id uuid,
 	singles uuid[]
 );
-comment on type pgqueue._lane_start is 'Where to read a lane: first the tasks in singles, then task_claim_idx from run_after and id.';
+comment on type pgqueue._lane_start is
+'Where a claim starts to read a lane (see task.lane). It first reads the tasks listed in singles, and then scans task_claim_idx from (run_after, id).';
 
 create type pgqueue._claim_range as (
 	queue text collate "C",
@@ -31,7 +33,7 @@ create type pgqueue._claim_range as (
 	last_due timestamptz
 );
 comment on type pgqueue._claim_range is
-'The part of a lane of task_claim_idx from run_after and id to the due time last_due. Without last_due it is a single task.';
+'A range of task_claim_idx within one queue, priority and lane (see task.lane). It starts at (run_after, id) and ends at the due time last_due. If last_due is null, the range is the single task id.';
 
 create table pgqueue.claim_position (
 	namespace text collate "C" not null,
@@ -49,14 +51,19 @@ create table pgqueue.claim_position (
 	primary key (namespace, key, version, writer)
 ) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 1000, vacuum_truncate = off);
 comment on table pgqueue.claim_position is
-'Where the claimable tasks are, for claims that found task_claim_idx expensive to scan. Rows are appended and read newest first. Deleting them is safe.';
+'Caches the ranges of task_claim_idx that contain claimable tasks, so that claims can skip the rest of the index. A claim writes a row when it finds the index expensive to scan. Rows are never updated, and claims read the newest one. Deleting rows is safe.';
 comment on column pgqueue.claim_position.key is 'A hash of the claim''s queues and task types.';
-comment on column pgqueue.claim_position.writer is 'Random, so that claims which write the same version do not wait for each other.';
-comment on column pgqueue.claim_position.ranges is 'They cover every task that was claimable and committed at valid_at. Null if too many are needed.';
-comment on column pgqueue.claim_position.searched_from is 'How far back the claim that wrote the row searched for arrivals.';
+comment on column pgqueue.claim_position.writer is
+'A random value that makes the primary key unique, so that claims which insert the same version do not wait for each other.';
+comment on column pgqueue.claim_position.ranges is
+'Index ranges that cover every task that was claimable and committed at valid_at. Null if too many ranges would be needed.';
+comment on column pgqueue.claim_position.searched_from is
+'The time from which the claim that wrote this row searched for new and requeued tasks; see _add_arrivals.';
 comment on column pgqueue.claim_position.open_xids is 'The transactions that were in progress at valid_at.';
-comment on column pgqueue.claim_position.open_since is 'For each of open_xids, a time at which it had not written yet.';
+comment on column pgqueue.claim_position.open_since is
+'For each transaction in open_xids, the earliest time at which it may have written a task.';
 comment on column pgqueue.claim_position.scan_xid is 'The transaction that last found the ranges by a full scan.';
-comment on column pgqueue.claim_position.scan_cost is 'What that scan cost (see _claim_reads), doubled for each scan that was skipped since.';
+comment on column pgqueue.claim_position.scan_cost is
+'The cost of the last full scan, in index entries (see _claim_reads). It is doubled each time the next full scan is postponed.';
 
 {{ .functions }}

@@ -4,10 +4,12 @@ create type pgqueue._wait_floor as (
 	due timestamptz,
 	next_due timestamptz
 );
-comment on type pgqueue._wait_floor is 'Where to start reading the tasks of one queue and priority that wait for a resource key. next_due: the next value of due. See _move_floors.';
+comment on type pgqueue._wait_floor is
+'The due time (due) at which to start scanning task_wait_idx for the tasks of one queue and priority that wait for a resource key. Starting there skips dead index entries. next_due is the value that due will be raised to; see _move_floors.';
 
 alter table pgqueue.resource_key add column writes bigint not null default 0;
-comment on column pgqueue.resource_key.writes is 'How many claims have updated the row. The eighth moves the key''s state to resource_state, and the row then serves only as its lock.';
+comment on column pgqueue.resource_key.writes is
+'How many claims have updated the row. The eighth update moves the key''s state to resource_state. From then on, this row is only locked, not updated.';
 
 create table pgqueue.resource_state (
 	namespace text collate "C" not null,
@@ -22,10 +24,14 @@ create table pgqueue.resource_state (
 	floors pgqueue._wait_floor[],
 	primary key (namespace, key, epoch)
 ) with (fillfactor = 50, autovacuum_vacuum_scale_factor = 0.05, vacuum_truncate = off);
-comment on table pgqueue.resource_state is 'The changing columns of resource_key for keys in frequent use, one row per key. Written only under the lock on the key''s row in resource_key.';
-comment on column pgqueue.resource_state.epoch is 'writes / 8. It is in the primary key so that a lookup or a uniqueness check reads only the last few row versions under an old snapshot.';
-comment on column pgqueue.resource_state.checked_xid is 'The transaction that last checked for an old snapshot.';
-comment on column pgqueue.resource_state.floors is 'Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.';
+comment on table pgqueue.resource_state is
+'The state of frequently used resource keys, one row per key, which replaces the columns of the same names in resource_key. A writer must lock the key''s row in resource_key.';
+comment on column pgqueue.resource_state.epoch is
+'writes / 8. An old snapshot prevents the removal of dead row versions. Because this column is in the primary key, a lookup or uniqueness check still reads only the last few versions.';
+comment on column pgqueue.resource_state.checked_xid is
+'The transaction that last checked whether an old snapshot prevents vacuuming; see _check_floors.';
+comment on column pgqueue.resource_state.floors is
+'Where to start scanning task_wait_idx for the tasks that wait for this key; see _move_floors. Null unless an old snapshot keeps dead entries in that index.';
 
 -- Collect no statistics on the first index column of these tables, so that the planner keeps using index scans. Queries on them read an
 -- index backward and stop at the newest row. While an old snapshot prevents vacuuming, the tables have few live rows in many pages. If the

@@ -1,10 +1,11 @@
 -- Tasks with one sequence key run one at a time, in the order in which their enqueues commit.
 
 alter table pgqueue.task add column sequence_key text collate "C";
-comment on column pgqueue.task.sequence_key is 'The sequence that the task belongs to. Its place is in sequence_entry.';
+comment on column pgqueue.task.sequence_key is 'The sequence that the task belongs to. sequence_entry stores the task''s position in it.';
 
 alter table pgqueue.task_type add column sequence_key text, add column continue_sequence boolean;
-comment on column pgqueue.task_type.sequence_key is 'The sequence key of tasks that are enqueued without one, as a template.';
+comment on column pgqueue.task_type.sequence_key is
+'A template for the sequence key of tasks that are enqueued without one, such as customer:{$.customer_id}.';
 comment on column pgqueue.task_type.continue_sequence is 'The default of enqueue''s continue_sequence.';
 
 alter type pgqueue._request add attribute sequence_key text, add attribute continue_sequence boolean;
@@ -18,7 +19,7 @@ create table pgqueue.sequence_lock (
 	primary key (namespace, key)
 ) with (vacuum_truncate = off);
 comment on table pgqueue.sequence_lock is
-'One row per sequence, which a producer locks until it commits. It is never updated, and exists as long as the sequence has entries.';
+'One row per sequence. A producer locks the row until it commits, which orders the enqueues. The row is never updated, and exists as long as the sequence has rows in sequence_entry.';
 comment on column pgqueue.sequence_lock.key is 'A hash of the sequence key.';
 
 -- An entry is updated when it becomes the first of its sequence (has_turn). Often all the entries on a page are updated together, so
@@ -38,12 +39,16 @@ create index sequence_entry_task_idx on pgqueue.sequence_entry (namespace, task_
 create index sequence_entry_halt_idx on pgqueue.sequence_entry (namespace, task_id) where halts;
 create index sequence_entry_check_idx on pgqueue.sequence_entry (namespace, check_at) where check_at is not null;
 comment on table pgqueue.sequence_entry is
-'The places in each sequence, numbered without gaps. Entries are added at the end and deleted from the front.';
-comment on column pgqueue.sequence_entry.task_id is 'Null once the task has given up its place.';
+'The order of the tasks in each sequence, one entry per task, numbered without gaps. Entries are appended at the end and deleted from the front.';
+comment on column pgqueue.sequence_entry.task_id is
+'The entry''s task; null once the task has left the sequence, for example because it succeeded.';
 comment on column pgqueue.sequence_entry.has_turn is 'True for the first entry of a sequence.';
-comment on column pgqueue.sequence_entry.halts is 'The task has ended unsuccessfully, and keeps its place until it is retried or discarded.';
-comment on column pgqueue.sequence_entry.idle is 'Maintenance has found the sequence empty, and deletes it at check_at.';
-comment on column pgqueue.sequence_entry.check_at is 'For an entry with the turn but no task: when maintenance looks for the next task.';
+comment on column pgqueue.sequence_entry.halts is
+'True if the task ended unsuccessfully and blocks the later tasks until it is retried or discarded.';
+comment on column pgqueue.sequence_entry.idle is
+'True if maintenance has found the sequence empty. It deletes the sequence at check_at if it is still empty then.';
+comment on column pgqueue.sequence_entry.check_at is
+'For a first entry that has no task: when maintenance checks whether a later task can be unblocked.';
 
 -- Collect no statistics on namespace, so that the planner keeps using index scans to find the newest row. Rows in these tables are often
 -- deleted and inserted again, which leaves many dead versions. See the same setting in 019_resource_state.sql.
@@ -60,13 +65,14 @@ create type pgqueue.sequence_explanation as (
 	halted boolean,
 	halts boolean
 );
-comment on type pgqueue.sequence_explanation is 'A task''s place in its sequence; see explain_sequence.
+comment on type pgqueue.sequence_explanation is 'A task''s position in its sequence; see explain_sequence.
 Never null: sequence_key, continue_sequence, halted, halts.';
 comment on column pgqueue.sequence_explanation.sequence_key is 'The task''s sequence key.';
 comment on column pgqueue.sequence_explanation.continue_sequence is 'Whether the sequence continues if this task ends unsuccessfully.';
 comment on column pgqueue.sequence_explanation.tasks_ahead is
-'How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.';
-comment on column pgqueue.sequence_explanation.tasks_behind is 'The same for the tasks after it.';
+'How many tasks precede this task in the sequence, counted up to 10,000. Null if the task has left the sequence.';
+comment on column pgqueue.sequence_explanation.tasks_behind is
+'How many tasks follow this task in the sequence, counted up to 10,000. Null if the task has left the sequence.';
 comment on column pgqueue.sequence_explanation.first_task_id is
 'The first task of the sequence, which may be this one. Null if the sequence is empty.';
 comment on column pgqueue.sequence_explanation.first_status is 'The status of the first task.';

@@ -14,17 +14,20 @@ alter table pgqueue.task_type
 alter table pgqueue.chore
 	add column expiry_time timestamptz,
 	add column expiry_id uuid;
-comment on column pgqueue.chore.expiry_time is 'With expiry_id, where the last step stopped in task_cancel_expiry_idx.';
-comment on column pgqueue.chore.expiry_id is 'Null if that step reached the last expired task.';
+comment on column pgqueue.chore.expiry_time is
+'With expiry_id, the position in task_cancel_expiry_idx at which the last call of _discard_expired stopped.';
+comment on column pgqueue.chore.expiry_id is
+'The task ID at which the last call of _discard_expired stopped; null if that call reached the last expired task.';
 
 alter type pgqueue._request
 	add attribute expires_at timestamptz,
 	add attribute expires_after interval,
 	add attribute window_key_only boolean,
 	add attribute tick timestamptz;
-comment on column pgqueue._request.tick is 'The time of the schedule''s run that makes the request, from which expires_after counts.';
+comment on column pgqueue._request.tick is
+'For a request made by a schedule, the scheduled time of the run. expires_after is measured from this time plus delay.';
 
-comment on column pgqueue._claimed.last_attempts is 'True if a task is on its last attempt or about to expire.';
+comment on column pgqueue._claimed.last_attempts is 'True if any of the claimed tasks is on its last attempt or about to expire.';
 
 create type pgqueue.task_expiry as (
 	task_id uuid,
@@ -46,9 +49,11 @@ create type pgqueue._expiry_tally as (
 comment on type pgqueue._expiry_tally is 'How many tasks of a queue and type expired at one time.';
 
 alter table pgqueue.count_log add column expired pgqueue._expiry_tally[];
-comment on column pgqueue.count_log.expired is 'Entries for statistic.expired. Their tasks are counted as usual too, by other entries.';
+comment on column pgqueue.count_log.expired is
+'Counts to add to statistic.expired. The outcomes of these tasks are also counted separately, like those of other tasks.';
 alter table pgqueue.statistic add column expired bigint not null default 0;
-comment on column pgqueue.statistic.expired is 'The tasks that were discarded because they expired. Always 0 in periods of a second.';
+comment on column pgqueue.statistic.expired is
+'The number of tasks that were discarded because they expired. Always 0 in rows for one-second periods.';
 
 create type pgqueue.expired_count as (
 	queue text,
