@@ -13,16 +13,16 @@ func (a *app) confirm(ctx context.Context, question string) error {
 		return usagef("nothing was done: cannot prompt without a terminal, add --yes to confirm")
 	}
 	fmt.Fprint(a.errOut, question+" [y/N] ")
-	answered := make(chan string, 1)
+	reply := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(a.in).ReadString('\n') // EOF without a reply counts as no
-		answered <- line
+		reply <- line
 	}()
 	select {
 	case <-ctx.Done():
 		fmt.Fprintln(a.errOut)
 		return ctx.Err()
-	case result := <-answered:
+	case result := <-reply:
 		switch strings.ToLower(strings.TrimSpace(result)) {
 		case "y", "yes":
 			return nil

@@ -60,21 +60,21 @@ func checkVersion(version int) (pgqueue.Finding, error) {
 // checkConnection returns findings on the round-trip time, the server's clock offset and any pooler. It uses the fastest of several
 // samples, because the error of the measured offset grows with the round-trip time.
 func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue.Finding, error) {
-	const looks = 5
-	var nearest session
-	for i := range looks {
+	const samples = 5
+	var fastest session
+	for i := range samples {
 		s, err := sampleSession(ctx, conn)
 		if err != nil {
 			return nil, err
 		}
-		if i == 0 || s.took < nearest.took {
-			nearest = s
+		if i == 0 || s.took < fastest.took {
+			fastest = s
 		}
 	}
-	between, err := checkPooler(ctx, url, conn)
+	route, err := checkPooler(ctx, url, conn)
 	return []pgqueue.Finding{
-		{CheckName: "connection", Severity: pgqueue.SeverityOK, Description: fmt.Sprintf("%s; a round trip takes %s.", between, formatShortDuration(nearest.took))},
-		{CheckName: "clock", Severity: pgqueue.SeverityOK, Description: clockDifference(nearest)},
+		{CheckName: "connection", Severity: pgqueue.SeverityOK, Description: fmt.Sprintf("%s; a round trip takes %s.", route, formatShortDuration(fastest.took))},
+		{CheckName: "clock", Severity: pgqueue.SeverityOK, Description: clockDifference(fastest)},
 	}, err
 }
 
@@ -97,15 +97,15 @@ func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error
 	if err != nil || first.process == conn.PgConn().PID() {
 		return "Direct", err
 	}
-	between := "Through a session pooler"
+	route := "Through a session pooler"
 	err = withConn(ctx, url, func(other *pgx.Conn) error {
 		second, err := sampleSession(ctx, other)
 		if err == nil && second.process == first.process {
-			between = "Through a transaction pooler (see docs/pooler.md)"
+			route = "Through a transaction pooler (see docs/pooler.md)"
 		}
 		return err
 	}, disablePreparedStatements)
-	return between, err
+	return route, err
 }
 
 // formatShortDuration formats a duration in milliseconds, or in seconds from one second up.

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// batch enqueues the lines of a file.
-type batch struct {
+// lineEnqueuer enqueues the lines of a file.
+type lineEnqueuer struct {
 	app      *app
 	client   *pgqueue.Client
 	defaults request
@@ -38,7 +38,7 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 		}
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
-		b := &batch{app: a, client: c, defaults: defaults, progress: &progress{}}
+		b := &lineEnqueuer{app: a, client: c, defaults: defaults, progress: &progress{}}
 		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
@@ -56,18 +56,18 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	})
 }
 
-// abortedBatch is an error that stopped the enqueueing of a file at the given line. Its summary field describes how many of the earlier
+// abortedFileError is an error that stopped the enqueueing of a file at the given line. Its summary field describes how many of the earlier
 // lines were enqueued or rejected.
-type abortedBatch struct {
+type abortedFileError struct {
 	line    int
 	summary string
 	err     error
 }
 
-func (s abortedBatch) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.err) }
-func (s abortedBatch) Unwrap() error { return s.err }
+func (s abortedFileError) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.err) }
+func (s abortedFileError) Unwrap() error { return s.err }
 
-func (b *batch) summary() string {
+func (b *lineEnqueuer) summary() string {
 	noun := "line"
 	if b.record.Item > 0 {
 		noun = "item"
@@ -75,11 +75,11 @@ func (b *batch) summary() string {
 	return plural(b.lines, noun) + " tried: " + b.counts()
 }
 
-func (b *batch) counts() string {
+func (b *lineEnqueuer) counts() string {
 	return fmt.Sprintf("%d created, %d reused, %d failed", b.created, b.reused, b.failed)
 }
 
-func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
+func (b *lineEnqueuer) run(ctx context.Context, in io.Reader, failFast bool) error {
 	counted := &countingReader{Reader: in}
 	for record, err := range parse.Records(counted) {
 		if errors.Is(err, parse.ErrFormat) {
@@ -123,7 +123,7 @@ func (r *countingReader) Read(p []byte) (int, error) {
 
 // enqueue enqueues the task on one line and prints the result. rejected is true if the line was not enqueued. err is set only if later
 // lines would fail too, as in an outage.
-func (b *batch) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
+func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
 	parsed, err := parseLine(line)
 	if err != nil {
 		return true, b.reject(err)
@@ -142,13 +142,13 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (rejected bool, err er
 		return true, b.reject(err)
 	default:
 		b.lines--
-		return true, abortedBatch{b.record.Line, b.summary(), err}
+		return true, abortedFileError{b.record.Line, b.summary(), err}
 	}
 	return false, b.app.printReceipt(b.record.Line, receipt)
 }
 
 // reject counts a rejected line and prints its error.
-func (b *batch) reject(err error) error {
+func (b *lineEnqueuer) reject(err error) error {
 	b.failed++
 	p := explain(err)
 	if b.record.Item > 0 { // Several items of a JSON array can share a line, so add the item's number.

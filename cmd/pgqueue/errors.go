@@ -100,12 +100,12 @@ func explain(err error) problem {
 	var queue *pgqueue.Error
 	var server *pgconn.PgError
 	var connect *pgconn.ConnectError
-	var batch abortedBatch
+	var aborted abortedFileError
 	isServer := errors.As(err, &server)
 	switch {
-	case errors.As(err, &batch):
-		p := explain(batch.err)
-		p.Message = fmt.Sprintf("stopped at line %d: %s; before it %s", batch.line, p.Message, batch.summary)
+	case errors.As(err, &aborted):
+		p := explain(aborted.err)
+		p.Message = fmt.Sprintf("stopped at line %d: %s; before it %s", aborted.line, p.Message, aborted.summary)
 		return p
 	case errors.As(err, &queue):
 		p := problem{Code: queue.Code, Message: queue.Message, Hint: commandHints.Replace(queue.Hint)}

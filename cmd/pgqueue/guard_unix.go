@@ -50,10 +50,10 @@ func newGuard() (*guard, error) {
 	return &guard{cmd: cmd, in: in}, nil
 }
 
-func (g *guard) add(group int) error    { return g.tell("+", group) }
-func (g *guard) remove(group int) error { return g.tell("-", group) }
+func (g *guard) add(group int) error    { return g.send("+", group) }
+func (g *guard) remove(group int) error { return g.send("-", group) }
 
-func (g *guard) tell(what string, group int) error {
+func (g *guard) send(what string, group int) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if _, err := fmt.Fprintln(g.in, what, group); err != nil {

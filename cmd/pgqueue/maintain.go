@@ -73,7 +73,7 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 		var part pgqueue.Pruned
 		var err error
 		options := p.options
-		options.Retention, options.FailedRetention = fixCutoff(start, options.Retention), fixCutoff(start, options.FailedRetention)
+		options.Retention, options.FailedRetention = adjustRetention(start, options.Retention), adjustRetention(start, options.FailedRetention)
 		if part, more, err = c.PruneBatch(ctx, options); err != nil {
 			bar.end()
 			if total.Tasks > 0 {
@@ -94,9 +94,9 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 	return nil
 }
 
-// fixCutoff returns retention plus the time since start, or nil if retention is nil. The cutoff time for deletion thus stays constant from
-// batch to batch, so that prune deletes no task that was too young when the user saw the preview.
-func fixCutoff(start time.Time, retention *time.Duration) *time.Duration {
+// adjustRetention returns retention plus the time since start, or nil if retention is nil. The cutoff time for deletion thus stays constant
+// from batch to batch, so that prune deletes no task that was too young when the user saw the preview.
+func adjustRetention(start time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil
 	}

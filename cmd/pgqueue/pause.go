@@ -117,9 +117,9 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
-				// unconfirmed collects the targets whose names noteUnused checks for typos. A target that is being resumed is left out if
+				// possibleTypos collects the targets whose names noteUnused checks for typos. A target that is being resumed is left out if
 				// it was paused, because its name matched an existing pause.
-				var unconfirmed []pausable
+				var possibleTypos []pausable
 				for _, target := range targets {
 					if dryRun {
 						err = a.previewPause(ctx, c, target)
@@ -136,10 +136,10 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 						a.note("no effect: " + target.String() + " was not paused; see pgqueue pauses")
 					}
 					if paused || !was {
-						unconfirmed = append(unconfirmed, target)
+						possibleTypos = append(possibleTypos, target)
 					}
 				}
-				return a.noteUnused(ctx, c, unconfirmed)
+				return a.noteUnused(ctx, c, possibleTypos)
 			})
 		},
 	}

@@ -23,10 +23,10 @@ type request map[string]json.RawMessage
 type requestField struct {
 	name, kind string
 	field      func(r *pgqueue.Request) any
-	// zero, if not empty, is the error text for a field that is explicitly set to its zero value. Such a value is rejected because the
-	// client would treat it as "not set".
-	zero  string
-	usage string // the flag's help text; empty if the field has no flag
+	// zeroMessage, if not empty, is the error text for a field that is explicitly set to its zero value. Such a value is rejected because
+	// the client would treat it as "not set".
+	zeroMessage string
+	usage       string // the flag's help text; empty if the field has no flag
 }
 
 const (
@@ -167,8 +167,8 @@ func (r request) withDefaults(defaults request) request {
 }
 
 // build converts the fields to a pgqueue.Request. It fails if a value does not parse, the task name is missing, or a field is explicitly
-// zero although it must not be (see requestField.zero), in that order of precedence.
-func (r request) build() (built pgqueue.Request, zero error) {
+// zero although it must not be (see requestField.zeroMessage), in that order of precedence.
+func (r request) build() (built pgqueue.Request, zeroErr error) {
 	for _, m := range requestFields {
 		value, given := r[m.name]
 		if !given {
@@ -177,12 +177,12 @@ func (r request) build() (built pgqueue.Request, zero error) {
 		if err := m.set(&built, value); err != nil {
 			return built, fmt.Errorf("%s: %w", m.name, err)
 		}
-		if zero == nil && m.zero != "" && reflect.ValueOf(m.field(&built)).Elem().IsZero() {
-			zero = fmt.Errorf("%s: %s", m.name, m.zero)
+		if zeroErr == nil && m.zeroMessage != "" && reflect.ValueOf(m.field(&built)).Elem().IsZero() {
+			zeroErr = fmt.Errorf("%s: %s", m.name, m.zeroMessage)
 		}
 	}
 	if built.TaskName == "" {
 		return built, errors.New("task: it is required")
 	}
-	return built, zero
+	return built, zeroErr
 }

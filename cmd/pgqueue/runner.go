@@ -24,10 +24,10 @@ const (
 	exitDiscard = 100
 	// killGrace is the time between the SIGTERM and the SIGKILL that stop a command. During shutdown, a worker waits 5 s for cancelled
 	// handlers and then gives up its lease. killGrace is shorter than that, so that no command outlives the lease.
-	killGrace  = 4 * time.Second
-	maxTail    = 8 << 10
-	maxResult  = 1 << 20
-	groupCheck = 20 * time.Millisecond
+	killGrace         = 4 * time.Second
+	maxTail           = 8 << 10
+	maxResult         = 1 << 20
+	groupPollInterval = 20 * time.Millisecond
 )
 
 // runner runs a shell command for each task.
@@ -43,7 +43,7 @@ type runner struct {
 
 func (r *runner) summary() workSummary {
 	return workSummary{
-		Completed: r.completed.Load(), Failed: r.failed.Load(), Discarded: r.discarded.Load(), BrokenOff: r.interrupted.Load(),
+		Completed: r.completed.Load(), Failed: r.failed.Load(), Discarded: r.discarded.Load(), Interrupted: r.interrupted.Load(),
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	select {
 	case at := <-stopped:
 		for groupAlive(cmd.Process) && time.Since(at) < killGrace {
-			time.Sleep(groupCheck)
+			time.Sleep(groupPollInterval)
 		}
 		if ctx.Err() == err { //nolint:errorlint // Wait returns exactly ctx.Err() if the command exited with 0 after SIGTERM
 			err = errors.New("the command was stopped")

@@ -227,8 +227,8 @@ func (a *app) printScope(ctx context.Context, c *pgqueue.Client, name string) er
 		return a.printScopeJSON(key.ScopeState)
 	}
 	a.printField("key", "%s", key.Key)
-	if places := key.Places(); places != "" {
-		a.printField("capacity", "%s", places)
+	if slots := key.Places(); slots != "" {
+		a.printField("capacity", "%s", slots)
 	}
 	if starts := key.Starts(); starts != "" {
 		a.printField("rate", "%s", starts)

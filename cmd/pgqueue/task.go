@@ -177,7 +177,7 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	if err := readHistory(ctx, c, &out); err != nil {
 		return err
 	}
-	if err := readDependencies(ctx, c, &out); err != nil {
+	if err := readTaskDetails(ctx, c, &out); err != nil {
 		return err
 	}
 	if err := readRepairs(ctx, c, &out); err != nil {
@@ -238,14 +238,14 @@ func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	return nil
 }
 
-// readDependencies loads the following details of the task into out:
+// readTaskDetails loads the following details of the task into out:
 //   - what it waits for
 //   - the newer task that superseded it (see LATEST in docs/uniqueness.md)
 //   - its fairness key
 //   - the task that handles its failure, or the task whose failure it handles
 //   - its position in a sequence
 //   - its expiry
-func readDependencies(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
+func readTaskDetails(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	explained, err := c.ExplainTask(ctx, out.ID)
 	if err != nil {
 		return err

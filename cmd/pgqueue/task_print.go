@@ -163,12 +163,12 @@ func (a *app) printSequence(s *sequenceOut) {
 	if s == nil {
 		return
 	}
-	place, ahead := waits.Place((*pgqueue.SequenceExplanation)(s))
+	position, ahead := waits.Place((*pgqueue.SequenceExplanation)(s))
 	if ahead {
-		place += " " + s.FirstTaskID.String() + "."
+		position += " " + s.FirstTaskID.String() + "."
 	}
 	a.printField("sequence key", "%s", s.SequenceKey)
-	a.printWrappedField("sequence", place)
+	a.printWrappedField("sequence", position)
 }
 
 // describeHolder describes which task currently holds this task's active key.

@@ -191,7 +191,7 @@ func (a *app) printTasks(tasks []pgqueue.TaskSummary) {
 // details returns the text for a task's DETAILS column: the fact that is most useful for the task's status, such as its due time or last
 // error.
 func (a *app) details(t pgqueue.TaskSummary) string {
-	const recognizable = 70
+	const payloadPreviewLength = 70
 	due := "due"
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
 		due += " in " + formatAge(time.Until(t.RunAfter))
@@ -215,7 +215,7 @@ func (a *app) details(t pgqueue.TaskSummary) string {
 	case t.Status == pgqueue.Discarded && due != "due":
 		return due
 	case isTerminal(a.out):
-		return shorten(t.PayloadStart, recognizable)
+		return shorten(t.PayloadStart, payloadPreviewLength)
 	}
 	return t.PayloadStart
 }

@@ -73,10 +73,10 @@ func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token strin
 		return err
 	}
 	local := listener.Addr().(*net.TCPAddr).IP.IsLoopback()
-	madeUp := ""
+	generatedToken := ""
 	if !local && token == "" {
-		madeUp = rand.Text()
-		token = madeUp
+		generatedToken = rand.Text()
+		token = generatedToken
 	}
 	if token != "" {
 		options.SignOut = signin.OutPath
@@ -85,7 +85,7 @@ func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token strin
 	options.Logger = a.log
 	page := pgqueueui.New(c, options)
 	defer page.Close()
-	if err := a.announce(listener.Addr(), options.AllowWrite, madeUp); err != nil {
+	if err := a.announce(listener.Addr(), options.AllowWrite, generatedToken); err != nil {
 		return errors.Join(err, listener.Close())
 	}
 	return serveHTTP(ctx, listener, signin.Guard(page, token))

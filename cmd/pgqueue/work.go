@@ -22,7 +22,7 @@ type workOptions struct {
 	command, listenURL                  string
 	concurrency                         int
 	drain, result, noPrefetch, noListen bool
-	lease, poll, reap, drainInterval    duration
+	lease, poll, reap, drainTimeout     duration
 }
 
 const workHelp = `Claims tasks and runs sh -c COMMAND for each, with the payload on stdin and
@@ -60,7 +60,7 @@ increases with every run of a task.`
 
 func newWorkCommand(a *app) *cobra.Command {
 	o := workOptions{
-		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainInterval: duration(30 * time.Second),
+		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainTimeout: duration(30 * time.Second),
 	}
 	cmd := &cobra.Command{
 		Use:   "work --exec COMMAND",
@@ -101,7 +101,7 @@ func newWorkCommand(a *app) *cobra.Command {
 	flags.BoolVar(&o.noListen, "no-listen", false, "do not use notifications, only poll")
 	flags.Var(&o.reap, "reap", "how often to reclaim tasks from expired leases")
 	complete(cmd, "queue", a.queueNames)
-	flags.Var(&o.drainInterval, "drain-timeout", "how long running commands have to finish after the first signal")
+	flags.Var(&o.drainTimeout, "drain-timeout", "how long running commands have to finish after the first signal")
 	return cmd
 }
 
@@ -127,7 +127,7 @@ func (o workOptions) check() error {
 	for _, d := range []struct {
 		name   string
 		length duration
-	}{{"lease", o.lease}, {"poll", o.poll}, {"reap", o.reap}, {"drain-timeout", o.drainInterval}} {
+	}{{"lease", o.lease}, {"poll", o.poll}, {"reap", o.reap}, {"drain-timeout", o.drainTimeout}} {
 		if d.length <= 0 {
 			return usagef("--%s must be positive", d.name)
 		}
@@ -151,7 +151,7 @@ func (o workOptions) listenConfig() (*pgx.ConnConfig, error) {
 func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen *pgx.ConnConfig) error {
 	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{
 		Queues: o.queues, Concurrency: o.concurrency, Lease: time.Duration(o.lease), PollInterval: time.Duration(o.poll), NoPrefetch: o.noPrefetch,
-		ReapInterval: time.Duration(o.reap), DrainTimeout: time.Duration(o.drainInterval), ExitWhenEmpty: o.drain, Logger: a.log,
+		ReapInterval: time.Duration(o.reap), DrainTimeout: time.Duration(o.drainTimeout), ExitWhenEmpty: o.drain, Logger: a.log,
 		ListenConfig: listen, NoListen: o.noListen,
 	})
 	g, err := newGuard()
@@ -171,8 +171,8 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	if a.json {
 		err = errors.Join(err, a.printJSON(map[string]any{"summary": s}))
 	}
-	if err == nil && ctx.Err() != nil && s.BrokenOff > 0 {
-		err = fmt.Errorf("%s interrupted", plural(s.BrokenOff, "command"))
+	if err == nil && ctx.Err() != nil && s.Interrupted > 0 {
+		err = fmt.Errorf("%s interrupted", plural(s.Interrupted, "command"))
 	}
 	return err
 }
@@ -216,11 +216,11 @@ type commandOutcome struct {
 }
 
 type workSummary struct {
-	Completed int64   `json:"completed"`
-	Failed    int64   `json:"failed"`
-	Discarded int64   `json:"discarded"`
-	BrokenOff int64   `json:"broken_off"`
-	Seconds   float64 `json:"seconds"`
+	Completed   int64   `json:"completed"`
+	Failed      int64   `json:"failed"`
+	Discarded   int64   `json:"discarded"`
+	Interrupted int64   `json:"broken_off"`
+	Seconds     float64 `json:"seconds"`
 }
 
 // task is a task whose payload is not decoded.

@@ -88,8 +88,8 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
 		return false, err
 	}
-	_, notSent := l.pools.pool.Exec(ctx, "notify "+channel) //sql:connection
-	if notSent != nil {
+	_, notifyErr := l.pools.pool.Exec(ctx, "notify "+channel) //sql:connection
+	if notifyErr != nil {
 		return true, nil
 	}
 	// The server sends pending notifications before it finishes a statement, so the notification should have arrived when Ping returns.

@@ -111,12 +111,12 @@ func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 // purpose in the connection's CustomData. This is needed because pgx dials again when a connection breaks, to send a cancel request. If the
 // host is unresponsive, that request would occupy the connection's slot in the pool for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
-	stop := bindSockets(c)
+	stop := trackSockets(c)
 	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
 }
 
-// bindSockets returns a function that closes every socket dialed through c and cancels the dials in progress.
-func bindSockets(c *pgx.ConnConfig) context.CancelFunc {
+// trackSockets returns a function that closes every socket dialed through c and cancels the dials in progress.
+func trackSockets(c *pgx.ConnConfig) context.CancelFunc {
 	alive, stop := context.WithCancel(context.Background())
 	dial := c.DialFunc
 	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -156,7 +156,7 @@ func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*
 	if err := config.BeforeConnect(connecting, config.ConnConfig); err != nil {
 		return err
 	}
-	closeSockets := bindSockets(config.ConnConfig)
+	closeSockets := trackSockets(config.ConnConfig)
 	defer closeSockets()
 	conn, err := pgx.ConnectConfig(connecting, config.ConnConfig)
 	if err != nil {

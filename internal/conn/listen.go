@@ -60,12 +60,12 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 // listen subscribes s to notifications until ctx ends. All subscriptions with the same s.Direct share one listener, which starts when the
 // first is added and stops when the last is removed. A new listener connects with the settings in direct, or with the pool's settings if
 // direct is nil.
-func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
+func (w *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
 	sharedWorkerPools.Lock()
-	shared := l.listeners[s.Direct]
+	shared := w.listeners[s.Direct]
 	if shared == nil {
-		shared = l.startListener(s.Log, direct)
-		l.listeners[s.Direct] = shared
+		shared = w.startListener(s.Log, direct)
+		w.listeners[s.Direct] = shared
 	}
 	shared.change(func() { shared.subscriptions = append(shared.subscriptions, s) })
 	sharedWorkerPools.Unlock()
@@ -78,7 +78,7 @@ func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.C
 	})
 	last := len(shared.subscriptions) == 0
 	if last {
-		delete(l.listeners, s.Direct)
+		delete(w.listeners, s.Direct)
 	}
 	sharedWorkerPools.Unlock()
 	if last {
@@ -102,8 +102,8 @@ type listener struct {
 	interrupt     context.CancelFunc // called when the subscriptions change, to end the current wait for a notification
 }
 
-func (l *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
-	started := &listener{pools: l, config: l.application.Config(), interrupt: func() {}, outage: &Outage{
+func (w *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
+	started := &listener{pools: w, config: w.application.Config(), interrupt: func() {}, outage: &Outage{
 		Log: log, Lost: "notification connection unavailable, falling back to polling", Back: "notifications restored",
 	}}
 	if direct != nil {

@@ -12,7 +12,7 @@ import (
 
 // L16: an outage of 17 s logs at most three lines, regardless of how many calls fail. A long outage is logged at growing intervals, and a
 // flapping connection does not flood the log.
-func TestL16_LinesOfAnOutage(t *testing.T) {
+func TestL16_OutageLogLines(t *testing.T) {
 	for name, c := range map[string]struct {
 		away, between time.Duration
 		outages, want int

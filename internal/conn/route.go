@@ -40,12 +40,12 @@ type failoverRoute struct {
 	failover broadcast // fires when there is a new primary
 	rerouted broadcast // fires when calls that are waiting for a connection should start over
 
-	spare       atomic.Pointer[pgxpool.Pool]
-	movedAt     atomic.Pointer[time.Time]
-	probing     atomic.Bool
-	slowProbing atomic.Bool // a probe with the configured connect_timeout is running
-	starved     atomic.Bool // a call has waited too long for a connection from pool
-	flushed     atomic.Bool // pool was reset within the last stallTimeout
+	spare         atomic.Pointer[pgxpool.Pool]
+	lastFailover  atomic.Pointer[time.Time]
+	probing       atomic.Bool
+	slowProbing   atomic.Bool // a probe with the configured connect_timeout is running
+	starved       atomic.Bool // a call has waited too long for a connection from pool
+	recentlyReset atomic.Bool // pool was reset within the last stallTimeout
 }
 
 // routes maps each application pool to its failoverRoute. The pointers are weak, because a Client has no Close method that could remove its
@@ -67,7 +67,7 @@ func routeOf(pool *pgxpool.Pool) *failoverRoute {
 		runtime.AddCleanup(pool, forgetRoute, key)
 	}
 	r := &failoverRoute{pool: pool}
-	r.tracker = newTracker(r.move)
+	r.tracker = newTracker(r.handleFailover)
 	routes.of[key] = weak.Make(r)
 	return r
 }
@@ -78,8 +78,8 @@ func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
 	delete(routes.of, key)
 }
 
-func (r *failoverRoute) move() {
-	r.movedAt.Store(new(time.Now()))
+func (r *failoverRoute) handleFailover() {
+	r.lastFailover.Store(new(time.Now()))
 	r.pool.Reset() // unlike the tracker, Reset also closes the connections that pgqueue has never used
 	r.rerouted.send()
 	r.failover.send()
@@ -106,7 +106,7 @@ func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgx
 	if !readOnly(err) {
 		return err
 	}
-	r.flush(pool)
+	r.resetPool(pool)
 	connected := false
 	again := r.attempt(ctx, pool, func(conn *pgxpool.Conn) error {
 		connected = true
@@ -118,14 +118,14 @@ func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgx
 	return again
 }
 
-// flush replaces the connections of pool. It resets the application's pool at most once per stallTimeout: that pool also serves reads,
+// resetPool replaces the connections of pool. It resets the application's pool at most once per stallTimeout: that pool also serves reads,
 // which would suffer if a server that stays read-only caused a reset on every call.
-func (r *failoverRoute) flush(pool *pgxpool.Pool) {
+func (r *failoverRoute) resetPool(pool *pgxpool.Pool) {
 	if pool = r.choose(pool); pool != r.pool {
 		pool.Reset()
-	} else if !r.flushed.Swap(true) {
+	} else if !r.recentlyReset.Swap(true) {
 		pool.Reset()
-		time.AfterFunc(stallTimeout, func() { r.flushed.Store(false) })
+		time.AfterFunc(stallTimeout, func() { r.recentlyReset.Store(false) })
 	}
 }
 
@@ -229,8 +229,8 @@ func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration)
 	config := r.pool.Config()
 	config.ConnConfig.ConnectTimeout = connectTimeout
 	return r.tracker.withConn(ctx, config, func(*pgx.Conn) error {
-		movedAt := r.movedAt.Load()
-		stuck := movedAt != nil && time.Since(*movedAt) < sparePoolLifetime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
+		lastFailover := r.lastFailover.Load()
+		stuck := lastFailover != nil && time.Since(*lastFailover) < sparePoolLifetime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
 		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
 			return nil
 		}
@@ -252,7 +252,7 @@ func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration)
 // backoff sleeps before a retry, and returns false if ctx has ended. failures is the number of consecutive failures so far. The sleep lasts
 // 100 ms after the first failure and doubles with each further one, up to 10 s. A failover ends the sleep early.
 func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
-	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
+	if at := r.lastFailover.Load(); at != nil && time.Since(*at) < stallTimeout {
 		failures = 1 // the failover that just happened may have caused the last failure, so retry soon
 	}
 	const firstPause, maxPause = 100 * time.Millisecond, 10 * time.Second

@@ -47,7 +47,7 @@ func (s session) replaces(old session) bool {
 // connection reaches a writable server that it has not seen before. A restarted server also looks new, which is harmless, because the
 // restart has already ended the old connections.
 type tracker struct {
-	onMove func()
+	onFailover func()
 
 	mu        sync.Mutex
 	primaries map[string]string // maps session.server to session.cluster for each writable server seen so far
@@ -55,9 +55,9 @@ type tracker struct {
 	reached   map[host]time.Time
 }
 
-// newTracker returns a tracker that calls onMove after each change of primary.
-func newTracker(onMove func()) *tracker {
-	return &tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
+// newTracker returns a tracker that calls onFailover after each change of primary.
+func newTracker(onFailover func()) *tracker {
+	return &tracker{onFailover: onFailover, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
 }
 
 // track registers conn, so that the tracker closes it when another server becomes the primary. It reports whether the tracker has already
@@ -79,7 +79,7 @@ func (t *tracker) check(ctx context.Context, conn *pgconn.PgConn) (writable bool
 		return false, fmt.Errorf("identify the server: %w", err)
 	}
 	if t.record(conn, s) {
-		t.onMove()
+		t.onFailover()
 	}
 	return s.writable, nil
 }

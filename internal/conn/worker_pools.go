@@ -37,16 +37,16 @@ const maxWorkerConnections = 1000
 func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, error) {
 	sharedWorkerPools.Lock()
 	defer sharedWorkerPools.Unlock()
-	l := sharedWorkerPools.of[application]
-	if l == nil {
+	w := sharedWorkerPools.of[application]
+	if w == nil {
 		var err error
-		if l, err = newWorkerPools(ctx, application, 1); err != nil {
+		if w, err = newWorkerPools(ctx, application, 1); err != nil {
 			return nil, err
 		}
-		sharedWorkerPools.of[application] = l
+		sharedWorkerPools.of[application] = w
 	}
-	l.workers++
-	return l, nil
+	w.workers++
+	return w, nil
 }
 
 // newWorkerPools creates the workers' pools with the settings of the application's pool. warm is the minimum number of connections that the
@@ -67,39 +67,39 @@ func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) 
 	return &workerPools{application: application, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}, nil
 }
 
-func (l *workerPools) poolFor(p Purpose) *pgxpool.Pool {
+func (w *workerPools) poolFor(p Purpose) *pgxpool.Pool {
 	switch p {
 	case Worker:
-		return l.pool
+		return w.pool
 	case Claim:
-		return l.claims
+		return w.claims
 	default:
-		return l.application
+		return w.application
 	}
 }
 
 // disconnect undoes one call of connect. It closes the pools if no other worker uses them.
-func (l *workerPools) disconnect() {
+func (w *workerPools) disconnect() {
 	sharedWorkerPools.Lock()
-	l.workers--
-	last := l.workers == 0
+	w.workers--
+	last := w.workers == 0
 	if last {
-		delete(sharedWorkerPools.of, l.application)
+		delete(sharedWorkerPools.of, w.application)
 	}
 	sharedWorkerPools.Unlock()
 	if last {
-		l.close()
+		w.close()
 	}
 }
 
 // close closes the workers' pools. pgx can take 15 s to close a dead connection, so close waits at most a second and lets the rest finish
 // in the background.
-func (l *workerPools) close() {
+func (w *workerPools) close() {
 	closed := make(chan struct{})
 	go func() {
 		var closing sync.WaitGroup
-		closing.Go(l.pool.Close)
-		closing.Go(l.claims.Close)
+		closing.Go(w.pool.Close)
+		closing.Go(w.claims.Close)
 		closing.Wait()
 		close(closed)
 	}()
@@ -109,9 +109,9 @@ func (l *workerPools) close() {
 	}
 }
 
-func (l *workerPools) reachable(ctx context.Context) bool {
+func (w *workerPools) reachable(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
-	_, err := gen.SchemaVersion(ctx, l.pool)
+	_, err := gen.SchemaVersion(ctx, w.pool)
 	return err == nil
 }

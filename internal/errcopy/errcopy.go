@@ -94,7 +94,7 @@ func (r *Recorder) Copy() *Error {
 	e := r.copied
 	for _, target := range r.matched {
 		if !e.any(func(part *Error) bool { return part.Is(target) }) && len(e.Matches) < maxErrors {
-			e.Matches, changed = append(e.Matches, identify(target)), true
+			e.Matches, changed = append(e.Matches, shallowCopy(target)), true
 		}
 	}
 	if r.matched = nil; !changed && maps.Equal(e.Types, r.types) {
@@ -104,7 +104,7 @@ func (r *Recorder) Copy() *Error {
 	return e
 }
 
-func identify(err error) *Error {
+func shallowCopy(err error) *Error {
 	if e, ok := err.(*Error); ok { //nolint:errorlint // wrapped errors are copied separately
 		return &Error{Message: e.Message, Type: e.Type, Methods: e.Methods, Fields: e.Fields, Matches: slices.Clone(e.Matches)}
 	}
@@ -115,7 +115,7 @@ func identify(err error) *Error {
 
 func copyTree(err error, budget *int) *Error {
 	*budget--
-	e := identify(err)
+	e := shallowCopy(err)
 	var causes []error
 	switch wrapper := err.(type) { //nolint:errorlint // it walks the tree itself
 	case interface{ Unwrap() error }:
@@ -188,7 +188,7 @@ func (e *Error) Unwrap() []error {
 // Is reports whether target has the same type name and message as e or one of e.Matches. The copy may come from another process, so
 // sentinel errors cannot be compared by identity.
 func (e *Error) Is(target error) bool {
-	t := identify(target)
+	t := shallowCopy(target)
 	same := func(known *Error) bool { return known.Type == t.Type && known.Message == t.Message }
 	return same(e) || slices.ContainsFunc(e.Matches, same)
 }

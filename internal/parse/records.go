@@ -70,7 +70,7 @@ func readHead(lines *lineReader) ([]Record, error) {
 		return []Record{first}, nil
 	}
 	second, more := lines.next()
-	if more && isObject(second.JSON) && !continues(first.JSON, lines.indented()) {
+	if more && isObject(second.JSON) && !startsMultilineValue(first.JSON, lines.indented()) {
 		return []Record{first, second}, nil // JSON Lines with a bad first line
 	}
 	switch {
@@ -101,9 +101,9 @@ func readHead(lines *lineReader) ([]Record, error) {
 
 func isObject(line []byte) bool { return line[0] == '{' && json.Valid(line) }
 
-// continues reports whether line, the first line of a file, appears to begin a JSON value that spans several lines. An object on the second
-// line is then part of that value, and not a JSON Lines record. nextIndented is whether the second line is indented.
-func continues(line []byte, nextIndented bool) bool {
+// startsMultilineValue reports whether line, the first line of a file, appears to begin a JSON value that spans several lines. An object on
+// the second line is then part of that value, and not a JSON Lines record. nextIndented is whether the second line is indented.
+func startsMultilineValue(line []byte, nextIndented bool) bool {
 	return nextIndented || bytes.ContainsAny(line[len(line)-1:], ",[{") || line[0] == '[' && !json.Valid(line)
 }
 

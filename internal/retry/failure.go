@@ -7,15 +7,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// countLinks looks up the failure task of each task in ids. A failure task is enqueued when another task fails permanently (see
-// docs/failures.md). countLinks increments p.Compensated for each failure task that has started, and p.Withdrawn for each that is still
-// waiting to start.
+// checkFailureTasks looks up the failure task of each task in ids. A failure task is enqueued when another task fails permanently (see
+// docs/failures.md). checkFailureTasks increments p.Compensated for each failure task that has started, and p.Withdrawn for each that is
+// still waiting to start.
 //
 // It also adds a task to p.rejected if the database will reject its retry for one of these reasons:
 //   - Its failure task is running.
 //   - Its failure task has started, and IgnoreFailureTask is not set.
 //   - It is itself a failure task, and the task whose failure it handles has been retried.
-func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
+func (p *Plan) checkFailureTasks(ctx context.Context, ids []pgqueue.TaskID) error {
 	links, err := p.client.FailureLinks(ctx, ids)
 	for _, link := range links {
 		if link.Outdated || link.FailureTaskStatus == pgqueue.Running || link.FailureTaskStarted && !p.options.IgnoreFailureTask {

@@ -46,7 +46,7 @@ type Plan struct {
 }
 
 // Rejects reports whether the database is expected to reject the task's retry, based on the state that Prepare read. It considers only two
-// causes: the task's expiry, and a conflict with a failure task (see countLinks).
+// causes: the task's expiry, and a conflict with a failure task (see checkFailureTasks).
 func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 
 // task describes what a DISCARDED task was waiting for before the retry. The plan needs no such record for tasks in other states, which
@@ -92,7 +92,7 @@ func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, optio
 			p.Dependent++
 		}
 	}
-	if err := p.countLinks(ctx, ids); err != nil {
+	if err := p.checkFailureTasks(ctx, ids); err != nil {
 		return nil, err
 	}
 	expired, err := c.PastExpiry(ctx, ids)

@@ -45,8 +45,8 @@ func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 	}
 }
 
-// wantNobody checks that all of the demo's processes have disconnected.
-func wantNobody(t *testing.T, db *pgtest.DB) {
+// wantNoSessions checks that all of the demo's processes have disconnected.
+func wantNoSessions(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	conn := db.Conn(t)
 	deadline := time.Now().Add(pgtest.WaitTimeout)
@@ -75,7 +75,7 @@ func TestRun(t *testing.T) {
 	if err := Run(t.Context(), small(t, db, &out)); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	wantNobody(t, db)
+	wantNoSessions(t, db)
 	var s summary
 	if err := json.Unmarshal([]byte(out.String()), &s); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
@@ -86,8 +86,8 @@ func TestRun(t *testing.T) {
 	if s.Active == 0 || s.Window+s.Both == 0 || s.OtherBody == 0 || s.Retried == 0 {
 		t.Errorf("something is not shown: %+v", s)
 	}
-	if s.Killed != "worker 2" || s.Held == 0 || s.Reaped == 0 || s.Looks == 0 {
-		t.Errorf("killed %q, held %d, reaped %d, %d looks", s.Killed, s.Held, s.Reaped, s.Looks)
+	if s.Killed != "worker 2" || s.Held == 0 || s.Reaped == 0 || s.Checks == 0 {
+		t.Errorf("killed %q, held %d, reaped %d, %d checks", s.Killed, s.Held, s.Reaped, s.Checks)
 	}
 	if want := fmt.Sprintf("demo: offered 400, created %d, reused %d (active ", s.Created, s.Reused); !strings.HasPrefix(s.line(), want) || !strings.HasSuffix(s.line(), ": ok") {
 		t.Errorf("the last line is %q", s.line())
@@ -95,18 +95,18 @@ func TestRun(t *testing.T) {
 }
 
 // Each of these corruptions must fail the demo's final check.
-func TestCheckFinds(t *testing.T) {
+func TestCheckFindsInconsistencies(t *testing.T) {
 	slow.Test(t)
 	const first = "(select namespace, id from pgqueue.task where namespace = $1 order by id limit 1)"
 	for _, c := range []struct{ name, tamper, want string }{
 		{"a lost task", "delete from pgqueue.task where (namespace, id) in " + first, "1 tasks that receipts name are not in the database"},
 		{"a pending task", "update pgqueue.task set status = 'READY', claimable = true, finished_at = null where (namespace, id) in " + first,
 			"1 tasks are still pending"},
-		{"a task from nowhere", "select pgqueue.enqueue('stranger', namespace => $1)", "1 tasks in the database have no receipt"},
+		{"a task without a receipt", "select pgqueue.enqueue('stranger', namespace => $1)", "1 tasks in the database have no receipt"},
 		{"two pending tasks of a key", `with keys as (select id, 1 as made from pgqueue.task where namespace = $1 order by id limit 2)
 			update pgqueue.task set status = 'READY', claimable = true, finished_at = null, lock_key = '00000000-0000-0000-0000-000000000001' where namespace = $1 and id in (select id from keys)`,
 			"1 active keys have more than one pending task"},
-		{"a window to nothing", "update pgqueue.unique_window set task_id = '00000000-0000-7000-8000-000000000000' where (namespace, key) in " +
+		{"a window key of a missing task", "update pgqueue.unique_window set task_id = '00000000-0000-7000-8000-000000000000' where (namespace, key) in " +
 			"(select namespace, key from pgqueue.unique_window where namespace = $1 limit 1)", "1 window keys point to tasks that do not exist"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -162,10 +162,10 @@ func TestInterrupt(t *testing.T) {
 	if err := conn.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	wantNobody(t, db)
+	wantNoSessions(t, db)
 }
 
-func TestWorkerTrouble(t *testing.T) {
+func TestWorkerFailures(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t)
@@ -175,7 +175,7 @@ func TestWorkerTrouble(t *testing.T) {
 		want    string
 	}{
 		{"no program", []string{filepath.Join(t.TempDir(), "missing")}, "start worker 1"},
-		{"ends at once", []string{"sh", "-c", "echo the reason >&2; exit 3"}, "the reason"},
+		{"exits immediately", []string{"sh", "-c", "echo the reason >&2; exit 3"}, "the reason"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out strings.Builder
@@ -187,9 +187,9 @@ func TestWorkerTrouble(t *testing.T) {
 		})
 	}
 	if err := RunWorker(t.Context(), strings.NewReader("")); err == nil {
-		t.Error("a worker without orders is no error")
+		t.Error("RunWorker returned no error for empty input")
 	}
-	wantNobody(t, db)
+	wantNoSessions(t, db)
 }
 
 func TestOptions(t *testing.T) {

@@ -15,12 +15,12 @@ import (
 
 // process is a worker process.
 type process struct {
-	name   string
-	cmd    *exec.Cmd
-	orders io.WriteCloser
-	log    tail
-	ended  chan struct{} // closed when the process has exited
-	err    error         // the result of cmd.Wait; set before ended is closed
+	name  string
+	cmd   *exec.Cmd
+	stdin io.WriteCloser
+	log   tail
+	ended chan struct{} // closed when the process has exited
+	err   error         // the result of cmd.Wait; set before ended is closed
 
 	mu       sync.Mutex
 	expected bool // the demo has begun to stop or kill the process, so its exit is expected
@@ -32,11 +32,11 @@ func startWorker(command []string, name, url, namespace string, lost func(error)
 	p.cmd.Env = append(os.Environ(), workerURL+"="+url, workerNamespace+"="+namespace, workerName+"="+name)
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
 	p.cmd.WaitDelay = time.Second
-	orders, err := p.cmd.StdinPipe()
+	stdin, err := p.cmd.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
-	p.orders = orders
+	p.stdin = stdin
 	if err := p.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -84,7 +84,7 @@ func (p *process) running() bool {
 
 // sendCommand writes a command to the process's stdin. It ignores a write error if the process has already exited.
 func (p *process) sendCommand(text string) error {
-	if _, err := io.WriteString(p.orders, text+"\n"); err != nil && p.running() {
+	if _, err := io.WriteString(p.stdin, text+"\n"); err != nil && p.running() {
 		return fmt.Errorf("tell %s to %s: %w", p.name, text, err)
 	}
 	return nil

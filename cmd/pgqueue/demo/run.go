@@ -188,7 +188,7 @@ func (r *run) killOne(ctx context.Context) error {
 	if err := p.sendCommand(commandHold); err != nil {
 		return err
 	}
-	for looks := 0; sleep(ctx, 100*time.Millisecond); looks++ {
+	for polls := 0; sleep(ctx, 100*time.Millisecond); polls++ {
 		held, err := heldBy(ctx, r.pool, r.namespace, p.name)
 		if ctx.Err() != nil {
 			return nil
@@ -196,7 +196,7 @@ func (r *run) killOne(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("list the tasks of %s: %w", p.name, err)
 		}
-		if held == 0 || held < concurrency-looks/5 {
+		if held == 0 || held < concurrency-polls/5 {
 			continue
 		}
 		if err := p.kill(); err != nil {
@@ -224,6 +224,6 @@ func (r *run) summarize(ctx context.Context) (summary, error) {
 	return summary{
 		Source: r.input.name, Lines: len(r.input.events), Skipped: r.input.skipped, Planned: len(r.plan.deliveries),
 		Seconds: time.Since(r.begin).Seconds(), counts: c, Retried: s.Retried, Reaped: s.Reaped, Settled: s.settled(), Stored: s,
-		Looks: r.polls, Killed: r.victim, Held: r.held, Texts: r.ledger.errorTexts(), Problems: problems, OK: len(problems) == 0,
+		Checks: r.polls, Killed: r.victim, Held: r.held, Texts: r.ledger.errorTexts(), Problems: problems, OK: len(problems) == 0,
 	}, nil
 }

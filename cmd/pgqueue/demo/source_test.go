@@ -65,7 +65,7 @@ func FuzzParsePackageLogs(f *testing.F) {
 	})
 }
 
-func TestMember(t *testing.T) {
+func TestJSONField(t *testing.T) {
 	const line = `{"id":7,"text":"a b","none":null,"empty":"","list":[1, 2],"on":true,"a.b":"dotted","a":{"b":"inner","c":{"d":1.0}}}`
 	for path, want := range map[string]string{
 		"id": "7", "text": "a b", "none": "", "empty": "", "list": "[1,2]", "on": "true", "a.b": "dotted", "a.c.d": "1.0", "a.c": `{"d":1.0}`,

@@ -18,7 +18,7 @@ type summary struct {
 	Reaped   int      `json:"reaped"`
 	Settled  int      `json:"settled"`
 	Stored   stored   `json:"stored"`
-	Looks    int      `json:"looks"`       // how many times the demo checked that no active key has two pending tasks
+	Checks   int      `json:"looks"`       // how many times the demo checked that the count "doubled" is 0 (see progress.sql)
 	Killed   string   `json:"killed"`      // name of the worker that was killed, if any
 	Held     int      `json:"killed_held"` // how many tasks that worker held when it was killed
 	Texts    []string `json:"error_texts"` // the first few errors
@@ -48,7 +48,7 @@ func (s summary) write(out io.Writer) {
 	} else {
 		fmt.Fprintln(out, "no worker was killed: the chosen worker was never seen holding a task")
 	}
-	fmt.Fprintf(out, "checked %d times for active keys with two pending tasks\n", s.Looks)
+	fmt.Fprintf(out, "checked %d times for active keys with two pending tasks\n", s.Checks)
 	for _, text := range s.Texts {
 		fmt.Fprintf(out, "error: %s\n", text)
 	}

@@ -34,10 +34,10 @@ const (
 
 var errOrphaned = errors.New("the demo exited unexpectedly; stopping its worker")
 
-// RunWorker runs a worker process of the demo, and reads commands from orders, one per line. The command "hold" makes the handlers hang,
-// and "stop" shuts the worker down gracefully. If orders reaches EOF without "stop", the demo's main process has died, and the worker exits
+// RunWorker runs a worker process of the demo, and reads one command per line from commands. The command "hold" makes the handlers hang,
+// and "stop" shuts the worker down gracefully. If the input ends without "stop", the demo's main process has died, and the worker exits
 // immediately.
-func RunWorker(ctx context.Context, orders io.Reader) error {
+func RunWorker(ctx context.Context, commands io.Reader) error {
 	url, namespace, name := os.Getenv(workerURL), os.Getenv(workerNamespace), os.Getenv(workerName)
 	if url == "" || namespace == "" || name == "" {
 		return errors.New("this command is internal: the demo uses it to start workers")
@@ -49,7 +49,7 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 	h := &taskHandler{stop: ctx.Done(), hold: make(chan struct{})}
 	alone := make(chan error, 1)
 	go func() {
-		lines := bufio.NewScanner(orders)
+		lines := bufio.NewScanner(commands)
 		for lines.Scan() {
 			switch lines.Text() {
 			case commandHold:

@@ -73,27 +73,27 @@ type wait struct {
 }
 
 // observations holds what the recent checks have seen.
-//   - last is the time of the latest task start for each resource key.
+//   - lastStart is the time of the latest task start for each resource key.
 //   - holders lists, for each resource key, the tasks that most recently started with it, as read by holders.sql.
 //   - withRate is the start time of each run that uses rateKey.
 //   - waiting holds the tasks that are blocked although they could run.
 type observations struct {
-	last     map[string]time.Time
-	holders  map[string][]uuid.UUID
-	withRate map[start]time.Time
-	waiting  map[uuid.UUID]wait
+	lastStart map[string]time.Time
+	holders   map[string][]uuid.UUID
+	withRate  map[start]time.Time
+	waiting   map[uuid.UUID]wait
 }
 
 // watchLimits calls check repeatedly until ctx ends, to detect violations of the resource keys' limits while the test runs.
 func (l *limits) watchLimits(ctx context.Context) error {
-	var last time.Time
+	var lastFullCheck time.Time
 	for {
-		full := time.Since(last) > fullCheckPause
+		full := time.Since(lastFullCheck) > fullCheckPause
 		if err := l.check(ctx, full); err != nil {
 			return err
 		}
 		if full {
-			last = time.Now()
+			lastFullCheck = time.Now()
 		}
 		if pause(ctx, checkPause) != nil {
 			return nil
@@ -109,7 +109,7 @@ func (l *limits) check(ctx context.Context, full bool) error {
 	if err != nil {
 		return err
 	}
-	l.count(func(s *limitsSummary) { s.Looks++ })
+	l.count(func(s *limitsSummary) { s.Checks++ })
 	running, newest := map[string]int{}, map[string]time.Time{}
 	for _, t := range tasks {
 		if !t.Running {
@@ -126,7 +126,7 @@ func (l *limits) check(ctx context.Context, full bool) error {
 	for key, n := range running {
 		if s := l.scopeOf(key); n > s.capacity && newest[key].After(s.since) {
 			l.count(func(s *limitsSummary) { s.Above++ })
-			l.violation("%d tasks run with key %s, its capacity is %d since %s: %v", n, key, s.capacity, s.since.Format(time.RFC3339Nano), startsWith(tasks, key))
+			l.violation("%d tasks run with key %s, its capacity is %d since %s: %v", n, key, s.capacity, s.since.Format(time.RFC3339Nano), describeRunning(tasks, key))
 		}
 	}
 	if full {
@@ -140,8 +140,8 @@ func (l *limits) check(ctx context.Context, full bool) error {
 	return nil
 }
 
-// startsWith returns a description of each running task that has the given resource key: its ID, lease number and start time.
-func startsWith(tasks []pendingTask, key string) []string {
+// describeRunning returns a description of each running task that has the given resource key: its ID, lease number and start time.
+func describeRunning(tasks []pendingTask, key string) []string {
 	var starts []string
 	for _, t := range tasks {
 		if t.Running && slices.Contains(t.Keys, key) {
@@ -153,15 +153,15 @@ func startsWith(tasks []pendingTask, key string) []string {
 
 func (l *limits) countPending(tasks []pendingTask) {
 	l.pending.Store(int64(len(tasks)))
-	number, crowded := map[string]int{}, map[string]bool{}
+	counts, backlogged := map[string]int{}, map[string]bool{}
 	for _, t := range tasks {
 		for _, k := range t.Keys {
-			if number[k]++; number[k] > l.options.Backlog/2/(l.options.Keys+1) {
-				crowded[k] = true
+			if counts[k]++; counts[k] > l.options.Backlog/2/(l.options.Keys+1) {
+				backlogged[k] = true
 			}
 		}
 	}
-	l.backlogged.Store(&crowded)
+	l.backlogged.Store(&backlogged)
 }
 
 // scopeOf returns the limits that the test has declared for a resource key. For an undeclared key, it returns pgqueue's default, a capacity
@@ -213,19 +213,19 @@ func (l *limits) checkWait(t pendingTask) wait {
 	l.mu.Lock()
 	for _, k := range t.Keys {
 		s := l.scopeOf(k)
-		since = slices.MaxFunc([]time.Time{since, s.since, s.closedUntil, l.seen.last[k]}, time.Time.Compare)
+		since = slices.MaxFunc([]time.Time{since, s.since, s.closedUntil, l.seen.lastStart[k]}, time.Time.Compare)
 	}
 	l.mu.Unlock()
-	sweeps := l.wakeSteps.Load()
+	wakeSteps := l.wakeSteps.Load()
 	if !since.Equal(w.since) {
-		w = wait{since: since, wakeSteps: sweeps}
+		w = wait{since: since, wakeSteps: wakeSteps}
 	}
 	waited := t.Now.Sub(since)
 	l.count(func(s *limitsSummary) {
 		s.Judged++
 		s.LongestWait = max(s.LongestWait, waited.Seconds())
 	})
-	if waited > maxWait && sweeps-w.wakeSteps >= maxWakeSteps && !w.reported {
+	if waited > maxWait && wakeSteps-w.wakeSteps >= maxWakeSteps && !w.reported {
 		w.reported = true
 		l.count(func(s *limitsSummary) { s.WaitedTooLong++ })
 		l.violation("task %s waits for %s, but all its keys %q have had free capacity for %s", t.ID, t.WaitsFor, t.Keys, waited)
@@ -248,7 +248,7 @@ func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 		before := l.seen.holders[key]
 		if slices.ContainsFunc(started, func(id uuid.UUID) bool { return !slices.Contains(before, id) }) {
 			l.mu.Lock()
-			l.seen.last[key] = tasks[0].Now
+			l.seen.lastStart[key] = tasks[0].Now
 			l.mu.Unlock()
 		}
 		holders[key] = slices.Clone(started)
@@ -264,8 +264,8 @@ func (l *limits) note(s start, at time.Time, keys []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range keys {
-		if at.After(l.seen.last[k]) {
-			l.seen.last[k] = at
+		if at.After(l.seen.lastStart[k]) {
+			l.seen.lastStart[k] = at
 		}
 		if k == rateKey {
 			l.seen.withRate[s] = at
@@ -278,14 +278,14 @@ func (l *limits) checkRate() {
 	l.mu.Lock()
 	times := slices.SortedFunc(maps.Values(l.seen.withRate), time.Time.Compare)
 	var newest time.Time
-	for _, at := range l.seen.last {
+	for _, at := range l.seen.lastStart {
 		if at.After(newest) {
 			newest = at
 		}
 	}
 	old := func(at time.Time) bool { return newest.Sub(at) > forgetAfter }
 	maps.DeleteFunc(l.seen.withRate, func(_ start, at time.Time) bool { return old(at) })
-	maps.DeleteFunc(l.seen.last, func(_ string, at time.Time) bool { return old(at) })
+	maps.DeleteFunc(l.seen.lastStart, func(_ string, at time.Time) bool { return old(at) })
 	l.mu.Unlock()
 	for i := rate; i < len(times); i++ {
 		if within := times[i].Sub(times[i-rate]); within < ratePer {

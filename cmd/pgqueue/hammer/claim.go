@@ -94,13 +94,13 @@ func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn,
 	return nil
 }
 
-// end reports outcomes for the tasks in a randomly chosen way. If last is set, it always completes them, so that the queue empties.
-func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.ClaimedTask, last bool) error {
-	way := rand.IntN(100)
+// end reports outcomes for the tasks in a randomly chosen way. If draining is set, it always completes them, so that the queue empties.
+func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.ClaimedTask, draining bool) error {
+	roll := rand.IntN(100)
 	switch {
-	case last || way < 40:
+	case draining || roll < 40:
 		return l.complete(ctx, conn, tasks)
-	case way < 70:
+	case roll < 70:
 		for _, t := range tasks {
 			result, err := gen.Complete(ctx, conn, gen.CompleteParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &l.namespace})
 			if err != nil {
@@ -111,11 +111,11 @@ func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.Claime
 			}
 		}
 		return nil
-	case way < 80:
+	case roll < 80:
 		return l.failOrSnooze(ctx, conn, tasks, true)
-	case way < 90:
+	case roll < 90:
 		return l.failOrSnooze(ctx, conn, tasks, false)
-	case way < 98:
+	case roll < 98:
 		return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 			half := len(tasks) / 2
 			err := l.complete(ctx, tx, tasks[half:])
@@ -175,7 +175,7 @@ func taskRefs(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 // anyKeys returns up to three random resource keys. Each is a hot key (one that many tasks share), a key that was never used before, or
 // occasionally rateKey. It omits the keys in l.backlogged, which already have many pending tasks.
 func (l *limits) anyKeys() []string {
-	keys, crowded := []string{}, *l.backlogged.Load()
+	keys, backlogged := []string{}, *l.backlogged.Load()
 	for range rand.IntN(4) {
 		key := hotKey(rand.IntN(l.options.Keys))
 		switch n := rand.IntN(100); {
@@ -184,7 +184,7 @@ func (l *limits) anyKeys() []string {
 		case n < 55:
 			key = rateKey
 		}
-		if !slices.Contains(keys, key) && !crowded[key] {
+		if !slices.Contains(keys, key) && !backlogged[key] {
 			keys = append(keys, key)
 		}
 	}

@@ -63,7 +63,7 @@ type limitsSummary struct {
 	Killed        int     `json:"killed"`
 	Deleted       int     `json:"deleted"`
 	Changes       int     `json:"changes"`
-	Looks         int     `json:"looks"`
+	Checks        int     `json:"looks"`
 	Swept         int     `json:"woken_by_sweep"`
 	Above         int     `json:"above_capacity"`
 	AboveRate     int     `json:"above_rate"`
@@ -78,7 +78,7 @@ type limitsSummary struct {
 
 func (s limitsSummary) line() string {
 	return fmt.Sprintf("hammer: %d sessions x %d keys, %.1f s: started %d, finished %d (%.0f/s), killed %d, deleted %d, looks %d, woken by the sweep %d, above capacity %d, above rate %d, %d waits judged, %.1f s at most and %d too long, deadlocks %d, errors %d, violations %d: %s",
-		s.Sessions, s.Keys, s.Seconds, s.Started, s.Finished, s.Rate, s.Killed, s.Deleted, s.Looks, s.Swept, s.Above, s.AboveRate, s.Judged, s.LongestWait, s.WaitedTooLong, s.Deadlocks, s.Errors, s.Violations, verdict(s.OK))
+		s.Sessions, s.Keys, s.Seconds, s.Started, s.Finished, s.Rate, s.Killed, s.Deleted, s.Checks, s.Swept, s.Above, s.AboveRate, s.Judged, s.LongestWait, s.WaitedTooLong, s.Deadlocks, s.Errors, s.Violations, verdict(s.OK))
 }
 
 func hotKey(n int) string { return fmt.Sprint("hot:", n) }
@@ -92,7 +92,7 @@ func (l *limits) count(f func(*limitsSummary)) {
 // stress enqueues and claims tasks for Options.Duration, while disturb kills sessions, deletes tasks and changes limits. It then lets the
 // sessions finish the remaining tasks, and checks the database's invariants.
 func (l *limits) stress(ctx context.Context) error {
-	l.scopes, l.seen = map[string]scope{}, observations{last: map[string]time.Time{}, withRate: map[start]time.Time{}}
+	l.scopes, l.seen = map[string]scope{}, observations{lastStart: map[string]time.Time{}, withRate: map[start]time.Time{}}
 	l.backlogged.Store(&map[string]bool{})
 	l.backends = make([]atomic.Uint32, l.options.Sessions)
 	for n := range l.options.Keys {

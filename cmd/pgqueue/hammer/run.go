@@ -162,8 +162,8 @@ func (r *run) watch(ctx context.Context) {
 
 // ledger records the receipts of one session.
 type ledger struct {
-	batches, calls, createdCount, reusedCount, refused int
-	created, reused                                    map[pgqueue.TaskID]string
+	batches, calls, createdCount, reusedCount, rejected int
+	created, reused                                     map[pgqueue.TaskID]string
 }
 
 func (l *ledger) note(id pgqueue.TaskID, key string, created bool) {
@@ -183,7 +183,7 @@ func (r *run) add(l *ledger) {
 	r.summary.Calls += l.calls
 	r.summary.Created += l.createdCount
 	r.summary.Reused += l.reusedCount
-	r.summary.Refused += l.refused
+	r.summary.Refused += l.rejected
 	for id := range l.created {
 		if _, twice := r.created[id]; twice {
 			r.summary.Violations++
@@ -216,8 +216,8 @@ func (r *run) reconcile(ctx context.Context) error {
 	if n := len(r.created); n != r.summary.Created || stored != int64(n) {
 		r.violation("%d results report %d created tasks, but the database has had %d", r.summary.Created, n, stored)
 	}
-	if told := r.summary.Created + r.summary.Reused + r.summary.Refused; told+r.summary.Errors+r.summary.Deadlocks < r.summary.Calls && !r.options.Batches {
-		r.violation("%d calls returned %d results", r.summary.Calls, told)
+	if results := r.summary.Created + r.summary.Reused + r.summary.Refused; results+r.summary.Errors+r.summary.Deadlocks < r.summary.Calls && !r.options.Batches {
+		r.violation("%d calls returned %d results", r.summary.Calls, results)
 	}
 	return nil
 }

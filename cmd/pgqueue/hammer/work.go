@@ -66,7 +66,7 @@ func (r *run) outcome(o pgqueue.Outcome, key string, l *ledger) {
 	case errors.Is(o.Err, pgqueue.ErrCompositionConflict), errors.Is(o.Err, pgqueue.ErrConflict):
 		// These conflicts are expected. The window key can belong to a different task than the active key does: to an earlier holder of the
 		// active key, or to a task that was enqueued with the window key alone.
-		l.refused++
+		l.rejected++
 	case o.Err != nil:
 		r.fail(fmt.Errorf("key %s: %w", key, o.Err))
 	case o.TaskID == uuid.Nil:
@@ -114,7 +114,7 @@ func (r *run) work(ctx, over context.Context, number int) {
 	}
 	limit := 2
 	for i := 0; ctx.Err() == nil; i++ {
-		last := over.Err() != nil
+		draining := over.Err() != nil
 		claimed, err := gen.Claim(ctx, r.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: &limit, Namespace: &r.namespace})
 		if err != nil {
 			r.fail(err)
@@ -133,7 +133,7 @@ func (r *run) work(ctx, over context.Context, number int) {
 				r.fail(err)
 			}
 		}
-		if len(claimed) == 0 && last {
+		if len(claimed) == 0 && draining {
 			break
 		}
 	}
