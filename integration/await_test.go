@@ -97,7 +97,7 @@ func TestV3_OneQueryForAll(t *testing.T) {
 	eventually(t, func() bool { return pool.Stat().AcquireCount() >= before+4 }, func() string { return "the client does not poll" })
 	h.exec(t, "select pgqueue.discard(id) from pgqueue.task")
 	awaiting.Wait()
-	if asked, most := pool.Stat().AcquireCount()-before, int64(time.Since(began)/(50*time.Millisecond))+1; asked > most {
-		t.Errorf("it asked %d times, want at most %d", asked, most)
+	if queries, limit := pool.Stat().AcquireCount()-before, int64(time.Since(began)/(50*time.Millisecond))+1; queries > limit {
+		t.Errorf("it asked %d times, want at most %d", queries, limit)
 	}
 }

@@ -119,20 +119,20 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 	}
 	// check verifies a batch's receipts. refused is the index of the item that must be rejected, or -1 if there is none. before is the
 	// number of tasks that existed before the batch.
-	check := func(t *testing.T, db gen.DB, got []gen.Receipt, refused, before int) {
+	check := func(t *testing.T, db gen.DB, got []gen.Receipt, rejected, before int) {
 		t.Helper()
 		seen := map[uuid.UUID]bool{}
 		for i, r := range got {
 			if id, held := duplicates[i]; held {
 				wantReused(t, r, id, gen.DuplicateMatchActive)
-			} else if i == refused {
+			} else if i == rejected {
 				wantRejection(t, r, "PQ001")
 			} else {
 				seen[wantCreated(t, r)] = true
 			}
 		}
 		want := n - len(duplicates)
-		if refused >= 0 {
+		if rejected >= 0 {
 			want--
 		}
 		stored := value[int](t, db, "select count(*) from pgqueue.task where namespace = $1::text", e.ns)
@@ -175,12 +175,12 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 
 // B2: an item that is rejected for any reason fails the whole batch. With continue_on_conflict, only that item is rejected, and the other
 // items are unaffected.
-func TestB2_Refusals(t *testing.T) {
+func TestB2_RejectedItems(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	tooLong := strings.Repeat("k", 513)
-	for name, refusal := range map[string]struct {
+	for name, rejection := range map[string]struct {
 		code   string
 		change func(*request)
 	}{
@@ -209,18 +209,18 @@ func TestB2_Refusals(t *testing.T) {
 			open.Payload = json.RawMessage(`"other"`)
 			e.create(t, open)
 			bad := request{TaskName: "send", Namespace: &e.ns}
-			refusal.change(&bad)
+			rejection.change(&bad)
 			all := append(e.actives("a", "b"), batchItem{request: bad}, batchItem{request: e.active("a")})
 			rows := e.rows(t)
 			_, err := gen.EnqueueMany(t.Context(), e.pool, e.batch(all))
-			if failed := wantError(t, err, refusal.code); !strings.HasPrefix(failed.Message, "item 3: ") {
+			if failed := wantError(t, err, rejection.code); !strings.HasPrefix(failed.Message, "item 3: ") {
 				t.Errorf("the message is %q", failed.Message)
 			}
 			if after := e.rows(t); after != rows {
 				t.Errorf("%d rows were written", after-rows)
 			}
 			got := e.enqueueMany(t, e.pool, all, continueOnConflict)
-			wantRejection(t, got[2], refusal.code)
+			wantRejection(t, got[2], rejection.code)
 			wantCreated(t, got[1])
 			wantReused(t, got[3], wantCreated(t, got[0]), gen.DuplicateMatchActive)
 			// B3: the error is identical to that of the single call.

@@ -168,7 +168,7 @@ func (w *differentialEnv) label(text string) string {
 	})
 }
 
-func (w *differentialEnv) answers(receipts []gen.Receipt) string {
+func (w *differentialEnv) formatReceipts(receipts []gen.Receipt) string {
 	var all []string
 	for _, r := range receipts {
 		all = append(all, w.label(show(r)))
@@ -300,19 +300,19 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 			side.before(rt, early, states, grouped)
 			clocks[i].forward(t, time.Millisecond) // the shortest windows expire
 		}
-		emptyHanded, err := batch.stored(ctx)
+		storedBefore, err := batch.stored(ctx)
 		if err != nil {
 			rt.Fatal(err)
 		}
 		want := make([]gen.Receipt, len(items))
-		refused := -1
+		rejected := -1
 		for i, item := range items {
 			if want[i], err = single.reference(ctx, item); err != nil {
 				rt.Fatalf("item %d: %v", i+1, err)
 			}
 			want[i].Ordinal = i + 1
-			if want[i].ErrorCode != nil && refused < 0 {
-				refused = i
+			if want[i].ErrorCode != nil && rejected < 0 {
+				rejected = i
 			}
 		}
 		got, err := path.send(batch, ctx, items, onConflict)
@@ -320,21 +320,21 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 		if storedErr != nil {
 			rt.Fatal(storedErr)
 		}
-		if refused >= 0 && !onConflict {
+		if rejected >= 0 && !onConflict {
 			var failed *pgconn.PgError
-			message := fmt.Sprintf("item %d: ", refused+1)
-			if !errors.As(err, &failed) || failed.Code != *want[refused].ErrorCode || !strings.HasPrefix(failed.Message, message) {
-				rt.Fatalf("the batch ends with %v, item by item %s", err, show(want[refused]))
+			message := fmt.Sprintf("item %d: ", rejected+1)
+			if !errors.As(err, &failed) || failed.Code != *want[rejected].ErrorCode || !strings.HasPrefix(failed.Message, message) {
+				rt.Fatalf("the batch ends with %v, item by item %s", err, show(want[rejected]))
 			}
-			if !slices.Equal(stored, emptyHanded) {
-				rt.Fatalf("the refused batch has written: before\n%q\nafter\n%q", emptyHanded, stored)
+			if !slices.Equal(stored, storedBefore) {
+				rt.Fatalf("the refused batch has written: before\n%q\nafter\n%q", storedBefore, stored)
 			}
 			return
 		}
 		if err != nil {
 			rt.Fatal(err)
 		}
-		if b, s := batch.answers(got), single.answers(want); b != s {
+		if b, s := batch.formatReceipts(got), single.formatReceipts(want); b != s {
 			rt.Fatalf("the batch answers\n%s\nitem by item\n%s", b, s)
 		}
 		other, err := single.stored(ctx)

@@ -62,7 +62,7 @@ func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Ra
 }
 
 // B4: concurrent single and batch enqueues never deadlock, even while windows expire and while workers and maintenance delete key rows.
-func TestB4_EveryPathBesideMaintenance(t *testing.T) {
+func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)

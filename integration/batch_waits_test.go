@@ -100,21 +100,21 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 				exec(t, bounded, "rollback")
 
 				// This session has no lock_timeout, so only wait => false can end the wait.
-				atOnce := e.session(t, level)
-				_, err = gen.EnqueueMany(t.Context(), atOnce, e.batch(all, noWait))
+				nonBlocking := e.session(t, level)
+				_, err = gen.EnqueueMany(t.Context(), nonBlocking, e.batch(all, noWait))
 				wantRace(t, err, "busy")
 				if after := e.rows(t); after != rows {
 					t.Errorf("%d rows were written", after-rows)
 				}
-				exec(t, atOnce, "begin")
-				got = e.enqueueMany(t, atOnce, all, noWait, continueOnConflict)
+				exec(t, nonBlocking, "begin")
+				got = e.enqueueMany(t, nonBlocking, all, noWait, continueOnConflict)
 				wantCreated(t, got[0])
 				wantRejection(t, got[1], "40001")
 				wantCreated(t, got[2])
-				if bound := value[string](t, atOnce, "select current_setting('lock_timeout')"); bound != "0" {
+				if bound := value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "0" {
 					t.Errorf("lock_timeout is %s afterwards", bound)
 				}
-				exec(t, atOnce, "commit")
+				exec(t, nonBlocking, "commit")
 				exec(t, first, "commit")
 				e.checkNamespace(t)
 			})

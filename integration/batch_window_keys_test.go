@@ -66,7 +66,7 @@ func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 
 // B4: a batch that adds existing tasks to a group locks those tasks (see _pin_tasks) only after it has taken its keys. A manual retry also
 // locks the key before the task, so the opposite order could deadlock with it.
-func TestB4_GroupBatchBesideRetry(t *testing.T) {
+func TestB4_GroupBatchRacesRetry(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	replay, fresh := e.window("w", time.Hour), e.window("v", time.Hour)
@@ -102,7 +102,7 @@ func TestB1_ReplayAfterNewHolder(t *testing.T) {
 
 // B1: a batch's tasks are claimed in input order, even if one is inserted after the others. Here the third item is inserted last, because
 // it can take the key "k" only after the second item has been rejected.
-func TestB1_DependentItemKeepsItsPlace(t *testing.T) {
+func TestB1_DependentItemKeepsInputOrder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first, conflicting := e.window("w", time.Hour), e.window("w", time.Hour)

@@ -106,25 +106,25 @@ var bystanderCalls = map[string][]string{
 	"revoke_grants": {`'{role}'`}, "renew_grants": {``}, "distribute": {``},
 }
 
-// grants reports whether a SQL function changes privileges in the schema. Such calls are expected to wait for each other and for
+// changesPrivileges reports whether a SQL function changes privileges in the schema. Such calls are expected to wait for each other and for
 // migrations.
-func grants(function string) bool {
+func changesPrivileges(function string) bool {
 	return strings.HasPrefix(function, "grant_") || slices.Contains([]string{"revoke_grants", "renew_grants", "distribute"}, function)
 }
 
-// bystander is a caller that uses only its own tasks, keys and leases, in the namespace ns. The map names holds the values of the
+// bystander is a caller that uses only its own tasks, keys and leases, in the namespace ns. The map placeholders holds the values of the
 // placeholders in bystanderCalls.
 type bystander struct {
-	ns    string
-	names map[string]string
+	ns           string
+	placeholders map[string]string
 }
 
 func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 	t.Helper()
 	p := &bystander{ns, map[string]string{"type": name, "lock": name + " lock", "window": name + " window", "held": name + " held", "old window": name + " old", "role": role}}
-	ask := func(what, query string) {
+	define := func(what, query string) {
 		t.Helper()
-		p.names[what] = value[string](t, e.pool, p.fill(query))
+		p.placeholders[what] = value[string](t, e.pool, p.fill(query))
 	}
 	for _, query := range []string{
 		`select pgqueue.declare_task('{type} active', queue => '{type}', active_key_selector => '$.id', namespace => '{ns}')`,
@@ -151,13 +151,13 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 	} {
 		exec(t, e.pool, p.fill(query))
 	}
-	ask("ready", `select ((pgqueue.enqueue('{type}', queue => '{type} ready', namespace => '{ns}')).task_id)::text`)
-	ask("group", `select ((pgqueue.open_group('{"task_name": "{type}", "queue": "{type} group"}', '{ns}')).task_id)::text`)
-	ask("lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
-	ask("idle lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
+	define("ready", `select ((pgqueue.enqueue('{type}', queue => '{type} ready', namespace => '{ns}')).task_id)::text`)
+	define("group", `select ((pgqueue.open_group('{"task_name": "{type}", "queue": "{type} group"}', '{ns}')).task_id)::text`)
+	define("lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
+	define("idle lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
 	for _, what := range []string{"run 1", "run 2", "failed"} {
 		exec(t, e.pool, p.fill(`select pgqueue.enqueue('{type}', queue => '{type} run', max_attempts => 1, resource_keys => '{{type} `+what+`}', namespace => '{ns}')`))
-		ask(what, `select id::text from pgqueue.claim('{lease}', array['{type} run'], namespace => '{ns}')`)
+		define(what, `select id::text from pgqueue.claim('{lease}', array['{type} run'], namespace => '{ns}')`)
 	}
 	exec(t, e.pool, p.fill(`select pgqueue.spawn_children('{run 1}', 1, 'children', '[{"task_name": "{type}"}]', namespace => '{ns}')`))
 	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
@@ -168,7 +168,7 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 
 func (p *bystander) fill(text string) string {
 	text = strings.ReplaceAll(text, "{ns}", p.ns)
-	for name, value := range p.names {
+	for name, value := range p.placeholders {
 		text = strings.ReplaceAll(text, "{"+name+"}", value)
 	}
 	return text
@@ -192,7 +192,7 @@ func (p *bystander) calls(f callable) (all []string) {
 // A21: an open transaction does not block unrelated calls, whichever public functions it has called. A call is unrelated if it is in
 // another namespace, or uses other keys, tasks and leases in the same namespace. Such a call must neither wait for the transaction's locks
 // nor fail because of them.
-func TestA21_Bystanders(t *testing.T) {
+func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -207,30 +207,30 @@ func TestA21_Bystanders(t *testing.T) {
 	writers := value[[]string](t, e.pool, functionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
 	first := e.newBystander(t, "a", "first", e.role(t, "first"))
 	others := []*bystander{e.newBystander(t, "a", "second", e.role(t, "second")), e.newBystander(t, "b", "third", e.role(t, "third"))}
-	holder := e.session(t, readCommitted)
+	lockHolder := e.session(t, readCommitted)
 	sessions := []*pgx.Conn{e.session(t, readCommitted), e.session(t, readCommitted)}
 
 	held := map[bool][]string{true: {recreateFunctionsSQL}} // keyed by whether the call changes privileges or simulates a migration
 	for _, f := range functions {
 		if slices.Contains(writers, f.Name) {
-			held[grants(f.Name)] = append(held[grants(f.Name)], first.calls(f)...)
+			held[changesPrivileges(f.Name)] = append(held[changesPrivileges(f.Name)], first.calls(f)...)
 		}
 	}
 	for privileges, calls := range held {
 		for len(calls) > 0 {
 			var together []string
-			exec(t, holder, "begin")
-			together, calls = callAndHoldLocks(t, holder, calls)
-			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { e.callDuringTransaction(t, holder, privileges, others, sessions, functions) }) {
-				exec(t, holder, "rollback")
+			exec(t, lockHolder, "begin")
+			together, calls = callAndHoldLocks(t, lockHolder, calls)
+			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { e.callDuringTransaction(t, lockHolder, privileges, others, sessions, functions) }) {
+				exec(t, lockHolder, "rollback")
 				continue
 			}
-			exec(t, holder, "rollback")
+			exec(t, lockHolder, "rollback")
 			for _, call := range together { // Repeat the calls one at a time to find which caused the failure.
-				exec(t, holder, "begin")
-				exec(t, holder, call)
-				t.Run(call, func(t *testing.T) { e.callDuringTransaction(t, holder, privileges, others, sessions, functions) })
-				exec(t, holder, "rollback")
+				exec(t, lockHolder, "begin")
+				exec(t, lockHolder, call)
+				t.Run(call, func(t *testing.T) { e.callDuringTransaction(t, lockHolder, privileges, others, sessions, functions) })
+				exec(t, lockHolder, "rollback")
 			}
 		}
 	}
@@ -278,7 +278,7 @@ func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges b
 			for _, f := range functions {
 				// Calls that change privileges wait for each other, even across namespaces. So only the first bystander makes them, and
 				// only if holder's transaction is not expected to block them.
-				if !grants(f.Name) || !privileges && i == 0 {
+				if !changesPrivileges(f.Name) || !privileges && i == 0 {
 					callAndRollBack(t, sessions[i], f, p.calls(f))
 				}
 			}

@@ -14,7 +14,7 @@ import (
 
 // Case24: reclaiming tasks from expired leases is a plain function call, which needs no task, key or leader election of its own. If a call
 // is interrupted, the next call does all its work.
-func TestReaperIsNoTask(t *testing.T) {
+func TestReaperIsNotATask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)

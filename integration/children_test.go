@@ -48,7 +48,7 @@ func TestE12_E16_ChildrenInSQL(t *testing.T) {
 		"E15 shared":                   sharesAChild,
 		"E15 finished":                 adoptsAFinishedChild,
 		"E15 superseded":               followsASupersededChild,
-		"E15 own group":                keepsChildrenApartFromMembers,
+		"E15 own group":                separatesChildrenFromMembers,
 		"E16 retention":                keepsOutcomesWithoutRetention,
 		"E16 pruning after start over": prunesFormerChildren,
 		"E16 deleted by hand":          noticesADeletedChild,
@@ -304,7 +304,7 @@ func followsASupersededChild(p *parentEnv, _ clock) {
 	other.wantChildren("", "SUCCESSFUL 20")
 }
 
-func keepsChildrenApartFromMembers(p *parentEnv, _ clock) {
+func separatesChildrenFromMembers(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "")
 	p.want("select count(*)::text from pgqueue.group_results(#, $1)", "0")
 	p.want("select string_agg(cardinality(members)::text, ' ') from pgqueue.group_graph(#, namespace => $1)", "2 0 0")

@@ -52,7 +52,7 @@ func TestN3_EveryNode(t *testing.T) {
 			if got, want := mayCall(t, limited, f, nil), strings.Contains(rolesMatrix[f.Name], "P"); got != want {
 				t.Errorf("on %v a producer may call %s: %t, want %t", node, f.Name, got, want)
 			}
-			if !grants(f.Name) {
+			if !changesPrivileges(f.Name) {
 				callAndRollBack(t, conn, f, p.calls(f))
 			}
 		}

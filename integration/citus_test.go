@@ -108,7 +108,7 @@ func TestN2_OneNode(t *testing.T) {
 	touched := 0
 	for _, f := range callables(t, e.pool) {
 		for _, call := range p.calls(f) {
-			if grants(f.Name) || strings.Contains(call, "namespace => null") || !strings.Contains(call, "'a'") {
+			if changesPrivileges(f.Name) || strings.Contains(call, "namespace => null") || !strings.Contains(call, "'a'") {
 				continue
 			}
 			clear(shards)
@@ -125,8 +125,8 @@ func TestN2_OneNode(t *testing.T) {
 	}
 }
 
-// tenant is a namespace with a producer and a worker.
-type tenant struct {
+// namespaceWorkload is a namespace with a producer and a worker.
+type namespaceWorkload struct {
 	client  *pgqueue.Client
 	node    int // the port of the Citus node that stores the namespace
 	created []pgqueue.TaskID
@@ -134,7 +134,7 @@ type tenant struct {
 }
 
 // produce repeatedly enqueues a task with the same active key until ctx ends, and records the tasks that were created. It ignores errors.
-func (n *tenant) produce(ctx context.Context) {
+func (n *namespaceWorkload) produce(ctx context.Context) {
 	for ctx.Err() == nil {
 		receipt, err := plainJob.Enqueue(ctx, n.client, job{1}, pgqueue.WithActiveKey("k"))
 		if err == nil && receipt.Created() {
@@ -149,17 +149,17 @@ func (n *tenant) produce(ctx context.Context) {
 
 // N2: one Citus node rejects all connections while producers and workers are running. The outage lasts 5 s times the value of the -long
 // flag. The other node's namespaces keep working, no task is lost, and no active key is held by two tasks.
-func TestN2_NodeAway(t *testing.T) {
+func TestN2_NodeUnavailable(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
-	tenants := make([]*tenant, 8)
+	workloads := make([]*namespaceWorkload, 8)
 	nodes := map[int]int{}
-	for i := range tenants {
+	for i := range workloads {
 		client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: fmt.Sprint("tenant", i), Logger: testLog(t)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &tenant{client: client, node: value[int](t, e.pool,
+		n := &namespaceWorkload{client: client, node: value[int](t, e.pool,
 			"select nodeport::int from citus_shards where shardid = get_shard_id_for_distribution_column('pgqueue.task', $1::text)", client.Namespace())}
 		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 2})
 		pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
@@ -168,19 +168,19 @@ func TestN2_NodeAway(t *testing.T) {
 		})
 		startWorker(t, w)
 		nodes[n.node]++
-		tenants[i] = n
+		workloads[i] = n
 	}
 	if len(nodes) < 2 {
 		t.Fatalf("all namespaces are on the nodes %v", nodes)
 	}
 	ctx, end := context.WithCancel(t.Context())
 	var all sync.WaitGroup
-	for _, n := range tenants {
+	for _, n := range workloads {
 		all.Go(func() { n.produce(ctx) })
 	}
-	goOn := func(when string, of func(*tenant) bool) {
+	awaitProgress := func(when string, of func(*namespaceWorkload) bool) {
 		t.Helper()
-		for _, n := range tenants {
+		for _, n := range workloads {
 			before := n.done.Load()
 			// The deadline is long because an interrupted call can keep its row locks until Citus runs its two-phase commit recovery, once
 			// a minute.
@@ -191,18 +191,18 @@ func TestN2_NodeAway(t *testing.T) {
 			}
 		}
 	}
-	goOn("before", func(*tenant) bool { return true })
-	away := tenants[0].node
+	awaitProgress("before", func(*namespaceWorkload) bool { return true })
+	away := workloads[0].node
 	back := time.Now().Add(5 * time.Second * time.Duration(*long))
 	e.blockConnections(t, away, true)
 	for time.Now().Before(back) {
-		goOn("while a node is away", func(n *tenant) bool { return n.node != away })
+		awaitProgress("while a node is away", func(n *namespaceWorkload) bool { return n.node != away })
 	}
 	e.blockConnections(t, away, false)
-	goOn("when it is back", func(*tenant) bool { return true })
+	awaitProgress("when it is back", func(*namespaceWorkload) bool { return true })
 	end()
 	all.Wait()
-	for _, n := range tenants {
+	for _, n := range workloads {
 		done := 0
 		for deadline := time.Now().Add(waitTimeout); done < len(n.created) && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 			done = value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text and status = 'SUCCESSFUL' and id = any ($2::uuid[])",

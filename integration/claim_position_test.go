@@ -56,8 +56,8 @@ func (q oldSnapshotEnv) reads(t *testing.T, f func(gen.DB)) int64 {
 	return reads
 }
 
-// settle makes one claim, which finds no task but saves a claim position (see deadTasks). It then advances the clock by 50 ms.
-func (q oldSnapshotEnv) settle(t *testing.T) {
+// savePosition makes one claim, which finds no task but saves a claim position (see deadTasks). It then advances the clock by 50 ms.
+func (q oldSnapshotEnv) savePosition(t *testing.T) {
 	t.Helper()
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, 50*time.Millisecond)
@@ -82,7 +82,7 @@ func newQuietFairnessEnv(t *testing.T) fairnessEnv {
 	return q
 }
 
-func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
+func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	base := newQuietFairnessEnv(t)
@@ -97,7 +97,7 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads < deadTasks {
 			t.Fatalf("%s: the first claim read only %d entries", name, reads)
 		}
-		q.settle(t)
+		q.savePosition(t)
 		// Claims must stay cheap even with tasks that sort before the dead index entries. One such task stays locked at the front of the
 		// queue, and the loop enqueues others with a run_after in the past.
 		locked := q.add(t, gen.EnqueueParams{TaskName: "-", RunAfter: new(noon.Add(-time.Hour))})
@@ -154,7 +154,7 @@ func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
-	q.settle(t)
+	q.savePosition(t)
 	for minutes := range 30 {
 		q.clock.forward(t, time.Minute)
 		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads > deadTasks/10 {
@@ -184,7 +184,7 @@ func TestL33_LateCommit(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newFairnessEnv(t), `'{}'::jsonb`)
-	q.settle(t)
+	q.savePosition(t)
 	producer := q.session(t, readCommitted)
 	exec(t, producer, "begin")
 	exec(t, producer, "select pgqueue.enqueue('late', priority => 1, namespace => $1::text)", q.ns)
@@ -215,7 +215,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 	}()
 	pgtest.WaitBlocked(t, q.pool, producer.PgConn().PID())
 	q.clock.forward(t, time.Hour)
-	q.settle(t)
+	q.savePosition(t)
 	exec(t, holder, "rollback")
 	if err := wait(t, done); err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
-	q.settle(t)
+	q.savePosition(t)
 	// The higher priority sorts these tasks before the dead index entries, so a scan from the front finds them cheaply.
 	q.load(t, "-", 2*deadTasks, `"priority": 1`)
 	q.clock.forward(t, time.Second)
@@ -250,7 +250,7 @@ func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
-	q.settle(t)
+	q.savePosition(t)
 	strict := q.session(t, repeatableRead)
 	exec(t, strict, "begin")
 	exec(t, strict, "select from pgqueue.lease where namespace = $1 for key share", q.ns)
@@ -268,7 +268,7 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
-	q.settle(t)
+	q.savePosition(t)
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, -200*time.Millisecond) // simulates an enqueue that stalls for 200 ms after reading the clock
 	q.add(t, gen.EnqueueParams{TaskName: "stalled"})

@@ -27,9 +27,9 @@ func (e *env) add(t testing.TB, p gen.EnqueueParams) uuid.UUID {
 	return *receipt.TaskID
 }
 
-func (e *env) claimMany(t testing.TB, db gen.DB, lease uuid.UUID, most int, queues ...string) []gen.ClaimedTask {
+func (e *env) claimMany(t testing.TB, db gen.DB, lease uuid.UUID, maxTasks int, queues ...string) []gen.ClaimedTask {
 	t.Helper()
-	claimed, err := gen.Claim(t.Context(), db, gen.ClaimParams{LeaseID: lease, Queues: queues, MaxTasks: &most, Namespace: &e.ns})
+	claimed, err := gen.Claim(t.Context(), db, gen.ClaimParams{LeaseID: lease, Queues: queues, MaxTasks: &maxTasks, Namespace: &e.ns})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestClaimOrder(t *testing.T) {
 }
 
 // L1: a claim skips rows that an uncommitted claim has locked, and never waits.
-func TestClaimPassesOver(t *testing.T) {
+func TestClaimSkipsLockedRows(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first, second := e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{Delay: ptr(time.Microsecond)})

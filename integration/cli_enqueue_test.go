@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// cliLife takes a task through its lifecycle with the CLI.
-func cliLife(t *testing.T, bin string) {
+// cliLifecycle takes a task through its lifecycle with the CLI.
+func cliLifecycle(t *testing.T, bin string) {
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		const line = `{"task":"t","payload":{"n":1}}` + "\n"
 		got := lines(s.run(t, line+line, "enqueue", "--unique", "--ndjson", "-"))
@@ -106,8 +106,8 @@ func cliBatch(t *testing.T, bin string) {
 	}
 	for i, c := range cases {
 		where := fmt.Sprintf("line %d:", 2*i+1)
-		refused := strings.HasPrefix(got[i], "ERROR "+where) || strings.HasPrefix(got[i], "CONFLICT ") && strings.Contains(got[i], where)
-		if !strings.Contains(got[i], c.want) || refused == (c.want == "CREATED" || c.want == "REUSED") {
+		rejected := strings.HasPrefix(got[i], "ERROR "+where) || strings.HasPrefix(got[i], "CONFLICT ") && strings.Contains(got[i], where)
+		if !strings.Contains(got[i], c.want) || rejected == (c.want == "CREATED" || c.want == "REUSED") {
 			t.Errorf("%s\n  prints %q\n  want   %q", c.line, got[i], c.want)
 		}
 	}
@@ -120,13 +120,13 @@ func cliBatch(t *testing.T, bin string) {
 	if len(out) != 2 {
 		t.Errorf("--fail-fast prints %q, want two lines", out)
 	}
-	var refused struct {
+	var rejected struct {
 		Line  int
 		Error struct{ Code, Message string }
 	}
-	decode(t, strings.Join(out[1], " "), &refused)
-	if refused.Line != 2 || refused.Error.Code != "22023" {
-		t.Errorf("the refusal is %+v", refused)
+	decode(t, strings.Join(out[1], " "), &rejected)
+	if rejected.Line != 2 || rejected.Error.Code != "22023" {
+		t.Errorf("the refusal is %+v", rejected)
 	}
 
 	// The flags provide defaults, and each field of an input line overrides the corresponding flag. A null field keeps the default, except

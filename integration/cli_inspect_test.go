@@ -140,7 +140,7 @@ func cliGroups(t *testing.T, bin string) {
 	shows("status        READY, waits until all members of its group have succeeded\nmembers       2: 2 READY\n", "group", report)
 	shows("READY, waits until all members of its group have succeeded", "task", report)
 	shows("members       none\n", "group", ids[0].String())
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
 	follow := s.start(t, "", "group", report, "--follow", "--json")
 	e.complete(t, e.pool, running[ids[0]])

@@ -11,9 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cliSweep tests retry, discard and cancel (L7, L8) with a filter. Each command previews the matching tasks and, once confirmed, changes
-// exactly those.
-func cliSweep(t *testing.T, bin string) {
+// cliBulkActions tests retry, discard and cancel (L7, L8) with a filter. Each command previews the matching tasks and, once confirmed,
+// changes exactly those.
+func cliBulkActions(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	const each = 3
 	for _, status := range []pgqueue.TaskStatus{pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded} {
@@ -74,10 +74,10 @@ func cliSweep(t *testing.T, bin string) {
 	}
 }
 
-// cliSweepRejections tests Case19: a conflict on one task does not abort a bulk retry. A task whose status changes during the command is
+// cliBulkRejections tests Case19: a conflict on one task does not abort a bulk retry. A task whose status changes during the command is
 // skipped. A task whose active key now belongs to a newer task is retried anyway (L7).
 // In contrast, an error such as a lost connection stops a bulk command, which then reports how many tasks it did not try.
-func cliSweepRejections(t *testing.T, bin string) {
+func cliBulkRejections(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // with one connection, the command processes tasks serially, newest first
 	for _, key := range []string{"moved", "free", "settled meanwhile"} {
@@ -89,7 +89,7 @@ func cliSweepRejections(t *testing.T, bin string) {
 	}
 	newest := pick("active_key = 'settled meanwhile'")
 
-	sweep, tx := s.startBlocked(t, e, newest, "retry", "--all", "--yes")
+	bulk, tx := s.startBlocked(t, e, newest, "retry", "--all", "--yes")
 	exec(t, tx, "update pgqueue.task set status = 'SUCCESSFUL' where "+newest)
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
@@ -98,18 +98,18 @@ func cliSweepRejections(t *testing.T, bin string) {
 1 RETRIED: in addition to …, a newer task that holds its key
 1 SKIPPED: it is SUCCESSFUL
 `
-	if code := sweep.wait(t); code != 0 || sweep.stdout.String() != want || sweep.stderr.String() != "" {
-		t.Errorf("exit code %d, output %q, %q, want 0 and %q", code, &sweep.stdout, &sweep.stderr, want)
+	if code := bulk.wait(t); code != 0 || bulk.stdout.String() != want || bulk.stderr.String() != "" {
+		t.Errorf("exit code %d, output %q, %q, want 0 and %q", code, &bulk.stdout, &bulk.stderr, want)
 	}
 	if last := e.auditLog(t); len(last) != 1 || last[0].Action != "retry" || last[0].Count != 2 || *last[0].Selection != "--all" {
 		t.Errorf("the audit log is %s, want one retry of 2 tasks", show(last))
 	}
 
 	first := pick("status = 'READY'")
-	sweep, tx = s.startBlocked(t, e, first, "discard", "--all", "--yes")
+	bulk, tx = s.startBlocked(t, e, first, "discard", "--all", "--yes")
 	exec(t, e.pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and query like '%pgqueue.discard(%' and pid <> pg_backend_pid()")
-	if code := sweep.wait(t); code != 1 || sweep.stdout.String() != "3 NOT TRIED\n" {
-		t.Errorf("exit code %d, output %q, want that 3 were not tried", code, &sweep.stdout)
+	if code := bulk.wait(t); code != 1 || bulk.stdout.String() != "3 NOT TRIED\n" {
+		t.Errorf("exit code %d, output %q, want that 3 were not tried", code, &bulk.stdout)
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)

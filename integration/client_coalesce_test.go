@@ -104,7 +104,7 @@ func TestA1_Coalesced(t *testing.T) {
 
 // A16: if an uncommitted transaction holds an enqueue's active key, only that enqueue waits. The other enqueues in the same batch must
 // proceed, because the transaction's owner may be waiting for one of them before it commits.
-func TestA16_CoalescedWaitAlone(t *testing.T) {
+func TestA16_OnlyBlockedCoalescedEnqueueWaits(t *testing.T) {
 	t.Parallel()
 	client, pool := newDirectClient(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -78,8 +78,8 @@ func TestClientEnqueueTx(t *testing.T) {
 		other := request
 		other.Payload = json.RawMessage(`2`)
 		_, err = h.EnqueueTx(t.Context(), tx, other)
-		var refused *pgqueue.Error
-		if !errors.Is(err, pgqueue.ErrConflict) || !errors.As(err, &refused) || *refused.TaskID != first.TaskID || refused.Code != "PQ001" {
+		var rejection *pgqueue.Error
+		if !errors.Is(err, pgqueue.ErrConflict) || !errors.As(err, &rejection) || *rejection.TaskID != first.TaskID || rejection.Code != "PQ001" {
 			t.Errorf("conflict is %v", err)
 		}
 		_, err = tx.Exec(t.Context(), "select 1")
@@ -152,9 +152,9 @@ func TestClientRegister(t *testing.T) {
 	daily := pgqueue.Define("daily", pgqueue.TaskOptions[invoice]{
 		UniqueRequest: func(a invoice) string { return jsonOf(a.OrderID) }, Window: 24 * time.Hour,
 	})
-	whole := pgqueue.Define("whole", pgqueue.TaskOptions[invoice]{UniquePayload: true, Queue: "w"})
+	uniquePayload := pgqueue.Define("whole", pgqueue.TaskOptions[invoice]{UniquePayload: true, Queue: "w"})
 	for range 2 {
-		if err := h.Register(t.Context(), sendInvoice, daily, whole); err != nil {
+		if err := h.Register(t.Context(), sendInvoice, daily, uniquePayload); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -180,7 +180,9 @@ func TestClientRegister(t *testing.T) {
 			return sendInvoice.Enqueue(t.Context(), h.Client, invoice{OrderID: 1})
 		},
 		func() (pgqueue.Receipt, error) { return daily.Enqueue(t.Context(), h.Client, invoice{OrderID: 1}) },
-		func() (pgqueue.Receipt, error) { return whole.Enqueue(t.Context(), h.Client, invoice{OrderID: 1}) },
+		func() (pgqueue.Receipt, error) {
+			return uniquePayload.Enqueue(t.Context(), h.Client, invoice{OrderID: 1})
+		},
 	} {
 		if receipt, err := enqueue(); err != nil || receipt.Created() {
 			t.Errorf("receipt %+v, %v; want the task that SQL enqueued", receipt, err)

@@ -77,12 +77,12 @@ func TestR2_BodyContract(t *testing.T) {
 }
 
 var functionRules = map[string]string{
-	"a public function runs as its owner, who alone may touch the tables": functionsSQL + `
+	"public functions are SECURITY DEFINER": functionsSQL + `
 		select signature from function where public and prokind = 'f' and not prosecdef`,
-	"a procedure commits, so it cannot run as its owner: it touches no table and names operators in full": functionsSQL + `
+	"procedures, which cannot be SECURITY DEFINER, access no table and schema-qualify operators": functionsSQL + `
 		select signature from function
 		where prokind = 'p' and (prosecdef or prosrc ~ '\mpgqueue\.(task|attempt|lease|unique_\w+|task_type|queue)\M' or prosrc ~ '[^:<>=]\s[-+*/<>=]+\s')`,
-	"an internal function runs as its caller": functionsSQL + `
+	"internal functions are SECURITY INVOKER": functionsSQL + `
 		select signature from function where not public and prosecdef`,
 	"a public function pins its search path": functionsSQL + `
 		select format('%s: %s', signature, proconfig) from function
@@ -93,14 +93,14 @@ var functionRules = map[string]string{
 	"a public function has one planner profile and no other settings": functionsSQL + profilesSQL + `
 		select format('%s: %s', signature, proconfig) from function
 		where public and prokind = 'f' and proconfig[2:] in (select settings from profile) is not true`,
-	"who may call _on_ended first says how to plan: what it keeps for the session is planned by complete alone": functionsSQL + `
+	"public functions that call _on_ended or _reap_lease set plan_cache_mode": functionsSQL + `
 		select signature from function
 		where public and prosrc ~ 'pgqueue\.(_on_ended|_reap_lease)\(' and coalesce(proconfig::text, '') !~ 'plan_cache_mode=force_(custom|generic)_plan'`,
-	"a public function looks whether its caller may work in the namespace, under its own name": functionsSQL + `
+	"public functions call _authorized with their own name and namespace": functionsSQL + `
 		select signature from function
 		where public and prokind = 'f' and 'namespace' = any (parameters)
 			and prosrc !~ format('pgqueue\._authorized\(''%s'', %s\.namespace(, null)?\)', name, name)`,
-	"PUBLIC may execute nothing": functionsSQL + `
+	"PUBLIC has no EXECUTE privilege": functionsSQL + `
 		select signature from function where exists (
 			select from aclexplode(coalesce(proacl, acldefault('f', proowner))) a where a.grantee = 0)`,
 	"a public function has a comment": functionsSQL + `
@@ -108,7 +108,7 @@ var functionRules = map[string]string{
 	"a comment names the errors that the body raises": functionsSQL + `
 		select format('%s: %s', signature, c[1]) from function, regexp_matches(prosrc, 'errcode = ''(\w+)''', 'g') c
 		where public and obj_description(oid, 'pg_proc') !~ c[1]`,
-	"parameter names of public functions are plain": functionsSQL + `
+	"parameters of public functions are snake_case without a p_ or v_ prefix": functionsSQL + `
 		select format('%s: %s', signature, a) from function, unnest(parameters) a where public and (a !~ '^[a-z]([a-z_]*[a-z])?$' or a ~ '^[pv]_')`,
 	"every parameter has a name": functionsSQL + `
 		select signature from function where pronargs > 0 and (parameters is null or '' = any (parameters))`,
@@ -118,7 +118,7 @@ var functionRules = map[string]string{
 		select signature from function
 		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute', 'set_audit_context')
 			and coalesce(array_position(parameters, 'namespace'), 0) <= pronargs - pronargdefaults`,
-	"an enqueue function needs its first argument only": functionsSQL + `
+	"enqueue functions require only their first argument": functionsSQL + `
 		select signature from function where name ~ '^(try_)?enqueue' and pronargdefaults <> pronargs - 1`,
 	"the enqueue functions take the same arguments": functionsSQL + `
 		select f.signature from function f, function g
@@ -127,35 +127,35 @@ var functionRules = map[string]string{
 		select signature from function where public and proparallel <> 'u'`,
 	"a subtransaction cannot run in a parallel worker": functionsSQL + `
 		select signature from function where prosrc ~ '\mexception\s+when\M' and proparallel <> 'u'`,
-	"what is not volatile calls nothing that is": functionsSQL + `
+	"non-volatile functions call no volatile function": functionsSQL + `
 		select format('%s calls %s', f.signature, g.name) from function f, function g
 		where f.provolatile <> 'v' and g.provolatile = 'v' and not g.public and g.name not in ('_now', '_reject_restricted_operation') and f.prosrc ~ ('pgqueue\.' || g.name || '\(')`,
 	"public functions are PL/pgSQL": functionsSQL + `
 		select signature from function where public and language <> 'plpgsql'`,
 	"an SQL function writes nothing": functionsSQL + `
 		select signature from function where language = 'sql' and prosrc ~* '\m(insert|update|delete|merge|truncate)\M'`,
-	"nothing else is allowed as a language": functionsSQL + `
+	"all functions are SQL or PL/pgSQL": functionsSQL + `
 		select signature from function where language not in ('sql', 'plpgsql')`,
-	"leakproof is for those who can prove it": functionsSQL + `
+	"no function is LEAKPROOF": functionsSQL + `
 		select signature from function where proleakproof`,
 }
 
 // bodyRules maps each rule for function bodies to a query that lists its violations. PostgreSQL caches only 32 compiled regular
 // expressions, so a query that builds a different one for each pair of joined rows would be very slow.
 var bodyRules = map[string]string{
-	"tables are named with their schema": functionsSQL + `
+	"table names are schema-qualified": functionsSQL + `
 		select format('%s: %s', f.signature, c.relname) from pg_class c,
 			lateral (select * from function where prosrc ~ ('\m(from|join|into|update|using)\s+(only\s+)?' || c.relname || '\M(?!\.)') offset 0) f
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`,
-	"functions are called with their schema": functionsSQL + `
+	"function calls are schema-qualified": functionsSQL + `
 		select format('%s: %s', f.signature, g.name) from function f, regexp_matches(f.prosrc, '[.\w]+(?=\()', 'g') called, function g
 		where called[1] = g.name and (g.name ~ '^_' or g.name ~ '_.*_')`,
-	"types are named with their schema": functionsSQL + `
+	"type names are schema-qualified": functionsSQL + `
 		select format('%s: %s', f.signature, y.typname) from function f, regexp_matches(f.prosrc, '::\s*(\w+)\M(?!\.)', 'g') cast_to, pg_type y
 		where y.typnamespace = 'pgqueue'::regnamespace and cast_to[1] = y.typname`,
-	"only _end_tasks and the two completions end a task": functionsSQL + `
+	"only _end_tasks and the two completion functions end a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = (?!null|excluded)' and f.name not in ('_end_tasks', 'complete', 'complete_many')`,
-	"who ends a task hands it to _on_ended": functionsSQL + `
+	"ended tasks are passed to _on_ended": functionsSQL + `
 		select f.signature from function f
 		where f.name <> '_end_tasks' and f.prosrc ~ '\mfinished_at = (?!null)|pgqueue\._end_tasks\('
 			and f.prosrc !~ 'pgqueue\.(_to_release|_end_tasks)\(.*pgqueue\._on_ended\('`,
@@ -169,7 +169,7 @@ var bodyRules = map[string]string{
 			and not exists (select from unnest('{PRODUCER,WORKER,READER}'::pgqueue.role_kind[]) k where pgqueue._grant_covers(k, f.name))
 			and f.prosrc !~ format('pgqueue\._audit\(\w+, ''%s''|pgqueue\._grant\(', f.name)
 			and f.name not in ('renew_grants', 'distribute') -- they change no task, setting or grant`,
-	"the audit log is only added to, and pruned": functionsSQL + `
+	"the audit log is append-only, except for pruning": functionsSQL + `
 		select f.signature from function f
 		where f.prosrc ~ 'update pgqueue\.audit_' or f.prosrc ~ 'delete from pgqueue\.audit_(part|task)' and f.name <> '_apply_by_ctid'`,
 	"only _revive revives a task": functionsSQL + `
@@ -195,6 +195,6 @@ var bodyRules = map[string]string{
 			and exists (select from function g where not g.public and strpos(g.prosrc, 'pgqueue.' || f.name || '(') > 0
 				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task') -- their callers know only the tasks that they were given
 				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- a receipt cannot say that the start moved earlier`,
-	"nobody looks at the name of a constraint or a table": functionsSQL + `
+	"no function reads a constraint or table name from error diagnostics": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '(constraint_name|table_name)\M' and f.prosrc ~ 'get stacked diagnostics'`,
 }

@@ -36,14 +36,14 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 		select string_agg(c.relname, '|') from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`)
 	table := regexp.MustCompile(`\b(?:from|join|into|update|using)\s+pgqueue\.(?:` + tables + `)\b`)
-	apart := map[string]bool{"_now": true, "_notify": true} // functions that a statement must not call if it accesses a table
+	standalone := map[string]bool{"_now": true, "_notify": true} // functions that a statement must not call if it accesses a table
 	for i, f := range functions {
 		functions[i].Source = sqlLiteral.ReplaceAllString(sqlComment.ReplaceAllString(f.Source, ""), "''")
-		apart[f.Name] = apart[f.Name] || table.MatchString(functions[i].Source)
+		standalone[f.Name] = standalone[f.Name] || table.MatchString(functions[i].Source)
 	}
 	calls := func(source string) (names []string) {
 		for _, call := range functionCalled.FindAllStringSubmatch(source, -1) {
-			if apart[call[1]] {
+			if standalone[call[1]] {
 				names = append(names, call[1])
 			}
 		}
@@ -52,8 +52,8 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	for more := true; more; {
 		more = false
 		for _, f := range functions {
-			if !apart[f.Name] && slices.ContainsFunc(calls(f.Source), func(name string) bool { return name != "_now" && name != "_notify" }) {
-				apart[f.Name], more = true, true
+			if !standalone[f.Name] && slices.ContainsFunc(calls(f.Source), func(name string) bool { return name != "_now" && name != "_notify" }) {
+				standalone[f.Name], more = true, true
 			}
 		}
 	}

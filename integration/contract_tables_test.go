@@ -36,23 +36,23 @@ var tableRules = map[string]string{
 			and coalesce(obj_description(y.oid, 'pg_type'), obj_description(y.typrelid, 'pg_class'), '') = ''`,
 	"the schema has a comment": relationsSQL + `
 		select nspname::text from pg_namespace where nspname = 'pgqueue' and obj_description(oid, 'pg_namespace') is null`,
-	"PUBLIC has no right on the schema": relationsSQL + `
+	"PUBLIC has no privilege on the schema": relationsSQL + `
 		select nspacl::text from pg_namespace where nspname = 'pgqueue' and exists (
 			select from aclexplode(coalesce(nspacl, acldefault('n', nspowner))) a where a.grantee = 0)`,
-	"PUBLIC has no right on a relation": relationsSQL + `
+	"PUBLIC has no privilege on a relation": relationsSQL + `
 		select r.name from relation r where exists (
 			select from aclexplode(coalesce(relacl, acldefault('r', relowner))) a where a.grantee = 0)`,
-	"PUBLIC has no right on a column": relationsSQL + `
+	"PUBLIC has no privilege on a column": relationsSQL + `
 		select format('%s.%s', r.name, a.attname) from relation r join pg_attribute a on a.attrelid = r.oid
 		where exists (select from aclexplode(a.attacl) x where x.grantee = 0)`,
-	"PUBLIC has no right on a type": relationsSQL + `
+	"PUBLIC has no privilege on a type": relationsSQL + `
 		select y.oid::regtype::text from pg_type y
 		where y.typnamespace = 'pgqueue'::regnamespace and y.typtype in ('e', 'd', 'c') and exists (
 			select from aclexplode(coalesce(y.typacl, acldefault('T', y.typowner))) a where a.grantee = 0)`,
-	"every table has a primary key, except the version tables, whose row a restore may repeat": relationsSQL + `
+	"every table has a primary key, except the version tables, whose row a restore may duplicate": relationsSQL + `
 		select name from relation r
 		where relkind = 'r' and not administrative and not exists (select from index i where i.indrelid = r.oid and i.indisprimary)`,
-	"namespace leads every index": relationsSQL + `
+	"namespace is the first column of every index": relationsSQL + `
 		select i.definition from index i join relation r on r.oid = i.indrelid
 		where not r.administrative and i.first <> (select a.attnum from pg_attribute a where a.attrelid = r.oid and a.attname = 'namespace')`,
 	"namespace is the first column, text compared byte for byte, never null": relationsSQL + `
@@ -61,12 +61,12 @@ var tableRules = map[string]string{
 			select from pg_attribute a
 			where a.attrelid = r.oid and a.attnum = 1 and a.attname = 'namespace' and a.atttypid = 'text'::regtype and a.attnotnull
 				and a.attcollation = '"C"'::regcollation)`,
-	"what is compared as a key is compared byte for byte": relationsSQL + `
+	"key columns are compared byte for byte": relationsSQL + `
 		select format('%s.%s', r.name, a.attname) from relation r
 		join pg_attribute a on a.attrelid = r.oid and a.attnum > 0 and a.atttypid = 'text'::regtype
 		join index i on i.indrelid = r.oid
 		where a.attnum = any (array(select unnest(x.indkey) from pg_index x where x.indexrelid = i.name::regclass)) and a.attcollation <> '"C"'::regcollation`,
-	"no index knows a task's status": relationsSQL + `
+	"no index references a task's status": relationsSQL + `
 		select i.definition from index i join relation r on r.oid = i.indrelid
 		where r.name in ('task', 'task_live') and i.definition ~ '\mstatus\M'`,
 	"there is no sequence": relationsSQL + `
@@ -82,7 +82,7 @@ var tableRules = map[string]string{
 		select format('%s.%s: %s', r.name, a.attname, pg_get_expr(d.adbin, d.adrelid))
 		from pg_attrdef d join relation r on r.oid = d.adrelid join pg_attribute a on a.attrelid = d.adrelid and a.attnum = d.adnum
 		where pg_get_expr(d.adbin, d.adrelid) ~ '\('`,
-	"the installation leaves nothing outside its schema": relationsSQL + `
+	"the installation creates nothing outside its schema": relationsSQL + `
 		select format('%s %s', i.type, i.identity) from pg_depend d
 		cross join lateral pg_identify_object(d.classid, d.objid, d.objsubid) i
 		where d.objid >= 16384 and d.classid in ('pg_proc'::regclass, 'pg_class'::regclass, 'pg_type'::regclass, 'pg_cast'::regclass, 'pg_operator'::regclass)

@@ -90,7 +90,7 @@ func TestL18_PoisonTask(t *testing.T) {
 					ids[i] = e.add(t, gen.EnqueueParams{MaxAttempts: &attempts})
 				}
 				poison := ids[position]
-				for running := e.due(t); len(running) > 0; running = e.due(t) {
+				for running := e.claimAllDue(t); len(running) > 0; running = e.claimAllDue(t) {
 					if _, found := running[poison]; found {
 						e.crash(t)
 						continue

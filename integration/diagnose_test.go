@@ -16,7 +16,7 @@ import (
 
 // Each case causes one problem. diagnose must report it, and nothing else except the checks listed in also. Unless the case is marked
 // byHand, running the SQL in the finding's remedy must fix the problem.
-func TestDiagnose_Illnesses(t *testing.T) {
+func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()

@@ -76,24 +76,24 @@ func testsByNumber(t *testing.T) map[string][]string {
 // The table in docs/isolation.md must match isolationTable, which TestIsolation verifies.
 func TestDocumentsIsolation(t *testing.T) {
 	t.Parallel()
-	answers := map[[2]string]string{}
+	results := map[[2]string]string{}
 	for _, c := range isolationTable {
-		answer := c.answer
+		result := c.result
 		if c.cause != "" {
-			answer += " (`" + c.cause + "`)"
+			result += " (`" + c.cause + "`)"
 		}
-		answers[[2]string{c.state, c.level}] = answer
+		results[[2]string{c.state, c.level}] = result
 	}
 	var b strings.Builder
 	b.WriteString("| State of the key | READ COMMITTED | REPEATABLE READ | SERIALIZABLE |\n| --- | --- | --- | --- |\n")
 	for _, s := range isolationStates {
 		fmt.Fprintf(&b, "| %s |", s.meaning)
 		for _, level := range levels {
-			answer := answers[[2]string{s.state, level}]
-			if answer == "" {
+			result := results[[2]string{s.state, level}]
+			if result == "" {
 				t.Errorf("the table has no cell %s, %s", s.state, level)
 			}
-			fmt.Fprintf(&b, " %s |", answer)
+			fmt.Fprintf(&b, " %s |", result)
 		}
 		b.WriteString("\n")
 	}

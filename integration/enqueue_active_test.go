@@ -11,7 +11,7 @@ import (
 )
 
 // A1: while the holder is pending, an enqueue with the same key inserts nothing and returns the holder.
-func TestA1_PendingHolderAnswers(t *testing.T) {
+func TestA1_DuplicateReturnsPendingHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first := e.create(t, e.active("k"))
@@ -28,7 +28,7 @@ func TestA1_PendingHolderAnswers(t *testing.T) {
 }
 
 // A1, Case64: a duplicate's receipt has the holder's ID, which get_task can look up immediately. pending_holder returns the same task.
-func TestA1_ReceiptLeadsToTheTask(t *testing.T) {
+func TestA1_ReceiptIdentifiesHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first := e.create(t, e.active("k"))
@@ -44,7 +44,7 @@ func TestA1_ReceiptLeadsToTheTask(t *testing.T) {
 }
 
 // A5: a duplicate's receipt describes the stored row, never the caller's own values. A7: the second payload is discarded.
-func TestA5_A7_TheStoredRowAnswers(t *testing.T) {
+func TestA5_A7_ReceiptDescribesStoredRow(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	due := time.Now().Add(time.Hour).Truncate(time.Microsecond).UTC()
@@ -119,7 +119,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 }
 
 // A20: a plain enqueue without a key is never deduplicated. Its task coexists with a unique task that has the same payload.
-func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
+func TestA20_PlainEnqueueIsNotDeduplicated(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	payload := json.RawMessage(`{"order": 1}`)
@@ -134,9 +134,9 @@ func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
 	}
 	before := plain()
 	holder := e.create(t, derived)
-	beside := plain()
+	duplicate := plain()
 	wantReused(t, e.enqueue(t, derived), holder, gen.DuplicateMatchActive)
-	for _, id := range []uuid.UUID{before, beside} {
+	for _, id := range []uuid.UUID{before, duplicate} {
 		if got := value[bool](t, e.pool, "select lock_key is null from pgqueue.task where id = $1::uuid", id.String()); !got {
 			t.Errorf("the plain task %s took a key", id)
 		}
@@ -151,7 +151,7 @@ func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
 }
 
 // A1, B3: given an active key, enqueue and try_enqueue deduplicate just as enqueue_unique and try_enqueue_unique do.
-func TestA1_EveryFunctionPassesTheGate(t *testing.T) {
+func TestA1_EveryFunctionDeduplicates(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	r := e.active("k")

@@ -37,12 +37,12 @@ func TestA10_BothCommitOrNeither(t *testing.T) {
 	exec(t, e.pool, "create trigger refuse before insert on pgqueue.task for each row execute function public.refuse()")
 	both := e.window("w", time.Hour)
 	both.ActiveKey = ptr("k")
-	refused := both
-	refused.TaskName = "refused"
+	rejected := both
+	rejected.TaskName = "refused"
 	for _, level := range levels {
 		conn := e.session(t, level)
 		// The trigger makes the insert into pgqueue.task fail.
-		_, err := gen.EnqueueUnique(t.Context(), conn, refused)
+		_, err := gen.EnqueueUnique(t.Context(), conn, rejected)
 		wantError(t, err, "PT001")
 		// One enqueue is rolled back, and another's session disconnects before it commits.
 		exec(t, conn, "begin")
@@ -81,7 +81,7 @@ func waitGone(t *testing.T, e *env, pid uint32) {
 
 // Case05, A1, A10: many sessions enqueue one key concurrently. One gets CREATED, and all others get REUSED with the same task ID. Above
 // READ COMMITTED, a session may get a serialization failure instead, and its retry then returns REUSED.
-func TestCase05_ManyRacersOneKey(t *testing.T) {
+func TestCase05_ConcurrentEnqueuesOfOneKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -118,18 +118,18 @@ func TestCase05_ManyRacersOneKey(t *testing.T) {
 func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r request) {
 	t.Helper()
 	begin := make(chan struct{})
-	answers := make([]enqueueResult, len(conns))
+	results := make([]enqueueResult, len(conns))
 	var all sync.WaitGroup
 	for i, conn := range conns {
 		all.Go(func() {
 			<-begin
-			answers[i].receipt, answers[i].err = gen.EnqueueUnique(t.Context(), conn, r)
+			results[i].receipt, results[i].err = gen.EnqueueUnique(t.Context(), conn, r)
 		})
 	}
 	close(begin)
 	all.Wait()
 	var created []uuid.UUID
-	for _, a := range answers {
+	for _, a := range results {
 		if a.err == nil && a.receipt.Disposition == gen.DispositionCreated {
 			created = append(created, wantCreated(t, a.receipt))
 		}
@@ -141,7 +141,7 @@ func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r requ
 	if r.WindowKey != nil {
 		match = gen.DuplicateMatchBoth
 	}
-	for i, a := range answers {
+	for i, a := range results {
 		if a.err != nil {
 			if level == readCommitted {
 				t.Fatalf("an error at READ COMMITTED: %v", a.err)

@@ -14,7 +14,7 @@ import (
 
 // A13, Case10: a duplicate enqueue in an open transaction blocks no operation on the holder, at any isolation level. The worker's session
 // has a lock_timeout of 1 ms, so any blocking fails the test.
-func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
+func TestA13_DuplicateBlocksNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -70,7 +70,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 }
 
 // A13: a duplicate enqueue does not wait for an uncommitted transaction that has updated the holder.
-func TestA13_WriterOfTheHolderDoesNotHoldOffDuplicates(t *testing.T) {
+func TestA13_HolderUpdateDoesNotBlockDuplicates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -105,7 +105,7 @@ var settledHolder = []string{
 	`update pgqueue.unique_lock set task_id = '` + oldHolder + `'`,
 }
 
-const askK = "select (r).disposition, (r).task_id = '" + oldHolder + "' from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
+const enqueueKeySQL = "select (r).disposition, (r).task_id = '" + oldHolder + "' from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
 
 // race40001 is the expected SQLSTATE, by isolation level, of an enqueue that waits for a transaction that then commits a change to the
 // key's holder. Above READ COMMITTED, the enqueue's snapshot cannot see the change, so the enqueue fails.
@@ -143,7 +143,7 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 						{Name: "retry", SQL: retry}, {Name: "retry commits", SQL: "commit"}, {Name: "retry rolls back", SQL: "rollback"},
 					}},
 					{Name: "producer", Setup: []string{"begin"}, Steps: []interleave.Step{
-						{Name: "enqueue", SQL: askK}, {Name: "enqueue commits", SQL: "commit"}, {Name: "enqueue rolls back", SQL: "rollback"},
+						{Name: "enqueue", SQL: enqueueKeySQL}, {Name: "enqueue commits", SQL: "commit"}, {Name: "enqueue rolls back", SQL: "rollback"},
 					}},
 				},
 				Orders: []interleave.Order{

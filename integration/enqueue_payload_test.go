@@ -33,7 +33,7 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 			for _, r := range []request{payload, metadata} {
 				_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
 				if test.state == "22021" {
-					wantNoUnicode(t, err)
+					wantEncodingError(t, err)
 					continue
 				}
 				failed := wantError(t, err, test.state)

@@ -196,7 +196,7 @@ func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
 
 // A11: release_stale deletes exactly those unique_lock rows whose task is settled or deleted. It only saves space: enqueues return the same
 // results without it.
-func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
+func TestA11_ReleaseStaleOnlySavesSpace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	stale, gone, pending := e.create(t, e.active("stale")), e.create(t, e.active("gone")), e.create(t, e.active("pending"))

@@ -17,7 +17,7 @@ import (
 
 // A6, Case50, Case54, Case55: a duplicate enqueue sends no notification, consumes no sequence value or transaction ID, writes no row version (not
 // even one that is rolled back), and adds no line to the server's log.
-func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
+func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)

@@ -15,16 +15,16 @@ import (
 // twoProducers returns a spec in which sessions a and b enqueue the same key. Session a does so in a transaction, after setting a
 // savepoint.
 func twoProducers(setup ...string) interleave.Spec {
-	ask := "select (r).disposition, (r).duplicate_match, (r).task_id is not null from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
+	query := "select (r).disposition, (r).duplicate_match, (r).task_id is not null from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
 	return interleave.Spec{
 		Setup:      setup,
 		Isolations: interleave.AllLevels,
 		Sessions: []interleave.Session{
 			{Name: "a", Setup: []string{"begin", "savepoint before"}, Steps: []interleave.Step{
-				{Name: "a enqueues", SQL: ask}, {Name: "a commits", SQL: "commit"}, {Name: "a rolls back", SQL: "rollback"},
+				{Name: "a enqueues", SQL: query}, {Name: "a commits", SQL: "commit"}, {Name: "a rolls back", SQL: "rollback"},
 				{Name: "a rolls back to savepoint", SQL: "rollback to savepoint before"}, {Name: "a goes on", SQL: "commit"},
 			}},
-			{Name: "b", Steps: []interleave.Step{{Name: "b enqueues", SQL: ask}}},
+			{Name: "b", Steps: []interleave.Step{{Name: "b enqueues", SQL: query}}},
 		},
 		After: func(t testing.TB, s *interleave.State) {
 			want := 1
@@ -162,21 +162,21 @@ func TestA16_BoundedWaits(t *testing.T) {
 
 				// This session has no lock_timeout at first, so only wait => false prevents the wait. That option must not change a
 				// lock_timeout that the caller sets.
-				atOnce := e.session(t, level)
+				nonBlocking := e.session(t, level)
 				r.Wait = ptr(false)
-				_, err = gen.EnqueueUnique(t.Context(), atOnce, r)
+				_, err = gen.EnqueueUnique(t.Context(), nonBlocking, r)
 				wantRace(t, err, "busy")
-				exec(t, atOnce, "begin")
-				exec(t, atOnce, "set local lock_timeout = '7s'")
-				got = tryEnqueue(t, atOnce, r)
+				exec(t, nonBlocking, "begin")
+				exec(t, nonBlocking, "set local lock_timeout = '7s'")
+				got = tryEnqueue(t, nonBlocking, r)
 				wantRejection(t, got, "40001")
 				free := e.active("another key")
 				free.Wait = ptr(false)
-				enqueue(t, atOnce, free)
-				if bound := value[string](t, atOnce, "select current_setting('lock_timeout')"); bound != "7s" {
+				enqueue(t, nonBlocking, free)
+				if bound := value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "7s" {
 					t.Errorf("lock_timeout became %s", bound)
 				}
-				exec(t, atOnce, "rollback")
+				exec(t, nonBlocking, "rollback")
 
 				exec(t, first, "rollback")
 				if n := e.rows(t); n != rows {
@@ -275,14 +275,14 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 
 // A16: a caller with wait => false is rejected only while another transaction holds its key. Sessions with distinct keys are never
 // rejected, however busy the server is.
-func TestA16_BusyMeansHeld(t *testing.T) {
+func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const sessions = 8
 	calls := orOnCitus(slow.Size(300, 3000), 300)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(sessions))
-	refused := make([]int, sessions)
+	rejected := make([]int, sessions)
 	runCallers(sessions, func(session int) {
 		for i := range calls {
 			r := e.active(fmt.Sprint(session, " ", i))
@@ -292,11 +292,11 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 				t.Error(err)
 				return
 			} else if got.ErrorCode != nil {
-				refused[session]++
+				rejected[session]++
 			}
 		}
 	})
-	for session, n := range refused {
+	for session, n := range rejected {
 		if n > 0 {
 			t.Errorf("session %d: %d of %d keys were rejected as busy, although no transaction held them", session, n, calls)
 		}

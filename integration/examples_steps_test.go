@@ -47,8 +47,8 @@ func (c *conformanceEnv) wantSteps(t *testing.T, payload string, want ...string)
 	}
 }
 
-// idempotent returns the string that wantSteps expects for a finished step whose result is its own idempotency key.
-func (c *conformanceEnv) idempotent(t *testing.T, payload, step string) string {
+// stepWithIdempotencyKey returns the string that wantSteps expects for a finished step whose result is its own idempotency key.
+func (c *conformanceEnv) stepWithIdempotencyKey(t *testing.T, payload, step string) string {
 	t.Helper()
 	return step + " STEP DONE " + uuid.NewSHA1(uuid.MustParse(c.taskID(t, payload)), []byte(step)).String()
 }
@@ -67,7 +67,7 @@ func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) 
 func (c *conformanceEnv) steps(t *testing.T) {
 	c.launch(t)
 	c.misusedSteps(t)
-	c.order(t)
+	c.orderWorkflow(t)
 	c.failedSteps(t)
 	if c.command != conformanceWorkers["python"] {
 		c.branches(t)
@@ -77,7 +77,7 @@ func (c *conformanceEnv) steps(t *testing.T) {
 // E2, E4, E5, E9: a handler runs two steps, a sleep and two waits for signals. The step "charge" must run only once, although the proxy
 // drops the server's reply when the step is saved. The handler mistakes the error that suspends it for a failed sleep and attempts the step
 // "refund", which must not run.
-func (c *conformanceEnv) order(t *testing.T) {
+func (c *conformanceEnv) orderWorkflow(t *testing.T) {
 	const id = "order"
 	c.add(t, "order", id, "delay => '1 hour'")
 	key := uuid.NewSHA1(uuid.MustParse(c.taskID(t, id)), []byte("charge")).String()
@@ -92,7 +92,7 @@ func (c *conformanceEnv) order(t *testing.T) {
 	c.suspendsAt(t, id, "decision")
 	c.send(t, id, "rejected", "Ann")
 	c.reaches(t, id, "SUCCESSFUL 1 unpaid rejected Ann")
-	c.wantSteps(t, id, c.idempotent(t, id, "charge"), "cool off SLEEP DONE", "decision SIGNAL DONE Ann", "paid SIGNAL TIMED_OUT", "reserve STEP DONE 1")
+	c.wantSteps(t, id, c.stepWithIdempotencyKey(t, id, "charge"), "cool off SLEEP DONE", "decision SIGNAL DONE Ann", "paid SIGNAL TIMED_OUT", "reserve STEP DONE 1")
 	c.wantRuns(t, id, "charge", 1)
 	c.wantRuns(t, id, "refund", 0)
 	if n := c.rows(t, "public.shop_reservation"); n != 1 {
@@ -116,7 +116,7 @@ func (c *conformanceEnv) failedSteps(t *testing.T) {
 	for _, tc := range cases {
 		c.add(t, "pay", tc.payload, "max_attempts => 2", "backoff => '1 ms'")
 		c.suspendsAt(t, tc.payload, "due")
-		c.wantSteps(t, tc.payload, "card STEP FAILED declined", "due SLEEP WAITING", c.idempotent(t, tc.payload, "invoice"))
+		c.wantSteps(t, tc.payload, "card STEP FAILED declined", "due SLEEP WAITING", c.stepWithIdempotencyKey(t, tc.payload, "invoice"))
 		c.release(t, tc.payload)
 	}
 	for _, tc := range cases {

@@ -135,7 +135,7 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.clock.forward(t, time.Minute)
 			if got := value[string](t, q.pool, `select string_agg(f.status || ' ' || f.error, ', ')
 				from unnest($1::text[]::uuid[]) id, pgqueue.get_failure(id, namespace => $2::text) f`,
-				uuid.UUIDs(slices.Collect(maps.Keys(q.due(t)))).Strings(), q.ns); got != "DISCARDED expired, DISCARDED expired" {
+				uuid.UUIDs(slices.Collect(maps.Keys(q.claimAllDue(t)))).Strings(), q.ns); got != "DISCARDED expired, DISCARDED expired" {
 				t.Errorf("the failure tasks report %s", got)
 			}
 			for range 2 {
@@ -321,7 +321,7 @@ func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 
 // Claims and maintenance each scan a backlog of expired tasks only once, even while an old snapshot prevents the removal of the tasks'
 // index entries.
-func TestX5_ExpiredBacklogIsPassedOnce(t *testing.T) {
+func TestX5_ExpiredBacklogIsScannedOnce(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the counters are those of one node")
 	t.Parallel()
@@ -332,7 +332,7 @@ func TestX5_ExpiredBacklogIsPassedOnce(t *testing.T) {
 		q.holdSnapshot(t)
 		q.load(t, key, backlog, `"expires_after": "1 s"`)
 		q.clock.forward(t, time.Minute)
-		q.settle(t)
+		q.savePosition(t)
 		conn := q.session(t, readCommitted)
 		for step, more := 1, true; more; step++ {
 			q.load(t, key, 1)

@@ -61,8 +61,8 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 		// Compare with a real enqueue, which is rolled back.
 		conn := e.session(t, readCommitted)
 		exec(t, conn, "begin")
-		if answer := enqueue(t, conn, r); (answer.Disposition == gen.DispositionReused) != held {
-			t.Errorf("%s: held is %v, the gate answers %s", state, held, show(answer))
+		if receipt := enqueue(t, conn, r); (receipt.Disposition == gen.DispositionReused) != held {
+			t.Errorf("%s: held is %v, the gate answers %s", state, held, show(receipt))
 		}
 		exec(t, conn, "rollback")
 	}

@@ -64,7 +64,7 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 	}
 }
 
-func TestJ6_KeyThroughATasksLife(t *testing.T) {
+func TestJ6_KeyThroughTaskLifecycle(t *testing.T) {
 	t.Parallel()
 	q := newFairnessEnv(t)
 	r := q.active("k")

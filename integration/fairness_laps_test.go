@@ -10,7 +10,7 @@ import (
 
 // J1: each fairness key gets one turn per round, for every claim size. This includes keys that are prefixes of each other, and keys that
 // equal the markers used in the column task.lane ("k", "l", "t" and "u"; see _lane).
-func TestJ1_KeysNextToEachOther(t *testing.T) {
+func TestJ1_AdjacentKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {

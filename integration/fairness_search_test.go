@@ -36,7 +36,7 @@ func TestFairness_Search(t *testing.T) {
 
 	for key, want := range map[string]string{"": "is empty", "a\n": "control character", strings.Repeat("k", 513): "at most 512"} {
 		_, err := e.pool.Exec(t.Context(), "select pgqueue.find_tasks(fairness_key => $1, namespace => $2)", key, e.ns)
-		if refused, ok := errors.AsType[*pgconn.PgError](err); !ok || refused.Code != "22023" || !strings.Contains(refused.Message, want) {
+		if pgErr, ok := errors.AsType[*pgconn.PgError](err); !ok || pgErr.Code != "22023" || !strings.Contains(pgErr.Message, want) {
 			t.Errorf("%.20q: got %v, want 22023 with %q", key, err, want)
 		}
 	}

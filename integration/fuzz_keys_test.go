@@ -149,7 +149,7 @@ func FuzzIntervals(f *testing.F) {
 		if d == 0 {
 			return // the client treats this as not set
 		}
-		whole := d > 0 && d%time.Millisecond == 0 && d <= 3650*day
+		valid := d > 0 && d%time.Millisecond == 0 && d <= 3650*day
 		for name, c := range map[string]struct {
 			set    func(r *pgqueue.Request)
 			good   bool
@@ -157,14 +157,14 @@ func FuzzIntervals(f *testing.F) {
 			stored string
 			want   time.Duration
 		}{
-			"window": {func(r *pgqueue.Request) { r.WindowKey, r.Window = "w", d }, whole, pgqueue.ErrInvalidWindow,
+			"window": {func(r *pgqueue.Request) { r.WindowKey, r.Window = "w", d }, valid, pgqueue.ErrInvalidWindow,
 				"select extract(epoch from expires_at - accepted_at) * 1000000 from pgqueue.unique_window where namespace = $1::text", d},
 			"delay": {func(r *pgqueue.Request) { r.Delay = d }, d > -time.Microsecond, pgqueue.ErrInvalidArgument,
 				"select extract(epoch from run_after - created_at) * 1000000 from pgqueue.task where namespace = $1::text", d.Truncate(time.Microsecond)},
-			"backoff":     {func(r *pgqueue.Request) { r.Backoff = d }, whole, pgqueue.ErrInvalidArgument, policyText("backoff"), d},
-			"max_backoff": {func(r *pgqueue.Request) { r.MaxBackoff = d }, whole, pgqueue.ErrInvalidArgument, policyText("max_backoff"), d},
-			"timeout":     {func(r *pgqueue.Request) { r.Timeout = d }, whole, pgqueue.ErrInvalidArgument, policyText("timeout"), d},
-			"lease":       {func(r *pgqueue.Request) { r.Lease = d }, whole, pgqueue.ErrInvalidArgument, policyText("lease"), d},
+			"backoff":     {func(r *pgqueue.Request) { r.Backoff = d }, valid, pgqueue.ErrInvalidArgument, policyDurationSQL("backoff"), d},
+			"max_backoff": {func(r *pgqueue.Request) { r.MaxBackoff = d }, valid, pgqueue.ErrInvalidArgument, policyDurationSQL("max_backoff"), d},
+			"timeout":     {func(r *pgqueue.Request) { r.Timeout = d }, valid, pgqueue.ErrInvalidArgument, policyDurationSQL("timeout"), d},
+			"lease":       {func(r *pgqueue.Request) { r.Lease = d }, valid, pgqueue.ErrInvalidArgument, policyDurationSQL("lease"), d},
 		} {
 			r := pgqueue.Request{TaskName: "send"}
 			c.set(&r)
@@ -200,9 +200,9 @@ func FuzzIntervals(f *testing.F) {
 	})
 }
 
-// policyText returns a query for a duration in the task's policy, converted from milliseconds to microseconds. The stored policy omits
-// default values, so the query supplies them.
-func policyText(member string) string {
+// policyDurationSQL returns a query for a duration in the task's policy, converted from milliseconds to microseconds. The stored policy
+// omits default values, so the query supplies them.
+func policyDurationSQL(member string) string {
 	usual := map[string]string{"backoff": "5000", "max_backoff": "3600000"}[member]
 	if usual == "" {
 		usual = "null"

@@ -56,7 +56,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 }
 
 // G8, O26: retrying the failed member makes all tasks that were discarded because of it wait again.
-func TestG8_RetryGoesOn(t *testing.T) {
+func TestG8_RetryRestoresDiscardedDependents(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -64,7 +64,7 @@ func TestG8_RetryGoesOn(t *testing.T) {
 	byHand := e.graph(t, []int{}, []int{1})
 	e.discard(t, e.pool, byHand[1])
 	exec(t, e.pool, "update pgqueue.task set max_attempts = 1")
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	e.complete(t, e.pool, running[byHand[0]])
 	e.fail(t, e.pool, running[ids[0]], gen.TaskStatusFailed)
 	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
@@ -91,7 +91,7 @@ func TestG9_Results(t *testing.T) {
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
 	ids := e.graph(t, nil, nil, []int{2, 1})
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	for i, id := range ids[:2] {
 		task := running[id]
 		if _, err := gen.Complete(t.Context(), e.pool, gen.CompleteParams{
@@ -122,7 +122,7 @@ func TestG9_Results(t *testing.T) {
 
 // G2, O17, O18, O20: the task that waits for a group is released exactly once, even if two concurrent transactions complete the last two
 // members and neither sees the other's change.
-func TestG2_LastTwoAtOnce(t *testing.T) {
+func TestG2_LastTwoCompleteConcurrently(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -132,7 +132,7 @@ func TestG2_LastTwoAtOnce(t *testing.T) {
 	first, second := e.session(t, readCommitted), e.session(t, readCommitted)
 	for range 100 * *long {
 		ids := e.graph(t, nil, nil, []int{1, 2})
-		running := e.due(t)
+		running := e.claimAllDue(t)
 		exec(t, first, "begin")
 		e.complete(t, first, running[ids[0]])
 		done := make(chan struct{})
@@ -146,7 +146,7 @@ func TestG2_LastTwoAtOnce(t *testing.T) {
 }
 
 // G8: once the task that waited for a group has run, retrying a member does not affect that task, and the retry reports no waiting tasks.
-func TestG8_TooLate(t *testing.T) {
+func TestG8_RetryAfterDependentHasRun(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	ids := e.items(t, []map[string]any{{"task_name": "member"}, {"task_name": "any", "after": []int{1}, "needs_success": false}})
@@ -168,7 +168,7 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
 	ids := e.graph(t, nil, nil, []int{1, 2})
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	exec(t, e.pool, "update pgqueue.task set max_attempts = 1")
 	e.fail(t, e.pool, running[ids[0]], gen.TaskStatusFailed)
 	ending, retrying := e.session(t, readCommitted), e.session(t, readCommitted)
@@ -208,7 +208,7 @@ func TestG2_KilledAtEachStatement(t *testing.T) {
 		kills := 0
 		for ; ; kills++ {
 			ids := e.graph(t, nil, nil, []int{1, 2})
-			running := e.due(t)
+			running := e.claimAllDue(t)
 			e.complete(t, e.pool, running[ids[0]])
 			dying := e.session(t, readCommitted)
 			exec(t, dying, "select set_config('test.statements', $1::text, false)", fmt.Sprint(kills))

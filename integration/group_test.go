@@ -70,8 +70,8 @@ func (e *env) members(t testing.TB, group uuid.UUID) []gen.MemberResult {
 	return all
 }
 
-// due claims all tasks that may start.
-func (e *env) due(t testing.TB) map[uuid.UUID]gen.ClaimedTask {
+// claimAllDue claims all tasks that may start.
+func (e *env) claimAllDue(t testing.TB) map[uuid.UUID]gen.ClaimedTask {
 	t.Helper()
 	tasks, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: e.lease(t, time.Hour), MaxTasks: ptr(100), Namespace: &e.ns})
 	if err != nil {
@@ -101,7 +101,7 @@ func TestG3_After(t *testing.T) {
 		if got := e.claimableNames(t); got != want {
 			t.Fatalf("after %d tasks %q may start, want %q", i, got, want)
 		}
-		maps.Copy(running, e.due(t))
+		maps.Copy(running, e.claimAllDue(t))
 		e.complete(t, e.pool, running[ids[i]])
 		checkInvariants(t, e.pool)
 	}
@@ -146,7 +146,7 @@ func TestG3_OpenGroup(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the members are %v, want %v", got, want)
 	}
-	for _, task := range e.due(t) {
+	for _, task := range e.claimAllDue(t) {
 		e.complete(t, e.pool, task)
 	}
 	e.wake(t)
@@ -212,7 +212,7 @@ func TestG4_Isolation(t *testing.T) {
 		}
 		e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), approval))
 		ids := e.graph(t, nil, []int{1})
-		e.complete(t, session, e.due(t)[ids[0]])
+		e.complete(t, session, e.claimAllDue(t)[ids[0]])
 		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.ns, MaxSteps: ptr(1)}); err != nil {
 			t.Fatal(err)
 		}
@@ -238,7 +238,7 @@ func TestG11_OutsideGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	var ids []uuid.UUID
 	for _, r := range many {
 		ids = append(ids, *r.TaskID)

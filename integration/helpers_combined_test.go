@@ -24,7 +24,7 @@ func (e *env) enqueueItems(t testing.TB, items string) []uuid.UUID {
 // want.
 func (e *env) wantDue(t testing.TB, want ...uuid.UUID) []gen.ClaimedTask {
 	t.Helper()
-	due := e.due(t)
+	due := e.claimAllDue(t)
 	var claims []gen.ClaimedTask
 	for _, id := range want {
 		if task, found := due[id]; found {

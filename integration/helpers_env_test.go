@@ -144,10 +144,10 @@ func wantError(t testing.TB, err error, state string) *pgconn.PgError {
 	return failed
 }
 
-// wantNoUnicode checks that err is the server's error for a string that contains NUL or invalid UTF-8. That is normally 22021
+// wantEncodingError checks that err is the server's error for a string that contains NUL or invalid UTF-8. That is normally 22021
 // (character_not_in_repertoire). In the simple query protocol, a NUL terminates the query string early, which causes 08P01
 // (protocol_violation) instead.
-func wantNoUnicode(t testing.TB, err error) {
+func wantEncodingError(t testing.TB, err error) {
 	t.Helper()
 	var failed *pgconn.PgError
 	if !errors.As(err, &failed) || failed.Code != "22021" && failed.Code != "08P01" {

@@ -33,17 +33,17 @@ func wantInvalidArgument(t *testing.T, err error, words string) {
 	}
 }
 
-// find calls FindTasks repeatedly, with a page size of most, until the search ends. It returns all task IDs and the number of pages.
-func find(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, most int) (found []pgqueue.TaskID, pages int) {
+// find calls FindTasks repeatedly, with the given page size, until the search ends. It returns all task IDs and the number of pages.
+func find(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, pageSize int) (found []pgqueue.TaskID, pages int) {
 	t.Helper()
 	var before *pgqueue.TaskID
 	for {
-		page, err := c.FindTasks(t.Context(), filter, most, before)
+		page, err := c.FindTasks(t.Context(), filter, pageSize, before)
 		if err != nil {
 			t.Fatalf("find %+v: %v", filter, err)
 		}
-		if len(page.TaskIDs) > most {
-			t.Fatalf("a page has %d tasks, want at most %d", len(page.TaskIDs), most)
+		if len(page.TaskIDs) > pageSize {
+			t.Fatalf("a page has %d tasks, want at most %d", len(page.TaskIDs), pageSize)
 		}
 		found = append(found, page.TaskIDs...)
 		pages++
@@ -111,9 +111,9 @@ func TestInspect_FindTasks(t *testing.T) {
 		"before 1970":    {pgqueue.TaskFilter{CreatedBefore: time.Date(1900, 1, 1, 0, 0, 0, 0, time.UTC)}, nil},
 		"before the end": {pgqueue.TaskFilter{CreatedBefore: time.Date(20000, 1, 1, 0, 0, 0, 0, time.UTC)}, all},
 	} {
-		for _, most := range []int{1, 2, 50} {
-			if got, _ := find(t, c, test.filter, most); !slices.Equal(got, test.want) {
-				t.Errorf("%s, %d a page: found %s, want %s", name, most, got, test.want)
+		for _, pageSize := range []int{1, 2, 50} {
+			if got, _ := find(t, c, test.filter, pageSize); !slices.Equal(got, test.want) {
+				t.Errorf("%s, %d a page: found %s, want %s", name, pageSize, got, test.want)
 			}
 		}
 	}

@@ -5,7 +5,7 @@ package integration_test
 type isolationCell struct {
 	state  string // the state of the key; isolationStates lists those of an active key
 	level  string
-	answer string // the expected result: CREATED, REUSED, or "race" for the unique_enqueue_race error
+	result string // the expected result: CREATED, REUSED, or "race" for the unique_enqueue_race error
 	cause  string // for "race", the expected error_detail ->> 'cause'
 }
 

@@ -176,7 +176,7 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 	case situation.ends == "" && s.other.PgConn().TxStatus() == 'T':
 		exec(t, s.other, "rollback")
 	}
-	switch cell.answer {
+	switch cell.result {
 	case "CREATED":
 		if got.err != nil {
 			t.Fatalf("%s: %v", form, got.err)
@@ -191,7 +191,7 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 	case "race":
 		s.checkRace(cell, form, got)
 	}
-	if form == "enqueue_unique" && cell.answer == "race" {
+	if form == "enqueue_unique" && cell.result == "race" {
 		exec(t, s.ours, "rollback")
 	} else {
 		// I5: the transaction is usable, and commits.
@@ -205,7 +205,7 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 
 	// Repeat the request in a new transaction, which must succeed. Unless the first call got the race error, both must return the same
 	// task.
-	if again := s.enqueue(t, s.request); cell.answer != "race" {
+	if again := s.enqueue(t, s.request); cell.result != "race" {
 		wantReused(t, again, *got.receipt.TaskID, s.match())
 	}
 	s.checkNamespace(t)

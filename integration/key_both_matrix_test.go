@@ -19,7 +19,7 @@ import (
 type compositionCell struct {
 	window string // "none", "expired", "open same" (opened by an equal request) or "open other" (by a different one)
 	active string // "free", "held by same" (task A), "held by other" (task B) or "settled" (its holder has settled)
-	answer string // CREATED, the DuplicateMatch of a REUSED receipt (ACTIVE, WINDOW, BOTH), or a SQLSTATE
+	result string // CREATED, the DuplicateMatch of a REUSED receipt (ACTIVE, WINDOW, BOTH), or a SQLSTATE
 	task   string // the task in the result: new, A or B; for a rejection, the window's task
 }
 
@@ -93,19 +93,19 @@ func (s *composition) id(created uuid.UUID) uuid.UUID {
 	return map[string]uuid.UUID{"A": s.a, "B": s.b, "new": created}[s.task]
 }
 
-func (s *composition) writes() bool { return s.answer == "CREATED" || s.answer == "ACTIVE" }
+func (s *composition) writes() bool { return s.result == "CREATED" || s.result == "ACTIVE" }
 
 // check compares the result of an enqueue with the one that the cell expects. It returns the task's ID, or uuid.Nil if the cell expects a
 // rejection.
 func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	t.Helper()
-	switch s.answer {
+	switch s.result {
 	case "PQ001", "PQ002":
-		failed := wantError(t, err, s.answer)
+		failed := wantError(t, err, s.result)
 		if got := member(t, []byte(failed.Detail), "task_id"); got != s.a.String() {
 			t.Errorf("the detail is %s, want task %s", failed.Detail, s.a)
 		}
-		if got := member(t, []byte(failed.Detail), "holder_id"); s.answer == "PQ002" && got != s.b.String() {
+		if got := member(t, []byte(failed.Detail), "holder_id"); s.result == "PQ002" && got != s.b.String() {
 			t.Errorf("the detail is %s, want holder %s", failed.Detail, s.b)
 		}
 		return uuid.Nil
@@ -113,10 +113,10 @@ func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.answer == "CREATED" {
+	if s.result == "CREATED" {
 		return wantCreated(t, r)
 	}
-	wantReused(t, r, s.id(uuid.Nil), gen.DuplicateMatch(s.answer))
+	wantReused(t, r, s.id(uuid.Nil), gen.DuplicateMatch(s.result))
 	return *r.TaskID
 }
 
@@ -131,7 +131,7 @@ func (s *composition) keys(t *testing.T) string {
 // from before the enqueue. If the enqueue opened a window, checkAfter also checks that repeating the request returns the task id.
 func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys string) {
 	t.Helper()
-	if s.answer == "CREATED" {
+	if s.result == "CREATED" {
 		tasks++
 	}
 	if n := s.e.tasks(t); n != tasks {
@@ -156,7 +156,7 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 
 // C1, C2, C3, C4, C5, Case40: without concurrent calls, an enqueue has the expected result in every cell of compositionCells. Each cell is
 // tested with enqueue_unique, which raises errors, and with try_enqueue_unique, which returns them.
-func TestC5_Alone(t *testing.T) {
+func TestC5_WithoutConcurrency(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -170,9 +170,9 @@ func TestC5_Alone(t *testing.T) {
 			s = c.arrange(t, e, clock)
 			tasks, keys = s.e.tasks(t), s.keys(t)
 			r = tryEnqueue(t, s.e.pool, s.request)
-			if c.answer == "PQ001" || c.answer == "PQ002" {
-				wantRejection(t, r, c.answer)
-				if r.ConflictingTaskID == nil || *r.ConflictingTaskID != s.a || (c.answer == "PQ002") != (r.ConflictingHolderID != nil && *r.ConflictingHolderID == s.b) {
+			if c.result == "PQ001" || c.result == "PQ002" {
+				wantRejection(t, r, c.result)
+				if r.ConflictingTaskID == nil || *r.ConflictingTaskID != s.a || (c.result == "PQ002") != (r.ConflictingHolderID != nil && *r.ConflictingHolderID == s.b) {
 					t.Errorf("the refusal is %s, want A %s and B %s", show(r), s.a, s.b)
 				}
 				s.checkAfter(t, uuid.Nil, tasks, keys)

@@ -195,7 +195,7 @@ func TestK2_InvalidUnicode(t *testing.T) {
 			}
 			conn := e.session(t, readCommitted)
 			_, err := gen.EnqueueUnique(t.Context(), conn, withKey(e, kind, key))
-			wantNoUnicode(t, err)
+			wantEncodingError(t, err)
 		}
 	}
 	if n := e.rows(t); n != 0 {

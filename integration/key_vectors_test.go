@@ -71,7 +71,7 @@ func TestA8_Vectors(t *testing.T) {
 }
 
 // A8: two test vectors have the same key only if their same_as fields declare it, and every same_as names a vector with an equal key.
-func TestA8_VectorsAgreeOnlyWhereTheySay(t *testing.T) {
+func TestA8_VectorsMatchOnlyAsDeclared(t *testing.T) {
 	t.Parallel()
 	byKey, byName := map[string][]string{}, map[string]keyVector{}
 	for _, v := range readVectors(t) {
@@ -90,7 +90,7 @@ func TestA8_VectorsAgreeOnlyWhereTheySay(t *testing.T) {
 
 // A8: enqueue_unique derives the active key of a request that has no key. Test vectors with the same key therefore return the same task, as
 // does a request that passes that key explicitly.
-func TestA8_TheGateDerivesTheKey(t *testing.T) {
+func TestA8_EnqueueDerivesTheKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	holders := map[string]gen.Receipt{}

@@ -138,7 +138,7 @@ func TestW5_Fingerprint(t *testing.T) {
 
 // W5: requests are equal if they only spell the same values differently. The cases are one instant in two time zones, one delay in two
 // units, omitted and explicit defaults, and JSON object keys in a different order.
-func TestW5_Same(t *testing.T) {
+func TestW5_EquivalentRequests(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for name, pair := range map[string][2]string{
@@ -208,7 +208,7 @@ func TestW6_PolicyDrift(t *testing.T) {
 }
 
 // W6: a request that passes the default policy explicitly does not cause policy_drift.
-func TestW6_DefaultIsNoDrift(t *testing.T) {
+func TestW6_DefaultIsNotDrift(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.window("w", time.Hour))

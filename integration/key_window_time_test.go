@@ -119,8 +119,8 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 		"free":    func(*env) {},
 		"expired": func(e *env) { e.discard(t, e.pool, e.create(t, e.window("w", time.Millisecond))) },
 	} {
-		for _, answer := range []string{"CREATED", "REUSED"} {
-			t.Run(name+"/"+answer, func(t *testing.T) {
+		for _, disposition := range []string{"CREATED", "REUSED"} {
+			t.Run(name+"/"+disposition, func(t *testing.T) {
 				e := e.newNamespace()
 				clock.stop(t, noon.Add(-time.Hour))
 				before(e)
@@ -133,12 +133,12 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 				done := e.startBlockedEnqueue(t, second, r)
 				accepted := noon.Add(10 * time.Minute)
 				clock.stop(t, accepted)
-				exec(t, first, map[string]string{"CREATED": "rollback", "REUSED": "commit"}[answer])
+				exec(t, first, map[string]string{"CREATED": "rollback", "REUSED": "commit"}[disposition])
 				got := wait(t, done)
-				if got.err != nil || string(got.receipt.Disposition) != answer {
+				if got.err != nil || string(got.receipt.Disposition) != disposition {
 					t.Fatalf("%s, %v", show(got.receipt), got.err)
 				}
-				if answer == "CREATED" && (!got.receipt.CreatedAt.Equal(accepted) || !got.receipt.RunAfter.Equal(accepted)) {
+				if disposition == "CREATED" && (!got.receipt.CreatedAt.Equal(accepted) || !got.receipt.RunAfter.Equal(accepted)) {
 					t.Errorf("created at %s, due at %s, want %s", got.receipt.CreatedAt, got.receipt.RunAfter, accepted)
 				}
 				window := value[string](t, e.pool, `select concat_ws(' ', accepted_at = $2::timestamptz, expires_at = $2::timestamptz + interval '1 minute')

@@ -38,9 +38,9 @@ func (e *env) wake(t testing.TB) {
 	}
 }
 
-// stops has a function for each way in which a running task can stop running. The parameter again is the status to expect in the cases that
-// normally lead to a retry: READY, or DISCARDED if a newer task with the same key supersedes this one.
-var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
+// stopMethods has a function for each way in which a running task can stop running. The parameter again is the status to expect in the
+// cases that normally lead to a retry: READY, or DISCARDED if a newer task with the same key supersedes this one.
+var stopMethods = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
 	"complete": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) { e.complete(t, e.pool, task) },
 	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus) { e.fail(t, e.pool, task, again) },
 	"fail for good": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) {
@@ -67,7 +67,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	for name, stop := range stops {
+	for name, stop := range stopMethods {
 		t.Run(name, func(t *testing.T) {
 			e := e.newNamespace()
 			first := wantCreated(t, e.enqueue(t, e.latest("k", "1")))
@@ -126,20 +126,20 @@ func TestF4_Debounce(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
-	putOff := func(delay, most time.Duration) request {
+	debounced := func(delay, maxDelay time.Duration) request {
 		r := e.latest("k", "1")
-		r.Delay, r.DelayAtMost = &delay, &most
+		r.Delay, r.DelayAtMost = &delay, &maxDelay
 		return r
 	}
-	id := wantCreated(t, e.enqueue(t, putOff(10*time.Second, 25*time.Second)))
+	id := wantCreated(t, e.enqueue(t, debounced(10*time.Second, 25*time.Second)))
 	for _, step := range []struct {
 		r    request
 		want time.Duration
 	}{
 		{e.latest("k", "2"), 10 * time.Second},
-		{putOff(10*time.Second, 25*time.Second), 18 * time.Second},
+		{debounced(10*time.Second, 25*time.Second), 18 * time.Second},
 		{e.latest("k", "3"), 18 * time.Second},
-		{putOff(10*time.Second, 25*time.Second), 25 * time.Second},
+		{debounced(10*time.Second, 25*time.Second), 25 * time.Second},
 	} {
 		clock.forward(t, 4*time.Second)
 		r := e.enqueue(t, step.r)
@@ -155,7 +155,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	for name, stop := range stops {
+	for name, stop := range stopMethods {
 		t.Run(name, func(t *testing.T) {
 			e := e.newNamespace()
 			first := e.create(t, e.active("k"))
@@ -182,7 +182,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 
 // F6: repeating a LATEST request within its window does not replace the task's payload. A declared task type can make LATEST the default
 // for its enqueues. A batch behaves like the same enqueues made one after another.
-func TestF6_EveryWay(t *testing.T) {
+func TestF6_WindowsDeclarationsAndBatches(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	windowed := e.latest("k", "1")

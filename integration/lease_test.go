@@ -12,7 +12,7 @@ import (
 )
 
 // L15: a task keeps the name of its worker until the task is pruned, even after close_lease or reap_lost has ended the worker's lease.
-func TestL15_WorkersNameStays(t *testing.T) {
+func TestL15_TaskKeepsWorkerName(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -63,7 +63,7 @@ func TestL15_WorkersNameStays(t *testing.T) {
 }
 
 // reap_lost does not scan closed leases, so its cost does not grow with their number.
-func TestReaperPassesOverClosedSessions(t *testing.T) {
+func TestReaperSkipsClosedLeases(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	const ended = 5000

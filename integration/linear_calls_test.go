@@ -80,7 +80,7 @@ func (r modelRequest) String() string {
 // that the enqueue may have created any task that no other call reports as created.
 func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
-	ids := k.unclaimed
+	ids := k.unreportedTasks
 	switch {
 	case got.ErrorCode != nil:
 		a := modelReceipt{code: *got.ErrorCode}
@@ -90,7 +90,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 		if got.ConflictingHolderID != nil {
 			a.holder = *got.ConflictingHolderID
 		}
-		n.answer = reusedAnswer(a, nil)
+		n.answer = reusedResult(a, nil)
 	case got.Disposition == gen.DispositionCreated:
 		n.answer, n.created, n.tasks = "CREATED task "+got.TaskID.String(), got.TaskID, []uuid.UUID{*got.TaskID}
 		ids = func() []uuid.UUID { return n.tasks }
@@ -99,7 +99,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 		if got.Attempt != nil {
 			t.attempt = *got.Attempt
 		}
-		n.answer = reusedAnswer(modelReceipt{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
+		n.answer = reusedResult(modelReceipt{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
 		n.tasks = []uuid.UUID{*got.TaskID}
 	}
 	n.outcomes = enqueued(r, ids)
@@ -126,9 +126,9 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := s.client.Enqueue(ctx, together)
 		receipt := gen.Receipt{Disposition: got.Disposition, DuplicateMatch: got.DuplicateMatch, PolicyDrift: &got.PolicyDrift, Status: got.Status, Attempt: &got.Attempt}
-		var refused *pgqueue.Error
-		if errors.As(err, &refused) {
-			receipt.ErrorCode, receipt.ConflictingTaskID, receipt.ConflictingHolderID, err = &refused.Code, refused.TaskID, refused.HolderID, nil
+		var rejection *pgqueue.Error
+		if errors.As(err, &rejection) {
+			receipt.ErrorCode, receipt.ConflictingTaskID, receipt.ConflictingHolderID, err = &rejection.Code, rejection.TaskID, rejection.HolderID, nil
 		} else if err == nil {
 			receipt.TaskID = &got.TaskID
 		}
@@ -157,7 +157,7 @@ func (s *linearSession) enqueueBatch(ctx context.Context) {
 		if err != nil {
 			got = make([]gen.Receipt, len(items))
 		} else if len(got) != len(items) {
-			s.wrongAnswer("enqueue_many", got)
+			s.unexpectedResult("enqueue_many", got)
 			return nil, nil
 		}
 		var notes []linearNote
@@ -289,11 +289,11 @@ func (s *linearSession) retry(ctx context.Context) {
 	k, id := s.anyTask()
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := gen.Retry(ctx, s.pool, gen.RetryParams{TaskID: id, Namespace: &s.ns})
-		return []linearNote{{key: k, what: "retry task " + id.String(), answer: retryAnswer("", got.KeyHolderID), outcomes: retried(id)}}, err
+		return []linearNote{{key: k, what: "retry task " + id.String(), answer: retryResult("", got.KeyHolderID), outcomes: retried(id)}}, err
 	})
 }
 
-func retryAnswer(code string, holder *uuid.UUID) string {
+func retryResult(code string, holder *uuid.UUID) string {
 	switch {
 	case code != "":
 		return code
@@ -308,7 +308,7 @@ func (s *linearSession) discard(ctx context.Context) {
 	s.note(ctx, func() ([]linearNote, error) {
 		err := gen.Discard(ctx, s.pool, gen.DiscardParams{TaskID: id, Namespace: &s.ns})
 		return []linearNote{{key: k, what: "discard task " + id.String(), answer: "OK",
-			outcomes: onTask(id, func(m *linearState, t *modelTask) string { return retryAnswer(m.discard(t), nil) })}}, err
+			outcomes: onTask(id, func(m *linearState, t *modelTask) string { return retryResult(m.discard(t), nil) })}}, err
 	})
 }
 

@@ -114,12 +114,12 @@ type linearNote struct {
 	outcomes func(*linearState) []linearOutcome
 }
 
-// note calls make, adds the notes that it returns to the history, and reports whether the call succeeded. If the server rejects the call
+// note calls invoke, adds the notes that it returns to the history, and reports whether the call succeeded. If the server rejects the call
 // with an expected error code, that code is recorded as the result. If no reply arrives, the call is recorded without a result or an end
 // time.
-func (s *linearSession) note(ctx context.Context, make func() ([]linearNote, error)) bool {
+func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, error)) bool {
 	begin := time.Since(s.begin)
-	notes, err := make()
+	notes, err := invoke()
 	end := time.Since(s.begin)
 	var code string
 	if err != nil {
@@ -185,8 +185,8 @@ func (s *linearSession) wait(ctx context.Context) {
 	}
 }
 
-// unclaimed returns the key's known tasks that no reply has reported as created. A call whose reply was lost may have created them.
-func (k *linearKey) unclaimed() (all []uuid.UUID) {
+// unreportedTasks returns the key's known tasks that no reply has reported as created. A call whose reply was lost may have created them.
+func (k *linearKey) unreportedTasks() (all []uuid.UUID) {
 	for _, id := range k.tasks {
 		if !k.created[id] {
 			all = append(all, id)
@@ -214,14 +214,14 @@ func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	return k, uuid.New()
 }
 
-// anyRuns picks up to most claimed attempts, each from a different key. Half of the picks stay in linearKey.running, so that a second
+// anyRuns picks up to limit claimed attempts, each from a different key. Half of the picks stay in linearKey.running, so that a second
 // outcome can be reported for them, concurrently or later.
-func (s *linearSession) anyRuns(most int) (all []linearRun) {
+func (s *linearSession) anyRuns(limit int) (all []linearRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, i := range rand.Perm(len(s.keys)) {
 		k := s.keys[i]
-		if n := len(k.running); n > 0 && len(all) < most {
+		if n := len(k.running); n > 0 && len(all) < limit {
 			j := max(0, n-1-rand.IntN(2))
 			all = append(all, k.running[j])
 			if rand.IntN(2) == 0 {
@@ -232,8 +232,8 @@ func (s *linearSession) anyRuns(most int) (all []linearRun) {
 	return all
 }
 
-func (s *linearSession) wrongAnswer(what string, answer any) {
-	s.fault(fmt.Errorf("%s answers %s", what, show(answer)))
+func (s *linearSession) unexpectedResult(what string, result any) {
+	s.fault(fmt.Errorf("%s answers %s", what, show(result)))
 }
 
 // finish reports the keys whose history is not linearizable.

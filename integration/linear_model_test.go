@@ -18,15 +18,15 @@ import (
 // linearCall is what one call did to one key, as its caller saw it.
 type linearCall struct {
 	what string
-	// answer is the call's result, or empty if no reply arrived. A call without a reply may take effect at any time after it was made, or
+	// result is the call's result, or empty if no reply arrived. A call without a reply may take effect at any time after it was made, or
 	// never.
-	answer string
+	result string
 	// outcomes returns the states that the call may lead to, each with its result. It does not modify the given state.
 	outcomes func(*linearState) []linearOutcome
 }
 
 type linearOutcome struct {
-	answer string
+	result string
 	after  *linearState
 }
 
@@ -41,15 +41,15 @@ type linearState struct {
 // linearizable is the model that porcupine checks one key's history against. There must be an order of the calls, each taking effect
 // between its start and end, in which the model gives the same results.
 var linearizable = (&porcupine.NondeterministicModel{
-	Init: func() []any { return []any{(&linearState{}).clone().sealed()} },
+	Init: func() []any { return []any{(&linearState{}).clone().finalize()} },
 	Step: func(state, input, _ any) (after []any) {
 		call := input.(*linearCall)
 		for _, o := range call.outcomes(state.(*linearState)) {
-			if call.answer == "" || call.answer == o.answer {
-				after = append(after, o.after.sealed())
+			if call.result == "" || call.result == o.result {
+				after = append(after, o.after.finalize())
 			}
 		}
-		if call.answer == "" {
+		if call.result == "" {
 			after = append(after, state)
 		}
 		return after
@@ -60,10 +60,10 @@ var linearizable = (&porcupine.NondeterministicModel{
 }).ToModel()
 
 func (c *linearCall) String() string {
-	if c.answer == "" {
+	if c.result == "" {
 		return c.what + ": no answer"
 	}
-	return c.what + ": " + c.answer
+	return c.what + ": " + c.result
 }
 
 func (s *linearState) clone() *linearState {
@@ -81,8 +81,8 @@ func (s *linearState) clone() *linearState {
 	return c
 }
 
-// sealed computes the state's key. The state must not change afterwards.
-func (s *linearState) sealed() *linearState {
+// finalize computes the state's key. The state must not change afterwards.
+func (s *linearState) finalize() *linearState {
 	slices.SortFunc(s.tasks, func(a, b *modelTask) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var key []byte
 	for _, t := range s.tasks {
@@ -97,14 +97,14 @@ func (s *linearState) sealed() *linearState {
 	return s
 }
 
-// place returns how many pending tasks with the same key are ahead of this one.
-func (s *linearState) place(t *modelTask) (place byte) {
+// position returns how many pending tasks with the same key are ahead of this one.
+func (s *linearState) place(t *modelTask) (position byte) {
 	for _, other := range s.tasks {
 		if t.pending() && other.pending() && other.key == t.key && other.turn < t.turn {
-			place++
+			position++
 		}
 	}
-	return place
+	return position
 }
 
 func (s *linearState) String() string {
@@ -195,16 +195,16 @@ func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		retry := func(c *linearState, t *modelTask) string {
 			code, _, holder := c.retry(t)
-			return retryAnswer(code, holder)
+			return retryResult(code, holder)
 		}
 		all := onTask(id, retry)(s)
 		for i, other := range s.tasks {
 			if t := s.task(id); t != nil && t != other && t.key != "" && t.key == other.key && !other.pending() && s.holder(t.key) == nil {
 				c := s.clone()
 				c.tasks[i].status = gen.TaskStatusReady
-				answer := retry(c, c.task(id))
+				result := retry(c, c.task(id))
 				c.tasks[i].status = other.status
-				all = append(all, linearOutcome{answer, c})
+				all = append(all, linearOutcome{result, c})
 			}
 		}
 		return all
@@ -259,7 +259,7 @@ func enqueued(r modelRequest, ids func() []uuid.UUID) func(*linearState) []linea
 		for _, c := range s.possible(append(s.sharing(r.key()), first)...) {
 			want := c.enqueue(r, linearWindow)
 			if !want.created {
-				all = append(all, linearOutcome{reusedAnswer(want, c.task(want.task)), c})
+				all = append(all, linearOutcome{reusedResult(want, c.task(want.task)), c})
 				continue
 			}
 			for _, id := range ids() {
@@ -274,7 +274,7 @@ func enqueued(r modelRequest, ids func() []uuid.UUID) func(*linearState) []linea
 	}
 }
 
-func reusedAnswer(a modelReceipt, t *modelTask) string {
+func reusedResult(a modelReceipt, t *modelTask) string {
 	switch {
 	case a.code == "PQ002":
 		return fmt.Sprintf("PQ002 task %s, held by task %s", a.conflict, a.holder)

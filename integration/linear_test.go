@@ -130,7 +130,7 @@ func historyUntil(history []porcupine.Operation, end int64) (cut []porcupine.Ope
 		}
 		if o.Return > end {
 			call := *o.Input.(*linearCall)
-			call.answer = ""
+			call.result = ""
 			o.Input, o.Return = &call, end+1
 		}
 		cut = append(cut, o)

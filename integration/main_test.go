@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 	}
-	pgtest.Failed = printPromises
+	pgtest.Failed = printGuarantees
 	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: func() error { return errors.Join(checkGoroutineLeaks(), removeCLI()) }})
 }
 

@@ -130,7 +130,7 @@ func TestM6_BadBatches(t *testing.T) {
 
 // diagnose does not report that maintenance is not running while another session, a substitute, does the work of a stalled one (see
 // _lock_job).
-func TestDiagnoseKnowsSubstitutes(t *testing.T) {
+func TestDiagnoseDetectsSubstituteMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)

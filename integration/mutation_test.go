@@ -9,7 +9,7 @@ import (
 
 // This test checks that the text that each mutation replaces still occurs exactly once in its function. Running the mutations would also
 // detect an outdated one, but takes minutes.
-func TestMutationsFitTheFunctions(t *testing.T) {
+func TestMutationsMatchFunctionSource(t *testing.T) {
 	notOnCitus(t, "it rewrites the functions")
 	t.Parallel()
 	e := newEnv(t)

@@ -154,7 +154,7 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 
 // A Go worker turns notifications off while it keeps being notified of tasks that it cannot start. It still runs other tasks, and turns
 // notifications back on when those enqueues stop.
-func TestWorkerTurnsFutileNotificationsOff(t *testing.T) {
+func TestWorkerDisablesUselessNotifications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for name, enqueue := range map[string]string{

@@ -97,9 +97,9 @@ func TestSearch_KeptForGroup(t *testing.T) {
 	}
 }
 
-// finished inserts the given number of tasks directly into the table. status is an SQL expression for each task's status, and can use the
-// task's number i. Every task that is not READY gets a unique active key and one failed attempt.
-func (e *env) finished(t *testing.T, tasks int, status string) {
+// insertTasks inserts the given number of tasks directly into the table. status is an SQL expression for each task's status, and can use
+// the task's number i. Every task that is not READY gets a unique active key and one failed attempt.
+func (e *env) insertTasks(t *testing.T, tasks int, status string) {
 	t.Helper()
 	exec(t, e.pool, `with made as (
 			insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, finished_at, payload, active_key, lock_key)
@@ -123,7 +123,7 @@ func TestSearch_History(t *testing.T) {
 	failed := e.failWith(t, 1, slices.Repeat([]string{"HTTP 503"}, 20)...)
 	e.failWith(t, 2, "HTTP 429")
 	e.toHistory(t)
-	e.finished(t, 2100, "'DISCARDED'")
+	e.insertTasks(t, 2100, "'DISCARDED'")
 	key := value[string](t, e.pool, "select min(active_key) from pgqueue.task")
 	const whole = ", time_limit => '1 minute', "
 	calls := []string{
@@ -150,7 +150,7 @@ func TestSearch_History(t *testing.T) {
 		return pages
 	}
 	small := measure()
-	e.finished(t, *searchHistory, "'SUCCESSFUL'")
+	e.insertTasks(t, *searchHistory, "'SUCCESSFUL'")
 	for i, pages := range measure() {
 		t.Logf("%s: %d pages, then %d", calls[i], small[i], pages)
 		if pages > 2*small[i]+20 {
@@ -158,7 +158,7 @@ func TestSearch_History(t *testing.T) {
 		}
 	}
 
-	e.finished(t, 900, "(array['READY', 'FAILED', 'READY', 'SUCCESSFUL'])[1 + i % 4]")
+	e.insertTasks(t, 900, "(array['READY', 'FAILED', 'READY', 'SUCCESSFUL'])[1 + i % 4]")
 	e.failWith(t, 1, "HTTP 500") // not archived
 	for condition, filter := range map[string]pgqueue.TaskFilter{
 		"true":                             {},

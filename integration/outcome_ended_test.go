@@ -119,13 +119,13 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 // L7: a retried task does not regain its active key immediately if the newer holder is deleted directly, or settles while the key's row is
 // locked. The next enqueue with that key then transfers the key to the retried task. Until then, release_stale must not delete the key's
 // row.
-func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
+func TestL7_NextEnqueueTransfersTheKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {
 		conn := e.session(t, level)
-		for name, ask := range map[string]func(e *env) gen.Receipt{
+		for name, enqueueDuplicate := range map[string]func(e *env) gen.Receipt{
 			"enqueue_unique": func(e *env) gen.Receipt { return enqueue(t, conn, e.active("k")) },
 			"enqueue_many":   func(e *env) gen.Receipt { return e.enqueueMany(t, conn, e.actives("k"))[0] },
 		} {
@@ -143,7 +143,7 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 					t.Errorf("released %d, %v", released, err)
 				}
 				e.checkNamespace(t)
-				if r := ask(e); r.TaskID == nil || *r.TaskID != old {
+				if r := enqueueDuplicate(e); r.TaskID == nil || *r.TaskID != old {
 					t.Errorf("%s at %s: the receipt is %s, want REUSED %s", name, level, show(r), old)
 				}
 				e.checkNamespace(t)
@@ -159,7 +159,7 @@ func TestWaitingTaskIsNotWoken(t *testing.T) {
 	e := newEnv(t)
 	id, lease := e.add(t, gen.EnqueueParams{}), e.lease(t, time.Hour)
 	exec(t, e.pool, "update pgqueue.task set claimable = false, waits_for = 'approval' where namespace = $1::text", e.ns)
-	for name, order := range map[string]func(){
+	for name, scenario := range map[string]func(){
 		"none":  func() {},
 		"retry": func() { e.discard(t, e.pool, id); e.retry(t, e.pool, id) },
 		"reschedule": func() {
@@ -168,7 +168,7 @@ func TestWaitingTaskIsNotWoken(t *testing.T) {
 			}
 		},
 	} {
-		order()
+		scenario()
 		if claimed := e.claimMany(t, e.pool, lease, 1); len(claimed) != 0 {
 			t.Errorf("%s: claimed %s", name, show(claimed))
 		}

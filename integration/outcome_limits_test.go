@@ -76,16 +76,16 @@ func TestL9_ResultSize(t *testing.T) {
 	largest := json.RawMessage(`"` + strings.Repeat("x", 1<<20-2) + `"`)
 	large := json.RawMessage(`"` + strings.Repeat("x", 1<<20-1) + `"`)
 	const words = "has 1048577 bytes, at most 1048576 are allowed"
-	refused := func(err error) {
+	wantRejected := func(err error) {
 		t.Helper()
 		if failed := wantError(t, err, "22023"); !strings.Contains(failed.Message, words) {
 			t.Errorf("the error is %q", failed.Message)
 		}
 	}
 	_, err := gen.Complete(t.Context(), e.pool, gen.CompleteParams{TaskID: ids[0], LeaseNumber: tasks[0].LeaseNumber, Result: large, Namespace: &e.ns})
-	refused(err)
+	wantRejected(err)
 	_, err = gen.SetProgress(t.Context(), e.pool, gen.SetProgressParams{TaskID: ids[0], LeaseNumber: tasks[0].LeaseNumber, Progress: large, Namespace: &e.ns})
-	refused(err)
+	wantRejected(err)
 	lost, err := gen.CompleteMany(t.Context(), e.pool, gen.CompleteManyParams{TaskIDs: ids, LeaseNumbers: []int{1, 1, 1},
 		Results: []json.RawMessage{nil, large, largest}, Namespace: &e.ns})
 	if err != nil || len(lost) != 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 // L8: a call that reports an outcome waits for a concurrent transaction that is cancelling the task, and then still records the outcome.
-func TestL8_OutcomeBesideACancel(t *testing.T) {
+func TestL8_OutcomeWaitsForConcurrentCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -82,7 +82,7 @@ func TestBackoffGrows(t *testing.T) {
 }
 
 // L4: an error text of any length is accepted and truncated.
-func TestLongErrorIsCut(t *testing.T) {
+func TestLongErrorIsTruncated(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	id := e.add(t, gen.EnqueueParams{})
@@ -99,7 +99,7 @@ func TestLongErrorIsCut(t *testing.T) {
 
 // L5: reap_lost finds the one task whose lease has expired, even though 500 other tasks, more than its max_tasks, are running under a valid
 // lease.
-func TestReapFindsTheDead(t *testing.T) {
+func TestReapFindsExpiredLease(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.enqueue('work', namespace => $1::text) from generate_series(1, 500)", e.ns)
@@ -120,7 +120,7 @@ func TestReapFindsTheDead(t *testing.T) {
 }
 
 // L5: reap_lost reclaims at most max_tasks tasks per call, and skips locked tasks and leases. Later calls reclaim the remaining tasks.
-func TestReapIsBoundedAndPassesOver(t *testing.T) {
+func TestReapIsBoundedAndSkipsLockedRows(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	dead := e.lease(t, time.Hour)
@@ -133,9 +133,9 @@ func TestReapIsBoundedAndPassesOver(t *testing.T) {
 	holder := e.session(t, readCommitted)
 	exec(t, holder, "begin")
 	exec(t, holder, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.ns, ids[0].String())
-	reap := func(most int) int64 {
+	reap := func(limit int) int64 {
 		t.Helper()
-		reaped, err := gen.ReapLost(t.Context(), e.pool, gen.ReapLostParams{MaxTasks: &most, Namespace: &e.ns})
+		reaped, err := gen.ReapLost(t.Context(), e.pool, gen.ReapLostParams{MaxTasks: &limit, Namespace: &e.ns})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -202,9 +202,9 @@ func TestLostExecutionReportsLate(t *testing.T) {
 			t.Fatalf("reaped %s", show(reaped))
 		}
 		newer := e.create(t, e.active(name))
-		stranger := late
-		stranger.LeaseNumber++
-		e.wantFenced(t, e.pool, stranger)
+		wrongLeaseNumber := late
+		wrongLeaseNumber.LeaseNumber++
+		e.wantFenced(t, e.pool, wrongLeaseNumber)
 		if status := report(late); e.task(t, id).Status != status {
 			t.Errorf("%s: task is %s", name, show(e.task(t, id)))
 		}
@@ -217,7 +217,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 
 // L7: if a task is retried manually after a newer task has taken its active key, both tasks run. The result of retry identifies the key's
 // holder. See Case19.
-func TestRetryBesideNewerHolder(t *testing.T) {
+func TestRetryWithNewerHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	old := e.create(t, e.active("k"))

@@ -31,7 +31,7 @@ func TestPackages(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"install python": func(t *testing.T) { installPython(t, source) },
 		"install node":   func(t *testing.T) { installNode(t, source) },
-		"copied files":   copiedFiles,
+		"copied files":   checkOldExamplesWithCurrentWorkers,
 		"python library": func(t *testing.T) {
 			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy", "test_config")
 		},
@@ -146,7 +146,7 @@ print(*(f.read_text() for f in m.files("pgqueue") if f.name == "LICENSE"))`)
 	if want := projectVersion(t) + " ['psycopg2 (>=2.9)'] True\n" + strings.TrimSpace(readText(t, "../LICENSE")); got != want {
 		t.Errorf("the package has\n%s\nwant\n%s", got, want)
 	}
-	documentedOrder(t, python, "python", app, ".py")
+	runDocumentedOrderExample(t, python, "python", app, ".py")
 }
 
 func installNode(t *testing.T, source string) {
@@ -175,12 +175,12 @@ func installNode(t *testing.T, source string) {
 	install("git+file://" + source)
 	archives := t.TempDir()
 	app := install(filepath.Join(archives, outputIn(t, archives, "npm", "pack", "--silent", source)))
-	documentedOrder(t, "node", "js", app, ".mjs")
+	runDocumentedOrderExample(t, "node", "js", app, ".mjs")
 }
 
-// documentedOrder runs the first two code examples for language in docs/packages.md. The first is a worker, and the second is a producer
-// that places an order and pays for it.
-func documentedOrder(t *testing.T, interpreter, language, app, extension string) {
+// runDocumentedOrderExample runs the first two code examples for language in docs/packages.md. The first is a worker, and the second is a
+// producer that places an order and pays for it.
+func runDocumentedOrderExample(t *testing.T, interpreter, language, app, extension string) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/packages.md"), 2)
 	if len(blocks) != 2 || strings.Count(blocks[0][1], "\n") > 20 {
@@ -202,9 +202,9 @@ func documentedOrder(t *testing.T, interpreter, language, app, extension string)
 	}
 }
 
-// copiedFiles checks that the example programs of an earlier release (schema 13, commit 025e465) still work with a copy of the current
-// examples/*/worker directories. That release's own worker directories are tested by tools/behavior.
-func copiedFiles(t *testing.T) {
+// checkOldExamplesWithCurrentWorkers checks that the example programs of an earlier release (schema 13, commit 025e465) still work with a
+// copy of the current examples/*/worker directories. That release's own worker directories are tested by tools/behavior.
+func checkOldExamplesWithCurrentWorkers(t *testing.T) {
 	s := newExampleEnv(t, "")
 	released := func(language, name string) string {
 		app := t.TempDir()

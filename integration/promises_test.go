@@ -30,8 +30,8 @@ func numbers(name string) []string {
 	return slices.DeleteFunc(parts, func(part string) bool { return !number.MatchString(part) })
 }
 
-// printPromises logs the text of the guarantees that a failed test covers.
-func printPromises(t testing.TB) {
+// printGuarantees logs the text of the guarantees that a failed test covers.
+func printGuarantees(t testing.TB) {
 	named := numbers(strings.TrimPrefix(t.Name(), "Test"))
 	for _, page := range []string{guaranteesPage, casesPage} {
 		text, err := os.ReadFile(page)
@@ -48,7 +48,7 @@ func printPromises(t testing.TB) {
 
 // A failed test prints the text of the guarantees whose numbers appear in its name or in a parent test's name. To check that, this test
 // reruns itself in a child process, where it fails on purpose. The child uses the same PostgreSQL server.
-func TestFailedTestPrintsItsPromises(t *testing.T) {
+func TestFailedTestPrintsItsGuarantees(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const failing = "PGQUEUE_TEST_FAILING"
@@ -61,7 +61,7 @@ func TestFailedTestPrintsItsPromises(t *testing.T) {
 			})
 			return
 		}
-		again := osexec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFailedTestPrintsItsPromises$")
+		again := osexec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFailedTestPrintsItsGuarantees$")
 		again.Env = append(os.Environ(), failing+"=yes", pgqueuetest.ServerEnv+"="+db.URL())
 		output, err := again.CombinedOutput()
 		for _, want := range []string{"on purpose", "broken: A14 ", "broken: Case05 "} {

@@ -224,10 +224,10 @@ func (l *propertyEnv) failOne(rt *rapid.T) {
 	id, number := l.execution(rt)
 	discard := rapid.IntRange(0, 3).Draw(rt, "discard") == 0
 	p := gen.FailParams{TaskID: id, LeaseNumber: number, Error: "boom", Discard: &discard, Namespace: &l.e.ns}
-	least, most := 4500*time.Millisecond, 11*time.Second // the backoff is 5 s or 10 s, with up to 10% jitter
+	minDelay, maxDelay := 4500*time.Millisecond, 11*time.Second // the backoff is 5 s or 10 s, with up to 10% jitter
 	if rapid.Bool().Draw(rt, "retry after") {
-		least, most = 10*time.Second, 10*time.Second
-		p.RetryAfter = &least
+		minDelay, maxDelay = 10*time.Second, 10*time.Second
+		p.RetryAfter = &minDelay
 	}
 	got, err := gen.Fail(l.ctx, l.e.pool, p)
 	t := l.task(id)
@@ -242,7 +242,7 @@ func (l *propertyEnv) failOne(rt *rapid.T) {
 		rt.Fatalf("fail: %s, %v, want %s", show(got), err, want)
 	}
 	if t.status == gen.TaskStatusReady {
-		if wait := got.RunAfter.Sub(l.now); wait < least || wait > most {
+		if wait := got.RunAfter.Sub(l.now); wait < minDelay || wait > maxDelay {
 			rt.Fatalf("fail: due after %s", wait)
 		}
 		t.runAfter = *got.RunAfter
@@ -346,7 +346,7 @@ func (l *propertyEnv) agree(rt *rapid.T) {
 // A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: in random sequences of calls on tasks that share a few keys, every call returns
 // what the model predicts. Package rapid shrinks a failing sequence to a minimal one. For a longer run, pass -rapid.checks=2000
 // -rapid.steps=60.
-func TestA1_W1_C1_RandomLives(t *testing.T) {
+func TestA1_W1_C1_RandomLifecycles(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	first, clock := newClockEnv(t)

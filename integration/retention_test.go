@@ -293,12 +293,12 @@ func TestM3_Worker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
-	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.complete_many", heard: true})
+	lossy := h.withLossyNetwork(t, &lossyNetwork{killOn: "pgqueue.complete_many", deliverRequest: true})
 	if err := h.SetRetention(t.Context(), pgqueue.RetentionOptions{Retention: ptr(time.Duration(0))}); err != nil {
 		t.Fatal(err)
 	}
 	log := &syncBuffer{}
-	worker := wired.newWorker(withShortLease, func(c *pgqueue.WorkerConfig) {
+	worker := lossy.newWorker(withShortLease, func(c *pgqueue.WorkerConfig) {
 		c.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil))
 	})
 	var runs atomic.Int32

@@ -28,9 +28,9 @@ func (e *env) failedChain(t *testing.T, queue string) []uuid.UUID {
 	return []uuid.UUID{receipts[0].TaskID, receipts[1].TaskID, receipts[2].TaskID}
 }
 
-// followedByApproval returns a running task and the ID of its follower, a newer task that was enqueued with Latest under the same active
-// key. The follower waits for the running task to end, and also for its own group to be sealed.
-func (e *env) followedByApproval(t *testing.T) (running gen.ClaimedTask, follower string) {
+// runningWithUnsealedFollower returns a running task and the ID of its follower, a newer task that was enqueued with Latest under the same
+// active key. The follower waits for the running task to end, and also for its own group to be sealed.
+func (e *env) runningWithUnsealedFollower(t *testing.T) (running gen.ClaimedTask, follower string) {
 	t.Helper()
 	running = e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")))
 	receipt, err := e.client(t).OpenGroup(t.Context(), pgqueue.Request{TaskName: "send", ActiveKey: "k", Latest: true})
@@ -82,7 +82,7 @@ func cliRetryGraph(t *testing.T, bin string) {
 
 func cliRetrySuperseded(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
-	running, follower := e.followedByApproval(t)
+	running, follower := e.runningWithUnsealedFollower(t)
 	old := running.ID.String()
 	wantInOutput(t, s.run(t, "", "task", follower), "the end of older task "+old, "its group to be sealed")
 	wantInOutput(t, s.run(t, "", "task", follower, "--json"), `"waits_for_all":["task `+old+`","group `+follower+` open"]`)
@@ -120,7 +120,7 @@ func TestUI_Superseded(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	running, follower := e.followedByApproval(t)
+	running, follower := e.runningWithUnsealedFollower(t)
 	old := running.ID.String()
 	site.get(t, "/tasks/"+follower, http.StatusOK, "the end of older task "+old, "its group to be sealed")
 	e.fail(t, e.pool, running, gen.TaskStatusDiscarded)

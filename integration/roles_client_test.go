@@ -50,7 +50,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 }
 
 // The error for a missing privilege includes the statement that grants it.
-func TestClientSaysWhatToGrant(t *testing.T) {
+func TestClientErrorIncludesGrant(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	name := e.role(t, "it's")

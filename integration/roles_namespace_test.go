@@ -125,11 +125,11 @@ func TestR1_Caller(t *testing.T) {
 	exec(t, e.pool, fmt.Sprintf(`create function public.send(namespace text) returns void language sql security definer
 		as $$ select pgqueue.enqueue('send', namespace => namespace) $$;
 		alter function public.send(text) owner to %s`, quoted(full)))
-	stranger := e.role(t, "stranger")
-	_, err := e.as(t, stranger).Exec(t.Context(), "select public.send($1)", other.ns)
+	otherRole := e.role(t, "stranger")
+	_, err := e.as(t, otherRole).Exec(t.Context(), "select public.send($1)", other.ns)
 	wantError(t, err, "42501")
-	e.grant(t, gen.RoleKindProducer, stranger, other.ns)
-	exec(t, e.as(t, stranger), "select public.send($1)", other.ns)
+	e.grant(t, gen.RoleKindProducer, otherRole, other.ns)
+	exec(t, e.as(t, otherRole), "select public.send($1)", other.ns)
 
 	// A manual GRANT EXECUTE gives no access without a pgqueue grant.
 	byHand := e.role(t, "hand")
@@ -145,7 +145,7 @@ func TestR1_Revoke(t *testing.T) {
 	marked := func() bool {
 		return value[bool](t, e.pool, "select pg_catalog.has_type_privilege('public', 'pgqueue._namespaced_grants', 'usage')")
 	}
-	rights := func(name string) (n int) {
+	privileges := func(name string) (n int) {
 		return value[int](t, e.pool, `select (select pg_catalog.count(*) from pg_catalog.pg_proc p
 				where pg_catalog.has_function_privilege($1::text, p.oid, 'execute') and p.pronamespace = 'pgqueue'::regnamespace)
 			+ (select pg_catalog.count(*) from pg_catalog.pg_class c
@@ -178,9 +178,9 @@ func TestR1_Revoke(t *testing.T) {
 	if !marked() {
 		t.Error("the marker is not set")
 	}
-	all := rights(name)
+	all := privileges(name)
 	revoke(name, 1, other.ns)
-	if n := rights(name); n != all || !marked() {
+	if n := privileges(name); n != all || !marked() {
 		t.Errorf("%d rights of %d are left, marker %t", n, all, marked())
 	}
 	conn := e.as(t, name)
@@ -193,12 +193,12 @@ func TestR1_Revoke(t *testing.T) {
 	// Simulate an upgrade that adds a function: the role lacks EXECUTE on the function until the grants are applied again.
 	exec(t, e.pool, fmt.Sprintf("revoke execute on function pgqueue.list_attempts from %s", quoted(name)))
 	exec(t, e.pool, "select pgqueue._apply_grants($1)", name)
-	if n := rights(name); n != all {
+	if n := privileges(name); n != all {
 		t.Errorf("%d rights of %d after an upgrade", n, all)
 	}
 
 	revoke(name, 3)
-	if n := rights(name); n != 0 || marked() {
+	if n := privileges(name); n != 0 || marked() {
 		t.Errorf("%d rights are left, marker %t", n, marked())
 	}
 	revoke(name, 0)

@@ -45,8 +45,8 @@ func (p cronParsers) next(t *testing.T, schema, cron, zone string, after time.Ti
 func (p cronParsers) compare(t *testing.T, cron, zone string, after time.Time) (at time.Time, released bool) {
 	t.Helper()
 	got, err := p.next(t, "pgqueue", cron, zone, after)
-	var refusal *pgconn.PgError
-	if err == nil && !got.After(after) || err != nil && (!errors.As(err, &refusal) || refusal.Code != "22023") {
+	var rejection *pgconn.PgError
+	if err == nil && !got.After(after) || err != nil && (!errors.As(err, &rejection) || rejection.Code != "22023") {
 		t.Fatalf("%q in %q after %v: got %v, %v", cron, zone, after, got, err)
 	}
 	want, releasedErr := p.next(t, "released", cron, zone, after)
@@ -58,21 +58,21 @@ func (p cronParsers) compare(t *testing.T, cron, zone string, after time.Time) (
 
 // randomCronField returns a random cron field in the syntax of schema version 4, and an equivalent field that uses syntax added later, such
 // as "?" for "*".
-func randomCronField(r *rand.Rand, least, most int, name func(int) string) (old, respelled string) {
-	from := least + r.IntN(most-least+1)
-	to, step := from+r.IntN(most-from+1), 1+r.IntN([]int{4, 99}[r.IntN(2)])
+func randomCronField(r *rand.Rand, lo, hi int, name func(int) string) (old, respelled string) {
+	from := lo + r.IntN(hi-lo+1)
+	to, step := from+r.IntN(hi-from+1), 1+r.IntN([]int{4, 99}[r.IntN(2)])
 	switch r.IntN(7) {
 	case 0:
 		return fmt.Sprintf("%.3s", name(from)), name(from)
 	case 1:
 		return fmt.Sprintf("%.3s-%.3s", name(from), name(to)), name(from) + "-" + name(to)
 	case 2:
-		return fmt.Sprintf("%d-%d/%d", max(from, 1), most, step), fmt.Sprintf("%s/%d", name(max(from, 1)), step)
+		return fmt.Sprintf("%d-%d/%d", max(from, 1), hi, step), fmt.Sprintf("%s/%d", name(max(from, 1)), step)
 	case 3:
 		return fmt.Sprintf("*/%d", step), fmt.Sprintf("?/%d", step)
 	case 4:
-		a, b := randomCronField(r, least, most, name)
-		c, d := randomCronField(r, least, most, name)
+		a, b := randomCronField(r, lo, hi, name)
+		c, d := randomCronField(r, lo, hi, name)
 		return a + "," + c, b + "," + d
 	}
 	return "*", "?"

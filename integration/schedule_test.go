@@ -70,7 +70,7 @@ func wantTimes(t testing.TB, got []time.Time, want ...time.Time) {
 
 // T1, T6, O2, O8: declaring a schedule again changes nothing, and changing only its task keeps the next run time. Changing its interval or
 // cron expression computes the next run time from the current time.
-func TestT1_DeclareAgain(t *testing.T) {
+func TestT1_Redeclare(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -300,7 +300,7 @@ func TestT12_ClockGoesBack(t *testing.T) {
 }
 
 // T1, T8: an unsupported schedule is rejected when it is declared.
-func TestT1_Refused(t *testing.T) {
+func TestT1_InvalidSchedulesAreRejected(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for call, code := range map[string]string{

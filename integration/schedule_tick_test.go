@@ -70,7 +70,7 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 
 // T8, T9: next_tick agrees with the reference implementation, ticks, around the daylight saving changes of ten years. By default the test
 // checks a sample. With -long 2 it checks every expression at every change.
-func TestT9_ChangesOfClocks(t *testing.T) {
+func TestT9_ClockChanges(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -135,7 +135,7 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 	everyHour := strings.HasPrefix(strings.Fields(cron)[1], "*")
 	last := map[string]time.Time{} // maps each wall-clock time to its last occurrence
 	for at := from.Add(-24 * time.Hour).Truncate(time.Minute); at.Before(to.Add(24 * time.Hour)); at = at.Add(time.Minute) {
-		if local := at.In(zone); everyHour && due(cron, local) {
+		if local := at.In(zone); everyHour && cronMatches(cron, local) {
 			all = append(all, at)
 		} else {
 			last[local.Format(shown)] = at
@@ -146,7 +146,7 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 		// wall-clock time, kept in UTC so that no minute is skipped or repeated
 		clock := time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), 0, 0, time.UTC)
 		for end := clock.Add(to.Sub(from) + 40*time.Hour); clock.Before(end); clock = clock.Add(time.Minute) {
-			if !due(cron, clock) {
+			if !cronMatches(cron, clock) {
 				continue
 			}
 			at, known := last[clock.Format(shown)]
@@ -162,19 +162,19 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 	return slices.DeleteFunc(all, func(at time.Time) bool { return !at.After(from) || !at.Before(to) })
 }
 
-// due reports whether a wall-clock time matches an expression.
-func due(cron string, clock time.Time) bool {
+// cronMatches reports whether a wall-clock time matches an expression.
+func cronMatches(cron string, clock time.Time) bool {
 	f := strings.Fields(cron)
 	weekday := int(clock.Weekday())
-	date, day := names(f[2], 1, clock.Day()), names(f[4], 0, weekday) || weekday == 0 && names(f[4], 0, 7)
+	date, day := cronFieldMatches(f[2], 1, clock.Day()), cronFieldMatches(f[4], 0, weekday) || weekday == 0 && cronFieldMatches(f[4], 0, 7)
 	either := f[2][0] != '*' && f[4][0] != '*'
-	return names(f[0], 0, clock.Minute()) && names(f[1], 0, clock.Hour()) && names(f[3], 1, int(clock.Month())) && (date && day || either && (date || day))
+	return cronFieldMatches(f[0], 0, clock.Minute()) && cronFieldMatches(f[1], 0, clock.Hour()) && cronFieldMatches(f[3], 1, int(clock.Month())) && (date && day || either && (date || day))
 }
 
-func names(field string, least, value int) bool {
+func cronFieldMatches(field string, minimum, value int) bool {
 	for item := range strings.SplitSeq(field, ",") {
 		values, step, _ := strings.Cut(item, "/")
-		from, to, _ := strings.Cut(strings.ReplaceAll(values, "*", fmt.Sprintf("%d-99", least)), "-")
+		from, to, _ := strings.Cut(strings.ReplaceAll(values, "*", fmt.Sprintf("%d-99", minimum)), "-")
 		first, _ := strconv.Atoi(from)
 		last, err := strconv.Atoi(to)
 		if err != nil {
@@ -204,7 +204,7 @@ func TestT8_Days(t *testing.T) {
 		}
 		var want []time.Time
 		for at := from.Add(time.Minute); at.Before(to); at = at.Add(6 * time.Hour) {
-			if due(cron, at) {
+			if cronMatches(cron, at) {
 				want = append(want, at)
 			}
 		}

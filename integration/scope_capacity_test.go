@@ -41,7 +41,7 @@ func TestS1_Capacity(t *testing.T) {
 
 // S1, Case79, Case86: while one claim is uncommitted, a second claim on the same resource key waits only briefly and does not exceed the
 // capacity. Once the first transaction ends, the remaining capacity can be used.
-func TestS1_ClaimBesideClaim(t *testing.T) {
+func TestS1_ConcurrentClaims(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -169,8 +169,8 @@ func (e *env) checkCapacities(t *testing.T, conn gen.DB, capacities map[string]i
 	var key string
 	var running int
 	_, err = pgx.ForEachRow(rows, []any{&key, &running}, func() error {
-		if most := max(1, capacities[key]); running > most {
-			return fmt.Errorf("%d tasks run with key %q, at most %d may", running, key, most)
+		if limit := max(1, capacities[key]); running > limit {
+			return fmt.Errorf("%d tasks run with key %q, at most %d may", running, key, limit)
 		}
 		return nil
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// pauses are the ways in which a running task becomes READY again.
-var pauses = map[string]func(t testing.TB, e *env, id uuid.UUID){
+// requeueMethods are the ways in which a running task becomes READY again.
+var requeueMethods = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	"fail with attempts left": func(t testing.TB, e *env, id uuid.UUID) {
 		e.fail(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id), gen.TaskStatusReady)
 	},
@@ -41,12 +41,12 @@ var pauses = map[string]func(t testing.TB, e *env, id uuid.UUID){
 }
 
 // S3, S5: every call that ends a task or makes it READY again frees the task's slot and makes the next waiting task claimable.
-func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
+func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	all := maps.Clone(endings)
-	maps.Copy(all, pauses)
+	maps.Copy(all, requeueMethods)
 	for name, end := range all {
 		t.Run(name, func(t *testing.T) {
 			e := e.newNamespace()
@@ -67,7 +67,7 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 
 // S3, S5: deleting a task's row directly also frees its slot. The DELETE itself wakes no waiting task, so the maintenance function
 // wake_step must wake the next one.
-func TestS3_S5_DeletedByHand(t *testing.T) {
+func TestS3_S5_DeletedManually(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first, next, lease := e.keyed(t, "k"), e.keyed(t, "k"), e.lease(t, time.Hour)
@@ -169,7 +169,7 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 }
 
 // S5: a waiting worker is notified when a task in its queue can start, regardless of which call freed the slot.
-func TestS5_WorkersAreTold(t *testing.T) {
+func TestS5_WorkersAreNotified(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease, listener := e.lease(t, time.Hour), e.session(t, readCommitted)

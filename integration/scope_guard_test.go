@@ -47,7 +47,7 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 
 // S13: guard waits for a concurrent reap_lost that is reclaiming the task, and then fails with PQ011 (the task is no longer running under
 // this lease number). Above READ COMMITTED it fails with 40001 instead, because the task has changed since the snapshot.
-func TestS13_GuardBesideTheReaper(t *testing.T) {
+func TestS13_GuardRacesReaper(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)

@@ -41,8 +41,8 @@ func TestS14_Rate(t *testing.T) {
 			clock.forward(t, next)
 			now = now.Add(next)
 		}
-		if least := rate * windows * 95 / 100; len(starts) < least {
-			t.Errorf("eager %t: %d starts, want at least %d", eager, len(starts), least)
+		if minimum := rate * windows * 95 / 100; len(starts) < minimum {
+			t.Errorf("eager %t: %d starts, want at least %d", eager, len(starts), minimum)
 		}
 		other := e.add(t, gen.EnqueueParams{ResourceKeys: []string{"api:other"}, Priority: ptr(100)})
 		last := e.claimMany(t, e.pool, lease, 100) // may also return api:acme tasks, if the rate allows them by now

@@ -33,7 +33,7 @@ func TestS9_AllOrNothing(t *testing.T) {
 
 // S9: a task is woken because one of its resource keys has a free slot, but its other key is still busy. The claim that detects this starts
 // the next task that waits for the free slot instead.
-func TestS9_LeavesItsPlace(t *testing.T) {
+func TestS9_BlockedTaskYieldsItsSlot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -158,7 +158,7 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 
 // S8, S9: a slot that is reserved for a long-waiting task with several resource keys can still be taken by a task of higher priority. Such
 // tasks are woken first, so if they had to respect the reservation, no task would start and both keys would be idle.
-func TestS9_HigherPrioritiesGoOn(t *testing.T) {
+func TestS9_HigherPriorityTakesReservedSlot(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -178,7 +178,7 @@ func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 
 // S2, S9: a slot that is reserved for a long-waiting task with several resource keys is released after a minute if no worker claims the
 // task. Here the task's queue is paused.
-func TestS9_NoPrecedenceForThePaused(t *testing.T) {
+func TestS9_NoPrecedenceInPausedQueue(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

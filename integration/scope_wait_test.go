@@ -11,7 +11,7 @@ import (
 )
 
 // S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue or waiting for another key uses no slot and blocks no other task.
-func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
+func TestS2_OnlyRunningTasksUseSlots(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -32,7 +32,7 @@ func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 // S6, Case80, Case98: waiting for a resource key does not use an attempt. The task keeps its lease number, due time and position in the
 // queue, and is listed as READY with the key that it waits for. Its row is written only once, however often workers poll. An outcome
 // reported under its old lease number is still rejected.
-func TestS6_WaitingIsNoAttempt(t *testing.T) {
+func TestS6_WaitingUsesNoAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -151,7 +151,7 @@ func TestS8_Order(t *testing.T) {
 }
 
 // S8: a new task queues behind those that already wait, even if the slot was freed without a call that wakes them.
-func TestS8_NobodyPushesIn(t *testing.T) {
+func TestS8_NewTaskQueuesBehindWaiters(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

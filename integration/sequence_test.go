@@ -175,7 +175,7 @@ func TestZ2_Halting(t *testing.T) {
 }
 
 // Z5, Z8: an enqueue adds a position to a sequence only if it creates a task. When a task leaves the sequence, the others keep their order.
-func TestZ5_Places(t *testing.T) {
+func TestZ5_Positions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const latest = `{"task_name": "send", "sequence_key": "s", "active_key": "k", "on_duplicate": "LATEST"}`

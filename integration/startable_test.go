@@ -221,7 +221,7 @@ func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 	}
 }
 
-func TestQ4_StartableBesideAnOldSnapshot(t *testing.T) {
+func TestQ4_StartableUnderAnOldSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'`)

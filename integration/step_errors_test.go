@@ -119,7 +119,7 @@ func TestE9_AnySignalRacesWithTheSuspension(t *testing.T) {
 	}
 }
 
-func TestE7_RunNowEndsASleepBesideAWait(t *testing.T) {
+func TestE7_RunNowEndsASleepDuringAWait(t *testing.T) {
 	t.Parallel()
 	s := newEnv(t).newStepEnv(t)
 	s.awaitPaid(s.pool, "WAITING")

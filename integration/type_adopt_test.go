@@ -205,7 +205,7 @@ func TestD6_AdoptionAndBatch(t *testing.T) {
 }
 
 // D6: adopt_pending succeeds and preserves the invariants while producers enqueue and workers finish tasks concurrently.
-func TestD6_AmongTraffic(t *testing.T) {
+func TestD6_UnderConcurrentTraffic(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)

@@ -34,7 +34,7 @@ func rejectionCode(r gen.Receipt, err error) string {
 
 // D1, B3: every way to enqueue a declared type applies the declaration: the selected keys are enforced, and a request without a key is
 // rejected.
-func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
+func TestD1_B3_EveryEnqueuePathAppliesDeclaration(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -83,7 +83,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 }
 
 // D1: spawn_children also applies a type's declaration. It is not in enqueueMethods, because it needs a running parent task.
-func TestD1_ChildrenPassTheGate(t *testing.T) {
+func TestD1_SpawnChildrenAppliesDeclaration(t *testing.T) {
 	t.Parallel()
 	p := newEnv(t).newParentEnv(t)
 	p.declare(t, gen.DeclareTaskParams{TaskName: "child", ActiveKeySelector: ptr("$.id")})
@@ -95,7 +95,7 @@ func TestD1_ChildrenPassTheGate(t *testing.T) {
 }
 
 // D1: these are the only functions that insert tasks. Add any new one to the tests above; TestQ14_CopyTask covers copy_task.
-func TestD1_NoWayAround(t *testing.T) {
+func TestD1_OnlyKnownFunctionsInsertTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	got := value[[]string](t, e.pool, `

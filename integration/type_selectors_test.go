@@ -39,7 +39,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 	e.declare(t, gen.DeclareTaskParams{TaskName: "whole", ActiveKeySelector: ptr("$")})
 	e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("$.id"), WindowLength: &hour})
 	e.declare(t, gen.DeclareTaskParams{TaskName: "required", WindowKeyRequired: ptr(true), WindowLength: &hour})
-	whole, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{TaskName: "whole", Payload: json.RawMessage(`{"id": "a"}`), Namespace: &e.ns})
+	payloadKey, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{TaskName: "whole", Payload: json.RawMessage(`{"id": "a"}`), Namespace: &e.ns})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 		"same active":          {"active", func(r *request) { r.ActiveKey = ptr("a") }, ""},
 		"other active":         {"active", func(r *request) { r.ActiveKey = ptr("b") }, "active_key"},
 		"active in other case": {"active", func(r *request) { r.ActiveKey = ptr("A") }, "active_key"},
-		"same derived":         {"whole", func(r *request) { r.ActiveKey = &whole }, ""},
+		"same derived":         {"whole", func(r *request) { r.ActiveKey = &payloadKey }, ""},
 		"other derived":        {"whole", func(r *request) { r.ActiveKey = ptr("a") }, "active_key"},
 		"same window":          {"window", func(r *request) { r.WindowKey, r.WindowLength = ptr("a"), ptr(60*time.Minute) }, ""},
 		"window, length alone": {"window", func(r *request) { r.WindowLength = &hour }, ""},

@@ -84,7 +84,7 @@ func TestUI_Escapes(t *testing.T) {
 }
 
 // The task page shows everything that is stored about a task.
-func TestUI_Story(t *testing.T) {
+func TestUI_TaskPage(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
@@ -149,7 +149,7 @@ func TestUI_Groups(t *testing.T) {
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
 	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
-	running := e.due(t)
+	running := e.claimAllDue(t)
 	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
 	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK,
 		"waits until all members of its group have succeeded", "1 of 2 finished", `<a href="tasks/`+ids[1].String()+`">bad</a>`)
@@ -213,7 +213,7 @@ func TestUI_Search(t *testing.T) {
 
 // Pages do not wait for the task counts, which are slow because they read every task. The test simulates a slow count by locking a table
 // that only the counting needs.
-func TestUI_CountsBeside(t *testing.T) {
+func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
@@ -342,19 +342,19 @@ func TestUI_Errors(t *testing.T) {
 		t.Fatalf("want %d causes:\n%s", len(causes), body)
 	}
 	path := site.send(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).redirectPath(t)
-	ask := func(words string) {
+	wantOnPage := func(words string) {
 		t.Helper()
 		eventually(t, func() bool { return strings.Contains(site.get(t, path, http.StatusOK), words) },
 			func() string { return "not " + words + " in\n" + site.get(t, path, http.StatusOK) })
 	}
-	ask("Retry 20 tasks</button>")
-	ask("and 15 more")
+	wantOnPage("Retry 20 tasks</button>")
+	wantOnPage("and 15 more")
 	for range 2 { // a second click changes nothing
 		if got := site.send(t, http.MethodPost, path, nil, nil); got.StatusCode != http.StatusSeeOther {
 			t.Fatalf("%s\n%s", got.Status, got.body)
 		}
 	}
-	ask("Done: 20 changed")
+	wantOnPage("Done: 20 changed")
 	if n := value[int](t, e.pool, `select count(*) from pgqueue.task t join pgqueue.attempt a on a.namespace = t.namespace and a.task_id = t.id
 		where t.namespace = $1 and (t.status = 'READY') <> (a.error like 'dial%')`, e.ns); n != 0 {
 		t.Errorf("%d tasks are in a wrong state", n)
@@ -367,7 +367,7 @@ func TestUI_Errors(t *testing.T) {
 		t.Fatalf("%d tasks have the payload:\n%s", n, body)
 	}
 	path = site.send(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).redirectPath(t)
-	ask("Discard 1 task</button>")
+	wantOnPage("Discard 1 task</button>")
 	site.get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel applies only to tasks that are RUNNING.")
 	site.get(t, "/sweeps?do=sing", http.StatusBadRequest, "There is no action")
 	site.get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")

@@ -37,10 +37,10 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 	lease := e.lease(t, time.Hour)
 	listener := e.session(t, readCommitted)
 	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
-	claim := func(most int, wait time.Duration, want int) {
+	claim := func(maxTasks int, wait time.Duration, want int) {
 		t.Helper()
 		claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{
-			LeaseID: lease, Queues: []string{"q"}, MaxTasks: &most, WaitFor: &wait, Namespace: &e.ns,
+			LeaseID: lease, Queues: []string{"q"}, MaxTasks: &maxTasks, WaitFor: &wait, Namespace: &e.ns,
 		})
 		if err != nil || len(claimed) != want {
 			t.Fatalf("claimed %s, %v; want %d", show(claimed), err, want)

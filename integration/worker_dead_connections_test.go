@@ -22,13 +22,13 @@ import (
 // lossyNetwork dials and tracks connections that can die silently, as they do when a firewall drops their state. A dead connection loses
 // data without returning an error.
 type lossyNetwork struct {
-	mu      sync.Mutex
-	dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	all     []*lossyConn
-	fatal   string // the first connection that sends this text dies
-	heard   bool   // if true, the server still receives the fatal text, and only the response is lost
-	cut     bool   // new connections fail
-	refused int    // connections refused while cut
+	mu             sync.Mutex
+	dial           func(ctx context.Context, network, address string) (net.Conn, error)
+	conns          []*lossyConn
+	killOn         string // the first connection that sends this text dies
+	deliverRequest bool   // if true, the server still receives the killOn text, and only the response is lost
+	cut            bool   // new connections fail
+	refused        int    // connections refused while cut
 }
 
 var errCut = errors.New("the wires are cut")
@@ -36,16 +36,16 @@ var errCut = errors.New("the wires are cut")
 type lossyConn struct {
 	net.Conn
 
-	all  *lossyNetwork
-	mu   sync.Mutex
-	dead bool
+	network *lossyNetwork
+	mu      sync.Mutex
+	dead    bool
 }
 
 func (w *lossyConn) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	killed := w.all.kills(p)
-	dead := w.dead || killed && !w.all.heard
+	killed := w.network.kills(p)
+	dead := w.dead || killed && !w.network.deliverRequest
 	if w.dead = w.dead || killed; dead {
 		return len(p), nil
 	}
@@ -84,25 +84,25 @@ func (w *lossyNetwork) connect(ctx context.Context, network, address string) (ne
 		w.refused++
 		return nil, errors.Join(errCut, conn.Close())
 	}
-	made := &lossyConn{Conn: conn, all: w}
-	w.all = append(w.all, made)
+	made := &lossyConn{Conn: conn, network: w}
+	w.conns = append(w.conns, made)
 	return made, nil
 }
 
 func (w *lossyNetwork) kills(p []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.fatal == "" || !bytes.Contains(p, []byte(w.fatal)) {
+	if w.killOn == "" || !bytes.Contains(p, []byte(w.killOn)) {
 		return false
 	}
-	w.fatal = ""
+	w.killOn = ""
 	return true
 }
 
 // each calls do for every existing connection.
 func (w *lossyNetwork) each(do func(w *lossyConn)) {
 	w.mu.Lock()
-	all := slices.Clone(w.all)
+	all := slices.Clone(w.conns)
 	w.mu.Unlock()
 	for _, one := range all {
 		do(one)
@@ -129,9 +129,9 @@ func TestWorkerDeadConnections(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	w := &lossyNetwork{}
-	wired := h.withLossyNetwork(t, w)
+	lossy := h.withLossyNetwork(t, w)
 	// Calls on a dead connection time out after a third of the lease, and claims after the whole lease.
-	worker := wired.newWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+	worker := lossy.newWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	startWorker(t, worker)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
@@ -158,8 +158,8 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
-	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.complete_many"})
-	worker := wired.newWorker(withShortLease)
+	lossy := h.withLossyNetwork(t, &lossyNetwork{killOn: "pgqueue.complete_many"})
+	worker := lossy.newWorker(withShortLease)
 	var runs atomic.Int32
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		runs.Add(1)
@@ -180,8 +180,8 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	id := h.enqueue(t, 1)
 	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.reap_lost"})
-	worker := wired.newWorker()
+	lossy := h.withLossyNetwork(t, &lossyNetwork{killOn: "pgqueue.reap_lost"})
+	worker := lossy.newWorker()
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	startWorker(t, worker)
 	h.awaitStatus(t, id, pgqueue.Successful)

@@ -110,7 +110,7 @@ func (h *clientEnv) runUntilFrozen(t *testing.T, f *freezer, handler func(contex
 
 // A worker that freezes in the middle of a database call holds no locks, so another worker can finish all tasks. Nothing terminates the
 // frozen sessions here, so a lock that they held would make the test time out.
-func TestL29_FrozenCallHoldsNothing(t *testing.T) {
+func TestL29_FrozenCallHoldsNoLocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for _, c := range []struct {
@@ -231,11 +231,11 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
-	lines := &lossyNetwork{}
-	w := h.withLossyNetwork(t, lines).newWorker(withShortLease)
-	lines.mu.Lock()
-	lines.fatal = "commit\x00" // set after NewClient, which also sends COMMIT if the default isolation level is stricter
-	lines.mu.Unlock()
+	network := &lossyNetwork{}
+	w := h.withLossyNetwork(t, network).newWorker(withShortLease)
+	network.mu.Lock()
+	network.killOn = "commit\x00" // set after NewClient, which also sends COMMIT if the default isolation level is stricter
+	network.mu.Unlock()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(context.Context, pgx.Tx) (int, error) { return 1, nil })
 		return err

@@ -63,7 +63,7 @@ func TestG9_FromGo(t *testing.T) {
 }
 
 // G3: a running member adds more members and seals their group.
-func TestG3_MembersFromWithin(t *testing.T) {
+func TestG3_MemberAddsMembers(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	type site struct{ Group pgqueue.TaskID }

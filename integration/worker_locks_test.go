@@ -93,7 +93,7 @@ func TestL28_LockedRowDelaysOnlyItsOutcome(t *testing.T) {
 
 // The handler calls Guard and returns with that transaction still open, so the task's row stays locked. The worker must write the outcome
 // once the lock is released, without running the task again.
-func TestL28_OutcomeOutwaitsItsLock(t *testing.T) {
+func TestL28_OutcomeIsWrittenAfterLockRelease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h, log := newClientEnv(t), &syncBuffer{}
@@ -108,7 +108,7 @@ func TestL28_OutcomeOutwaitsItsLock(t *testing.T) {
 	}
 }
 
-func TestL28_ShutdownPassesLockedTasks(t *testing.T) {
+func TestL28_ShutdownSkipsLockedTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)

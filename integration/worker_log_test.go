@@ -17,10 +17,10 @@ func TestL16_OutageInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
-	wires := &lossyNetwork{}
+	network := &lossyNetwork{}
 	log := &syncBuffer{}
-	wired := h.withLossyNetwork(t, wires)
-	w := wired.newWorker(withMediumLease, logTo(t, log))
+	lossy := h.withLossyNetwork(t, network)
+	w := lossy.newWorker(withMediumLease, logTo(t, log))
 	running, finish := make(chan struct{}), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 1 {
@@ -36,13 +36,13 @@ func TestL16_OutageInLog(t *testing.T) {
 	before := log.String()
 
 	cut := func(cut bool) (refused int) {
-		wires.mu.Lock()
-		defer wires.mu.Unlock()
-		wires.cut = cut
-		return wires.refused
+		network.mu.Lock()
+		defer network.mu.Unlock()
+		network.cut = cut
+		return network.refused
 	}
 	cut(true)
-	wires.each(func(w *lossyConn) { w.Close() })
+	network.each(func(w *lossyConn) { w.Close() })
 	close(finish) // so that an outcome waits to be written
 	// The worker normally logs the outage immediately. If it has already logged one in the last minute, which a slow server can cause, this
 	// line can be delayed by ten seconds.

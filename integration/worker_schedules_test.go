@@ -45,10 +45,10 @@ func TestT11_FromGo(t *testing.T) {
 		ResourceKeys: []string{"r"}, Metadata: json.RawMessage(`{"m": 1}`),
 	}
 	catchUp := time.Duration(0)
-	whole := all.Schedule(pgqueue.ScheduleOptions{Name: "whole", Cron: "0 9 * * *", Zone: "Europe/Berlin", CatchUp: &catchUp})
+	allOptions := all.Schedule(pgqueue.ScheduleOptions{Name: "whole", Cron: "0 9 * * *", Zone: "Europe/Berlin", CatchUp: &catchUp})
 	derived := pgqueue.Request{TaskName: "work", Unique: true}.Schedule(pgqueue.ScheduleOptions{Name: "derived", Every: 4 * time.Hour})
 	for range 2 {
-		if err := h.Schedules(t.Context(), "service", whole, derived); err != nil {
+		if err := h.Schedules(t.Context(), "service", allOptions, derived); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -63,7 +63,7 @@ func TestT11_FromGo(t *testing.T) {
 	if members != 7 || !receipt.Created() {
 		t.Errorf("%d members are as asked for, %+v", members, receipt)
 	}
-	if err := h.Schedules(t.Context(), "service", whole); err != nil {
+	if err := h.Schedules(t.Context(), "service", allOptions); err != nil {
 		t.Fatal(err)
 	}
 	left, err := h.ListSchedules(t.Context())

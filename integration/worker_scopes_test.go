@@ -142,7 +142,7 @@ func TestS5_WorkersWake(t *testing.T) {
 }
 
 // S5: a worker that exits when the queue is empty first runs the tasks whose resource key has free capacity, or will have it shortly.
-func TestS5_DrainLeavesNothing(t *testing.T) {
+func TestS5_DrainRunsTasksWithFreeCapacity(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
@@ -344,8 +344,8 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
-	wires := &lossyNetwork{}
-	w := h.withLossyNetwork(t, wires).newWorker(withShortLease)
+	network := &lossyNetwork{}
+	w := h.withLossyNetwork(t, network).newWorker(withShortLease)
 	running, cause := make(chan struct{}, 1), make(chan error, 1)
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if task.LeaseNumber > 1 {
@@ -361,12 +361,12 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	cut := func(cut bool) {
-		wires.mu.Lock()
-		defer wires.mu.Unlock()
-		wires.cut = cut
+		network.mu.Lock()
+		defer network.mu.Unlock()
+		network.cut = cut
 	}
 	cut(true)
-	wires.each(func(w *lossyConn) {
+	network.each(func(w *lossyConn) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.dead = true

@@ -67,7 +67,7 @@ func TestWorkerRetries(t *testing.T) {
 	}
 }
 
-func TestWorkerSpendsAttempts(t *testing.T) {
+func TestWorkerExhaustsAttempts(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	w := h.newWorker()
@@ -265,7 +265,7 @@ func TestWorkerListens(t *testing.T) {
 }
 
 // Case52: a listener whose connection dies reconnects, and the worker polls for tasks that arrived meanwhile.
-func TestWorkerListensAgain(t *testing.T) {
+func TestWorkerListenerReconnects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)

@@ -194,7 +194,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 
 // After DrainTimeout, the worker stops without waiting for a handler that ignores its context. The task is requeued, and the handler's
 // later success is not recorded.
-func TestWorkerLeavesStubbornHandler(t *testing.T) {
+func TestWorkerAbandonsHandlerThatIgnoresContext(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
@@ -253,16 +253,16 @@ func (h *clientEnv) wantNoLease(t *testing.T) {
 
 // When tasks are short, a worker prefetches: it claims more tasks than it can start. If one of them then runs for a long time, the worker
 // must requeue the prefetched tasks that are waiting for it to finish.
-func TestWorkerHandsBackWhatWaits(t *testing.T) {
+func TestWorkerRequeuesPrefetchedTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const long, tasks = 1000, 2000
-	var most atomic.Int64
+	var peak atomic.Int64
 	h := newClientEnv(t)
 	var err error
 	h.Client, err = pgqueue.NewClient(t.Context(), h.db.Pool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{
 		Claimed: func(_ context.Context, _ string, tasks int, _ time.Duration, _ error) {
-			most.Store(max(most.Load(), int64(tasks)))
+			peak.Store(max(peak.Load(), int64(tasks)))
 		},
 	}}})
 	if err != nil {
@@ -290,7 +290,7 @@ func TestWorkerHandsBackWhatWaits(t *testing.T) {
 	var runs, waits int
 	h.awaitRow(t, fmt.Sprintf(`select count(*) filter (where status = 'RUNNING'), count(*) filter (where status = 'READY' and attempt = 0) from pgqueue.task
 		having count(*) filter (where status = 'RUNNING') = 1 and count(*) filter (where status = 'READY' and attempt = 0) = %d`, tasks-long), &runs, &waits)
-	if most.Load() == 1 {
+	if peak.Load() == 1 {
 		t.Error("the worker claimed no task ahead")
 	}
 	close(finish)
