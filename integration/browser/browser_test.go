@@ -137,16 +137,16 @@ func newTab(t *testing.T) context.Context {
 	return tab
 }
 
-// noComplaints fails the test for every message in the browser's console, such as errors and security policy violations.
-func (s *site) noComplaints() {
+// checkConsoleEmpty fails the test for every message in the browser's console, such as errors and security policy violations.
+func (s *site) checkConsoleEmpty() {
 	s.t.Helper()
-	for _, m := range s.said() {
+	for _, m := range s.consoleMessages() {
 		s.t.Errorf("the browser says %s (%s:%d)", m, m.URL, m.Line)
 	}
 }
 
-// said returns the console messages that the browser has logged since the previous call.
-func (s *site) said() (messages []chromedp.ConsoleMessage) {
+// consoleMessages returns the console messages that the browser has logged since the previous call.
+func (s *site) consoleMessages() (messages []chromedp.ConsoleMessage) {
 	s.t.Helper()
 	const end = "all is said"
 	s.do("write into the console", chromedp.Evaluate[chromedp.Void]("console.log('"+end+"')"))
@@ -235,8 +235,8 @@ func (s *site) click(selector string) {
 	s.do("click on "+selector, chromedp.Click(selector))
 }
 
-// look sets the window's width and the preferred color scheme.
-func (s *site) look(width int64, colours string) {
+// emulateDisplay sets the window's width and the preferred color scheme.
+func (s *site) emulateDisplay(width int64, colours string) {
 	s.t.Helper()
 	s.do("set the size", chromedp.EmulateViewport(width, 800))
 	preferred := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: colours}}}

@@ -21,7 +21,7 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 	},
 	"GET errors": func(s *site, _ string, query url.Values) {
 		s.showsValue("select format('Page %s of 2', coalesce(nullif($1, ''), '1'))", query.Get("page"))
-		s.holds("the cause", fmt.Sprintf("exists (select from pgqueue.attempt where error = '%s')", eval[string](s, "document.querySelector('.cause').innerText")))
+		s.wantTrue("the cause", fmt.Sprintf("exists (select from pgqueue.attempt where error = '%s')", eval[string](s, "document.querySelector('.cause').innerText")))
 	},
 	"GET tasks": (*site).showsSearch,
 	"GET tasks/ID": func(s *site, id string, _ url.Values) {
@@ -66,7 +66,7 @@ func previewsForm(s *site, _ string, query url.Values) {
 		}
 	}
 	if name := query.Get("queue") + query.Get("type") + query.Get("fairness"); name != "" {
-		s.holds("the target", "exists (select from pgqueue.task where '"+name+"' in (queue, name, fairness_key))")
+		s.wantTrue("the target", "exists (select from pgqueue.task where '"+name+"' in (queue, name, fairness_key))")
 	}
 }
 

@@ -130,7 +130,7 @@ func TestBrowser_EveryControl(t *testing.T) {
 		}
 	}
 	s.templatesWereShown()
-	s.noComplaints()
+	s.checkConsoleEmpty()
 	t.Logf("used %d kinds of controls", len(s.found))
 }
 

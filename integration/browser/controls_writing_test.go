@@ -45,9 +45,9 @@ var taskChanges = []struct {
 		"t.status = 'READY' and " + stepCount + "'paid') = 1 and " + stepCount + "'charge') = 0"}},
 }
 
-// groupChanges lists, by action, the changes that are tested on two tasks. They use form fields that are hidden if only one task is
+// multiTaskChanges lists, by action, the changes that are tested on two tasks. They use form fields that are hidden if only one task is
 // selected.
-var groupChanges = map[string]change{
+var multiTaskChanges = map[string]change{
 	"run": {"delayed", map[string]string{"spread": "20m"}, "run_now",
 		// Spreading two tasks over 20 minutes makes one due now and the other in 10 minutes. Either task can be first, because IDs
 		// generated in the same millisecond are not ordered by creation.
@@ -103,7 +103,7 @@ func (s *survey) useWritingControls() {
 			s.showsValue("select 'Done: 1 changed'")
 		})
 	}
-	for action, c := range groupChanges {
+	for action, c := range multiTaskChanges {
 		s.step(action+" two", func() {
 			first, id := s.given(c.fixture, "two "+action), s.given(c.fixture, "two "+action)
 			s.apply("/operate?do="+action+"&id="+first+"&id="+id, "confirm: POST operate "+action, id, c)
@@ -118,7 +118,7 @@ func (s *survey) useWritingControls() {
 		s.step(c.kind, func() { s.apply(c.page, c.kind, id, c.change) })
 	}
 	s.step("stop", s.stopBulkAction)
-	s.holds("a task that was never selected", s.expand("select status = 'READY' and run_after > now() from pgqueue.task where id = ID", "", bystander))
+	s.wantTrue("a task that was never selected", s.expand("select status = 'READY' and run_after > now() from pgqueue.task where id = ID", "", bystander))
 }
 
 // apply submits a form, and checks its effect and its entry in the audit log.
@@ -132,8 +132,8 @@ func (s *survey) apply(page, kind, id string, c change) {
 	maps.Copy(fields, c.fields)
 	s.visit(page)
 	s.use(kind, fields)
-	s.holds(kind, effect)
-	s.recorded(c.function, fields["reason"])
+	s.wantTrue(kind, effect)
+	s.wantAudited(c.function, fields["reason"])
 }
 
 // stopBulkAction tests the button that stops a bulk action. It locks the tasks first, so that the action is still running when it is

@@ -66,16 +66,16 @@ func (s *site) expand(statement, name, id string) string {
 	return strings.NewReplacer("NAME", "'"+name+"'::text", "ID", "'"+id+"'::uuid", "LEASE", "'"+s.lease+"'::uuid").Replace(statement)
 }
 
-// holds fails the test unless a SQL condition is true.
-func (s *site) holds(what, condition string) {
+// wantTrue fails the test unless a SQL condition is true.
+func (s *site) wantTrue(what, condition string) {
 	s.t.Helper()
 	if got := s.text("select coalesce((" + condition + ")::text, 'null')"); got != "true" {
 		s.t.Errorf("%s: %s is %s. The page shows:\n%s", what, condition, got, eval[string](s, `document.querySelector("main").innerText.replace(/\s+/g, " ")`))
 	}
 }
 
-// recorded checks that the audit log has the operator's action with this reason.
-func (s *site) recorded(action, reason string) {
+// wantAudited checks that the audit log has the operator's action with this reason.
+func (s *site) wantAudited(action, reason string) {
 	s.t.Helper()
-	s.holds("the audit log", "select bool_or(action = '"+action+"') from pgqueue.list_audit(actor => '"+operator+"') where reason = '"+reason+"'")
+	s.wantTrue("the audit log", "select bool_or(action = '"+action+"') from pgqueue.list_audit(actor => '"+operator+"') where reason = '"+reason+"'")
 }

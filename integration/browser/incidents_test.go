@@ -50,7 +50,7 @@ func TestBrowser_Incidents(t *testing.T) {
 		if clicks > 5 {
 			t.Errorf("%s takes %d clicks", incident.name, clicks)
 		}
-		s.holds(incident.name, s.expand(incident.resolution, "", ""))
+		s.wantTrue(incident.name, s.expand(incident.resolution, "", ""))
 		s.clickThrough(`nav a[href="audit"]`)
 		s.await(incident.name+" is the newest entry", "/^"+incident.function+".* by "+operator+"/.test(document.querySelector('.entries li').innerText)")
 	}
@@ -62,7 +62,7 @@ func TestBrowser_Incidents(t *testing.T) {
 	s.shows("This task is stuck")
 	s.clickThrough("#do-force")
 	s.submit(".sure", map[string]string{"reason": "deadlock in the handler"})
-	s.holds("the stuck task", s.expand("select status = 'DISCARDED' from pgqueue.task where id = ID", "", id))
+	s.wantTrue("the stuck task", s.expand("select status = 'DISCARDED' from pgqueue.task where id = ID", "", id))
 	s.await("its page has the action", "/^cancel by "+operator+".*deadlock in the handler/s.test(document.querySelector('.entries li').innerText)")
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }

@@ -59,7 +59,7 @@ func TestBrowser_Outage(t *testing.T) {
 	if due := s.text("select count(*)::text from pgqueue.task where run_after < now() + interval '1 minute'"); due != "2000" || s.text(others) != before {
 		t.Errorf("%s tasks are due, want only the 2000 of that cause", due)
 	}
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // During an outage, every page fits a phone and a desktop, and shows markup in names and errors as text.
@@ -92,7 +92,7 @@ func TestBrowser_OutagePages(t *testing.T) {
 	for name, path := range pages {
 		s.openNarrow(path)
 		for _, width := range []int64{390, 1280} {
-			s.look(width, "light")
+			s.emulateDisplay(width, "light")
 			if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 				t.Errorf("%s is %d pixels wider than %d", name, over, width)
 			}
@@ -104,14 +104,14 @@ func TestBrowser_OutagePages(t *testing.T) {
 			}
 		}
 	}
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // openNarrow loads a page at a phone's width. Tests that check several widths start with the narrowest, because charts shrink only after a
 // delay and would briefly overflow a window that was made narrower.
 func (s *site) openNarrow(path string) {
 	s.t.Helper()
-	s.look(390, "light")
+	s.emulateDisplay(390, "light")
 	s.open(path)
 	s.loaded()
 }
@@ -119,7 +119,7 @@ func (s *site) openNarrow(path string) {
 func (s *site) capture(name string, width int64) {
 	s.t.Helper()
 	for _, colours := range []string{"light", "dark"} {
-		s.look(width, colours)
+		s.emulateDisplay(width, colours)
 		s.do("show the whole page", chromedp.EmulateViewport(width, eval[int64](s, "document.body.scrollHeight")))
 		image, err := chromedp.Run(s.tab, chromedp.CaptureScreenshot())
 		if err != nil {

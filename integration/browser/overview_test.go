@@ -26,13 +26,13 @@ func TestBrowser_Overview(t *testing.T) {
 	s.exec("select pgqueue.open_lease('worker-1', length => '1 hour', queues => '{*}')")
 	s.exec("select pgqueue.enqueue('resize', queue => 'images') from generate_series(1, 42)")
 	s.exec("select pgqueue.pause_queue('images')")
-	s.look(1280, "light")
+	s.emulateDisplay(1280, "light")
 	s.do("set the size", chromedp.EmulateViewport(1280, 850))
 	s.open("/")
 	s.shows("Needs attention")
 	s.shows("Queue images has been paused")
 	s.await("the charts are drawn", "document.querySelectorAll('.plot canvas[role=img]').length === 3")
-	s.noComplaints()
+	s.checkConsoleEmpty()
 	if !*update {
 		return
 	}

@@ -91,7 +91,7 @@ func TestBrowser_RetryByKeyboard(t *testing.T) {
 	s.press(kb.Enter)
 	s.shows("The task was retried.")
 	s.wantStatus(ids[3], pgqueue.Ready)
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // Live updates preserve what the user has expanded and their position on the page, and the user can pause them.
@@ -122,11 +122,11 @@ func TestBrowser_Live(t *testing.T) {
 	}
 	s.click("#updates")
 	counted(7)
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // A search continues automatically if one request does not finish it.
-func TestBrowser_SearchGoesOn(t *testing.T) {
+func TestBrowser_SearchContinues(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	rare := s.enqueue("rare", 1)[0]
 	s.enqueue("common", 2000)
@@ -141,7 +141,7 @@ func TestBrowser_SearchGoesOn(t *testing.T) {
 	s.await("a page is full", "document.querySelectorAll('#found .what').length === 50")
 	s.click("#further a")
 	s.await("the next page is appended", "document.querySelectorAll('#found .what').length === 100")
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // Signing in also works on a host name over plain HTTP, where browsers send no Sec-Fetch-Site header.
@@ -152,8 +152,8 @@ func TestBrowser_SignIn(t *testing.T) {
 	id := s.enqueue("send", 1)[0]
 	s.open("/tasks/" + id.String())
 	s.shows("Sign in")
-	if said := s.said(); len(said) != 1 || !strings.Contains(said[0].Text, "401") {
-		t.Errorf("the browser says %v, want the status 401 alone", said)
+	if messages := s.consoleMessages(); len(messages) != 1 || !strings.Contains(messages[0].Text, "401") {
+		t.Errorf("the browser says %v, want the status 401 alone", messages)
 	}
 	s.press(token + kb.Enter)
 	s.shows("Waits for a worker")
@@ -162,7 +162,7 @@ func TestBrowser_SignIn(t *testing.T) {
 	s.click(".sure")
 	s.shows("The task was discarded.")
 	s.wantStatus(id, pgqueue.Discarded)
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }
 
 // A user who follows a link from another site to the UI is still signed in, and can then sign out.
@@ -194,7 +194,7 @@ func TestBrowser_Fits(t *testing.T) {
 		s.openNarrow(path)
 		for _, width := range []int64{390, 1280} {
 			for _, colours := range []string{"light", "dark"} {
-				s.look(width, colours)
+				s.emulateDisplay(width, colours)
 				if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 					t.Errorf("%s is %d pixels wider than %d", path, over, width)
 				}
@@ -205,5 +205,5 @@ func TestBrowser_Fits(t *testing.T) {
 			}
 		}
 	}
-	s.noComplaints()
+	s.checkConsoleEmpty()
 }

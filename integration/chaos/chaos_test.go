@@ -10,9 +10,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// scene is test evidence for checkAll. newScene returns a run without faults: one task with the window key "w" was created, ran once and
+// fixture is test evidence for checkAll. newFixture returns a run without faults: one task with the window key "w" was created, ran once and
 // succeeded. Test cases then modify it.
-type scene struct {
+type fixture struct {
 	*evidence
 
 	id   uuid.UUID
@@ -21,10 +21,10 @@ type scene struct {
 	at   time.Time
 }
 
-func newScene() *scene {
+func newFixture() *fixture {
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	id := uuid.MustParse("00000000-0000-7000-8000-000000000001")
-	s := &scene{id: id, at: at}
+	s := &fixture{id: id, at: at}
 	s.task = &task{
 		taskRow: taskRow{
 			ID: id, Status: "SUCCESSFUL", LeaseNumber: 1, Attempt: 1, MaxAttempts: 10, ActiveKey: "a",
@@ -32,7 +32,7 @@ func newScene() *scene {
 		},
 		work: work{Request: 1, Window: "w", Active: "a"},
 	}
-	s.run = &execution{task: id, lease: 1, process: "w1.1", begin: at.Add(100 * time.Millisecond), end: at.Add(900 * time.Millisecond), how: endedOK}
+	s.run = &execution{task: id, leaseNumber: 1, process: "w1.1", begin: at.Add(100 * time.Millisecond), end: at.Add(900 * time.Millisecond), how: endedOK}
 	l := newLedger()
 	l.offer(1)
 	l.recordOutcome(&request{work: s.task.work}, pgqueue.Outcome{Receipt: pgqueue.Receipt{TaskID: id, Disposition: pgqueue.Created}})
@@ -46,10 +46,10 @@ func newScene() *scene {
 
 // earlier adds and returns an execution with lease number 1, and gives the execution that settled the task lease number 2. The parameter
 // how is the way that the new execution ended, or "" if it never ended.
-func (s *scene) earlier(how string) *execution {
-	s.run.lease, s.task.LeaseNumber, s.task.ResultLease, s.settled[s.id][0].LeaseNumber = 2, 2, 2, 2
+func (s *fixture) earlier(how string) *execution {
+	s.run.leaseNumber, s.task.LeaseNumber, s.task.ResultLease, s.settled[s.id][0].LeaseNumber = 2, 2, 2, 2
 	s.run.begin = s.at.Add(800 * time.Millisecond)
-	x := &execution{task: s.id, lease: 1, process: "w2.1", begin: s.at.Add(50 * time.Millisecond), how: how}
+	x := &execution{task: s.id, leaseNumber: 1, process: "w2.1", begin: s.at.Add(50 * time.Millisecond), how: how}
 	if how != "" {
 		x.end = s.at.Add(700 * time.Millisecond)
 	}
@@ -58,69 +58,69 @@ func (s *scene) earlier(how string) *execution {
 }
 
 // checkAll reports each defect that a test case adds to the evidence, and nothing else.
-func TestJudge(t *testing.T) {
+func TestCheckAll(t *testing.T) {
 	other := uuid.MustParse("00000000-0000-7000-8000-000000000002")
 	for _, c := range []struct {
 		name string
-		do   func(s *scene)
+		do   func(s *fixture)
 		want string // a substring of the one expected problem, or "" if none is expected
 	}{
-		{"all is well", func(*scene) {}, ""},
-		{"killed", func(s *scene) {
+		{"all is well", func(*fixture) {}, ""},
+		{"killed", func(s *fixture) {
 			s.earlier("")
 			s.faults = []fault{{kind: faultKill, scope: "w2.1", from: s.at.Add(300 * time.Millisecond), to: s.at.Add(300 * time.Millisecond)}}
 		}, ""},
-		{"another worker was killed", func(s *scene) {
+		{"another worker was killed", func(s *fixture) {
 			s.earlier("")
 			s.faults = []fault{{kind: faultKill, scope: "w2.10", from: s.at.Add(300 * time.Millisecond), to: s.at.Add(300 * time.Millisecond)}}
 		}, "without a fault"},
-		{"killed long before", func(s *scene) {
+		{"killed long before", func(s *fixture) {
 			s.earlier("")
 			s.faults = []fault{{kind: faultCut, scope: "w2", from: s.at.Add(-time.Minute), to: s.at.Add(-time.Minute)}}
 		}, "without a fault"},
-		{"paused under overload", func(s *scene) {
+		{"paused under overload", func(s *fixture) {
 			s.earlier("")
 			s.faults = []fault{{kind: faultPause, scope: "w2.1", from: s.at, to: s.at}, {kind: faultOverload, from: s.at, to: s.at}}
 		}, "without a fault"},
-		{"ended well, and again", func(s *scene) { s.earlier(endedOK) }, "without a fault"},
-		{"failed and was retried", func(s *scene) {
+		{"ended well, and again", func(s *fixture) { s.earlier(endedOK) }, "without a fault"},
+		{"failed and was retried", func(s *fixture) {
 			s.earlier(endedFail)
 			s.attempts[execKey{s.id, 1}] = "FAILED"
 		}, ""},
-		{"failed and was lost", func(s *scene) {
+		{"failed and was lost", func(s *fixture) {
 			s.earlier(endedFail)
 			s.attempts[execKey{s.id, 1}] = "LOST"
 		}, "without a fault"},
-		{"one number twice", func(s *scene) {
+		{"one number twice", func(s *fixture) {
 			x := s.earlier("")
-			x.lease = 2
+			x.leaseNumber = 2
 			s.faults = []fault{{kind: faultRestart, from: s.at, to: s.at}}
 		}, "twice under one lease number"},
-		{"settled twice", func(s *scene) { s.settled[s.id] = append(s.settled[s.id], s.settled[s.id][0]) }, "settled twice"},
-		{"reported after LOST", func(s *scene) {
+		{"settled twice", func(s *fixture) { s.settled[s.id] = append(s.settled[s.id], s.settled[s.id][0]) }, "settled twice"},
+		{"reported after LOST", func(s *fixture) {
 			s.settled[s.id] = []finishRecord{
 				{FromStatus: "RUNNING", ToStatus: "LOST", LeaseNumber: 1, At: s.at.Add(time.Second)},
 				{FromStatus: "LOST", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: s.at.Add(2 * time.Second)},
 			}
 		}, ""},
-		{"another reported after LOST", func(s *scene) {
+		{"another reported after LOST", func(s *fixture) {
 			s.settled[s.id] = []finishRecord{
 				{FromStatus: "RUNNING", ToStatus: "LOST", LeaseNumber: 0, At: s.at.Add(time.Second)},
 				{FromStatus: "LOST", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: s.at.Add(2 * time.Second)},
 			}
 		}, "settled twice"},
-		{"outcome of another execution", func(s *scene) { s.task.ResultLease = 3 }, "is SUCCESSFUL under lease number 1"},
-		{"pending", func(s *scene) { s.task.Status, s.notes.executions = "RUNNING", nil }, "is RUNNING"},
-		{"an answered task is gone", func(s *scene) { s.ledger.answered[other] = struct{}{} }, "lost: "},
-		{"a request without an answer", func(s *scene) { s.ledger.offer(1) }, "offered 2"},
-		{"a task that nobody made", func(s *scene) { s.ledger.windows["w"].created, s.ledger.counts.created = 0, 1 }, "made by no call"},
-		{"two answers under a window key", func(s *scene) {
+		{"outcome of another execution", func(s *fixture) { s.task.ResultLease = 3 }, "is SUCCESSFUL under lease number 1"},
+		{"pending", func(s *fixture) { s.task.Status, s.notes.executions = "RUNNING", nil }, "is RUNNING"},
+		{"an acknowledged task is missing", func(s *fixture) { s.ledger.acknowledged[other] = struct{}{} }, "lost: "},
+		{"a request without a reply", func(s *fixture) { s.ledger.offer(1) }, "offered 2"},
+		{"a task that no call created", func(s *fixture) { s.ledger.windows["w"].created, s.ledger.counts.created = 0, 1 }, "made by no call"},
+		{"two tasks returned for a window key", func(s *fixture) {
 			s.ledger.seen(&request{work: s.task.work}, other)
 			s.ledger.windows["w"].task = s.id
 		}, "and then for task"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newScene()
+			s := newFixture()
 			c.do(s)
 			v := s.checkAll()
 			switch {

@@ -190,10 +190,10 @@ func (e *evidence) checkAll() verdict {
 // checkLedger compares the producers' ledger with the tasks.
 func (e *evidence) checkLedger(v *verdict) {
 	l := e.ledger
-	if l.offered != l.counts.created+l.reused+l.refused {
-		e.problem("offered %d is not created %d + reused %d + refused %d", l.offered, l.counts.created, l.reused, l.refused)
+	if l.offered != l.counts.created+l.reused+l.rejected {
+		e.problem("offered %d is not created %d + reused %d + refused %d", l.offered, l.counts.created, l.reused, l.rejected)
 	}
-	for id := range l.answered {
+	for id := range l.acknowledged {
 		if e.tasks[id] == nil {
 			e.problem("lost: task %s was answered to a producer and is not there", id)
 		}
@@ -280,7 +280,7 @@ func (e *evidence) checkSettled(t *task, v *verdict) {
 // checkOutcome checks that a task's final status agrees with its attempts. For a SUCCESSFUL or FAILED task, the status must also agree with
 // the last execution in the worker's journal. DISCARDED is always a problem, because the suite discards no task.
 func (e *evidence) checkOutcome(t *task, executions []*execution) {
-	i := slices.IndexFunc(executions, func(x *execution) bool { return x.lease == t.LeaseNumber })
+	i := slices.IndexFunc(executions, func(x *execution) bool { return x.leaseNumber == t.LeaseNumber })
 	var x *execution
 	if i >= 0 {
 		x = executions[i]

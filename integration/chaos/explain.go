@@ -14,7 +14,7 @@ func (x *execution) String() string {
 	if x == nil {
 		return "none"
 	}
-	text := fmt.Sprintf("number %d on %s from %s", x.lease, x.process, x.begin.Format("15:04:05.000"))
+	text := fmt.Sprintf("number %d on %s from %s", x.leaseNumber, x.process, x.begin.Format("15:04:05.000"))
 	if x.how == "" {
 		return text + ", no end"
 	}
@@ -28,7 +28,7 @@ func (e *evidence) byTask() map[uuid.UUID][]*execution {
 		all[x.task] = append(all[x.task], x)
 	}
 	for _, executions := range all {
-		slices.SortStableFunc(executions, func(a, b *execution) int { return cmp.Compare(a.lease, b.lease) })
+		slices.SortStableFunc(executions, func(a, b *execution) int { return cmp.Compare(a.leaseNumber, b.leaseNumber) })
 	}
 	return all
 }
@@ -50,11 +50,11 @@ func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 				next = executions[i+1]
 				until = latest(next.begin, x.begin)
 			}
-			if next != nil && next.lease == x.lease {
+			if next != nil && next.leaseNumber == x.leaseNumber {
 				e.problem("task %s was run twice under one lease number: %s; %s", id, x, next)
 			}
-			if x.lease > t.LeaseNumber {
-				e.problem("task %s is at lease number %d, yet it ran under %d: %s", id, t.LeaseNumber, x.lease, x)
+			if x.leaseNumber > t.LeaseNumber {
+				e.problem("task %s is at lease number %d, yet it ran under %d: %s", id, t.LeaseNumber, x.leaseNumber, x)
 			}
 			if e.isExpected(t, x) {
 				continue
@@ -75,12 +75,12 @@ func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 // isExpected reports whether an execution needs no fault to explain it: it finished the task, or its intended failure or snooze was stored.
 func (e *evidence) isExpected(t *task, x *execution) bool {
 	switch {
-	case x.lease == t.LeaseNumber && (t.Status == "SUCCESSFUL" || t.Status == "FAILED"):
+	case x.leaseNumber == t.LeaseNumber && (t.Status == "SUCCESSFUL" || t.Status == "FAILED"):
 		return true
 	case x.how == endedFail:
-		return e.attempts[execKey{t.ID, x.lease}] == "FAILED"
+		return e.attempts[execKey{t.ID, x.leaseNumber}] == "FAILED"
 	case x.how == endedSnooze:
-		return e.attempts[execKey{t.ID, x.lease}] == ""
+		return e.attempts[execKey{t.ID, x.leaseNumber}] == ""
 	}
 	return false
 }
@@ -117,7 +117,7 @@ var faultPriority = []string{
 func (e *evidence) explainingFault(x *execution, until time.Time) string {
 	best := len(faultPriority)
 	for _, f := range e.faults {
-		if weight := slices.Index(faultPriority, f.kind); weight >= 0 && f.hits(x.process) && f.overlaps(x.begin.Add(-lease), until) {
+		if weight := slices.Index(faultPriority, f.kind); weight >= 0 && f.hits(x.process) && f.overlaps(x.begin.Add(-leaseLength), until) {
 			best = min(best, weight)
 		}
 	}

@@ -41,7 +41,7 @@ func (f fault) hits(process string) bool {
 // overlaps reports whether the fault was in effect at any time between from and to. A fault counts as in effect for one lease length after
 // it ends.
 func (f fault) overlaps(from, to time.Time) bool {
-	return !f.from.After(to) && !f.to.Add(lease).Before(from)
+	return !f.from.After(to) && !f.to.Add(leaseLength).Before(from)
 }
 
 type faultLog struct {
@@ -80,10 +80,10 @@ func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length ti
 	return nil
 }
 
-// pick reserves and returns a random worker slot that no other fault has reserved, waiting for one if necessary. The caller must free it.
-func (c *orchestrator) pick(random *rand.Rand) *slot {
+// pick reserves and returns a random supervisor that no other fault has reserved, waiting for one if necessary. The caller must free it.
+func (c *orchestrator) pick(random *rand.Rand) *supervisor {
 	for {
-		if s := c.slots[random.IntN(len(c.slots))]; s.take() {
+		if s := c.supervisors[random.IntN(len(c.supervisors))]; s.take() {
 			return s
 		}
 		time.Sleep(20 * time.Millisecond)
@@ -103,16 +103,16 @@ func (c *orchestrator) killWorker(random *rand.Rand) error {
 	return s.start()
 }
 
-// suspend stops a random worker process with SIGSTOP and passes the process's name to the callback meanwhile. When the callback returns,
+// suspend stops a random worker process with SIGSTOP and passes the process's name to the callback whileStopped. When the callback returns,
 // suspend resumes the process and records a fault of the given kind.
-func (c *orchestrator) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
+func (c *orchestrator) suspend(random *rand.Rand, kind string, whileStopped func(process string)) error {
 	s := c.pick(random)
 	defer s.free()
 	f := fault{kind: kind, scope: s.process.name, from: time.Now()}
 	if err := s.process.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("stop %s: %w", s.process.name, err)
 	}
-	meanwhile(s.process.name)
+	whileStopped(s.process.name)
 	if err := s.process.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		return fmt.Errorf("continue %s: %w", s.process.name, err)
 	}
@@ -124,14 +124,14 @@ func (c *orchestrator) suspend(random *rand.Rand, kind string, meanwhile func(pr
 // stopWorker suspends a worker process until its lease has expired and all its tasks have been reclaimed.
 func (c *orchestrator) stopWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultStop, func(process string) {
-		sleep(ctx, lease+time.Duration(500+random.IntN(1500))*time.Millisecond)
+		sleep(ctx, leaseLength+time.Duration(500+random.IntN(1500))*time.Millisecond)
 		for waiting := time.Now(); ; {
 			held, err := list[string](ctx, c.cluster.admin(), heldSQL, process) // fails while the server is down
 			if err == nil && len(held) == 0 || !sleep(ctx, 100*time.Millisecond) {
 				return
 			}
 			if time.Since(waiting) > progressTimeout {
-				c.find("stopped worker %s still holds %q, %s after its lease (%v)", process, held, progressTimeout, err)
+				c.reportProblem("stopped worker %s still holds %q, %s after its lease (%v)", process, held, progressTimeout, err)
 				return
 			}
 		}

@@ -12,10 +12,10 @@ import (
 
 // counts holds the totals of the enqueue requests that the producers sent, and of their results.
 type counts struct {
-	offered, created, reused, refused   int
-	active, window, both                int // REUSED receipts, split by whether the active key, the window key or both matched
-	conflicts, composition              int // requests rejected with ErrConflict and with ErrCompositionConflict, respectively
-	unanswered, maybe, races, recovered int
+	offered, created, reused, rejected int
+	active, window, both               int // REUSED receipts, split by whether the active key, the window key or both matched
+	conflicts, composition             int // requests rejected with ErrConflict and with ErrCompositionConflict, respectively
+	noReply, maybe, races, recovered   int
 }
 
 // windowRecord holds the results that producers saw for one window key.
@@ -32,18 +32,18 @@ type tryKey struct{ request, try int }
 type ledger struct {
 	mu sync.Mutex
 	counts
-	windows  map[string]*windowRecord
-	tries    map[tryKey]uuid.UUID // the task that each call created; uuid.Nil if the call got no reply but may have committed
-	created  map[uuid.UUID]int
-	answered map[uuid.UUID]struct{}
-	holders  map[uuid.UUID]string // maps the task of a REUSED receipt to the active key that matched it
-	problems []string
+	windows      map[string]*windowRecord
+	tries        map[tryKey]uuid.UUID // the task that each call created; uuid.Nil if the call got no reply but may have committed
+	created      map[uuid.UUID]int
+	acknowledged map[uuid.UUID]struct{}
+	holders      map[uuid.UUID]string // maps the task of a REUSED receipt to the active key that matched it
+	problems     []string
 }
 
 func newLedger() *ledger {
 	return &ledger{
 		windows: make(map[string]*windowRecord), tries: make(map[tryKey]uuid.UUID), created: make(map[uuid.UUID]int),
-		answered: make(map[uuid.UUID]struct{}), holders: make(map[uuid.UUID]string),
+		acknowledged: make(map[uuid.UUID]struct{}), holders: make(map[uuid.UUID]string),
 	}
 }
 
@@ -84,7 +84,7 @@ func (l *ledger) recordNoReply(requests []*request, maybe bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range requests {
-		l.unanswered++
+		l.noReply++
 		if !maybe {
 			continue
 		}
@@ -108,7 +108,7 @@ func (l *ledger) recordOutcome(r *request, o pgqueue.Outcome) bool {
 		l.races++
 		return false
 	case errors.Is(o.Err, pgqueue.ErrConflict), errors.Is(o.Err, pgqueue.ErrCompositionConflict):
-		l.refused++
+		l.rejected++
 		if errors.Is(o.Err, pgqueue.ErrConflict) {
 			l.conflicts++
 		} else {
@@ -119,13 +119,13 @@ func (l *ledger) recordOutcome(r *request, o pgqueue.Outcome) bool {
 		}
 		return true
 	default:
-		l.refused++
+		l.rejected++
 		l.problem("request %d was refused: %v", r.work.Request, o.Err)
 		return true
 	}
 
 	known := l.created[o.TaskID] > 0
-	l.answered[o.TaskID] = struct{}{}
+	l.acknowledged[o.TaskID] = struct{}{}
 	if o.Created() {
 		l.counts.created++
 		if l.created[o.TaskID]++; known {

@@ -50,13 +50,13 @@ type orchestrator struct {
 	cluster *cluster
 	proxies *proxies
 
-	slots     []*slot
-	producers []*producer
-	cutters   []*cutter
-	victims   []string // names of the proxies that network faults may hit
-	ledger    *ledger
-	faults    faultLog
-	pending   atomic.Int64
+	supervisors []*supervisor
+	producers   []*producer
+	cutters     []*cutter
+	victims     []string // names of the proxies that network faults may hit
+	ledger      *ledger
+	faults      faultLog
+	pending     atomic.Int64
 
 	restarts    map[devserver.StopMode]int
 	synchronous int // tasks created while the standby was synchronous
@@ -123,7 +123,7 @@ func (c *orchestrator) elapsed() string {
 	return fmt.Sprintf("%4.0f s", time.Since(c.began).Seconds())
 }
 
-func (c *orchestrator) find(format string, args ...any) {
+func (c *orchestrator) reportProblem(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.findings = append(c.findings, fmt.Sprintf(format, args...))
@@ -147,8 +147,8 @@ func (c *orchestrator) start(ctx context.Context, fail func(error)) (err error) 
 		}
 	}
 	for n := range workers {
-		s := &slot{name: fmt.Sprintf("w%d", n+1), dir: c.dir, onUnexpectedExit: func(err error) {
-			c.find("%v", err)
+		s := &supervisor{name: fmt.Sprintf("w%d", n+1), dir: c.dir, onUnexpectedExit: func(err error) {
+			c.reportProblem("%v", err)
 			fail(err)
 		}}
 		if s.url, err = c.proxies.add(s.name, c.cluster.address()); err != nil {
@@ -157,7 +157,7 @@ func (c *orchestrator) start(ctx context.Context, fail func(error)) (err error) 
 		if err := s.start(); err != nil {
 			return err
 		}
-		c.slots = append(c.slots, s)
+		c.supervisors = append(c.supervisors, s)
 		c.victims = append(c.victims, s.name)
 	}
 	return nil
@@ -187,7 +187,7 @@ func (c *orchestrator) heartbeat(ctx context.Context) {
 		_, err := c.cluster.admin().Exec(beating, heartbeatSQL)
 		cancel()
 		if now := time.Now(); err == nil {
-			if now.Sub(last) > stallTicks+100*time.Millisecond {
+			if now.Sub(last) > stallThreshold+100*time.Millisecond {
 				c.faults.add(fault{kind: faultStall, from: last, to: now})
 			}
 			last = now
@@ -205,7 +205,7 @@ func (c *orchestrator) watchConnecting(ctx context.Context) {
 			continue // the server is down, which is recorded as a separate fault
 		}
 		_, err = conn.Exec(ctx, firstCallSQL)
-		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(start) > stallTicks {
+		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(start) > stallThreshold {
 			c.faults.add(fault{kind: faultStall, from: start, to: time.Now()})
 		}
 	}
@@ -221,9 +221,9 @@ func (c *orchestrator) watchPending(ctx context.Context) {
 
 // drainWorkers shuts down all workers gracefully.
 func (c *orchestrator) drainWorkers() error {
-	failed := make([]error, len(c.slots))
+	failed := make([]error, len(c.supervisors))
 	var all sync.WaitGroup
-	for i, s := range c.slots {
+	for i, s := range c.supervisors {
 		all.Go(func() { failed[i] = s.process.drain(progressTimeout) })
 	}
 	all.Wait()
@@ -232,7 +232,7 @@ func (c *orchestrator) drainWorkers() error {
 
 func (c *orchestrator) close(ctx context.Context) error {
 	var errs []error
-	for _, s := range c.slots {
+	for _, s := range c.supervisors {
 		select {
 		case <-s.process.ended:
 		default:

@@ -42,27 +42,27 @@ func TestH4_OrdersUnderFaults(t *testing.T) {
 	client, err := pgqueue.NewClient(ctx, c.admin(), pgqueue.Config{})
 	noError(t, err)
 	noError(t, client.Register(ctx, orderType))
-	workers := []*slot{{name: "w1"}, {name: "w2"}}
+	workers := []*supervisor{{name: "w1"}, {name: "w2"}}
 	for _, w := range workers {
 		w.url, w.dir, w.orders, w.onUnexpectedExit = c.primary.TCPURL, dir, true, func(err error) { t.Error(err) }
 		noError(t, w.start())
 		defer func() { noError(t, w.process.kill()) }()
 	}
-	kill := func(w *slot) {
+	kill := func(w *supervisor) {
 		noError(t, w.process.kill())
 		noError(t, w.start())
 	}
-	restart := func(*slot) {
+	restart := func(*supervisor) {
 		noError(t, c.primary.Halt(ctx, devserver.Immediate))
 		noError(t, c.primary.Start(ctx))
 		c.admin().Reset()
 	}
-	freeze := func(w *slot) {
+	freeze := func(w *supervisor) {
 		noError(t, w.process.cmd.Process.Signal(syscall.SIGSTOP))
-		sleep(ctx, lease+3*reapInterval)
+		sleep(ctx, leaseLength+3*reapInterval)
 		noError(t, w.process.cmd.Process.Signal(syscall.SIGCONT))
 	}
-	faults := []func(*slot){kill, restart, kill, kill, freeze}
+	faults := []func(*supervisor){kill, restart, kill, kill, freeze}
 	batch, retried := max(1, min(500, *orders/2)), 0
 	for n := 0; n*batch < *orders; n++ {
 		size := count(`select count(pgqueue.enqueue('order', to_jsonb(i), max_attempts => 1 + (i % 3 = 0)::integer))

@@ -140,7 +140,7 @@ func (c *orchestrator) restart(ctx context.Context, number int) error {
 	if number%3 == 0 {
 		mode = devserver.Fast
 	} else if number%2 == 0 {
-		down = lease + time.Second
+		down = leaseLength + time.Second
 	}
 	f := fault{kind: faultRestart, from: time.Now()}
 	if err := c.cluster.primary.Halt(ctx, mode); err != nil {
@@ -194,7 +194,7 @@ func (c *orchestrator) drain(ctx context.Context) error {
 		if time.Since(moved) > progressTimeout && n > 0 {
 			stuck, err := list[string](ctx, c.cluster.admin(), stuckSQL)
 			for _, s := range stuck {
-				c.find("pending and nothing moves: %s", s)
+				c.reportProblem("pending and nothing moves: %s", s)
 			}
 			return errors.Join(fmt.Errorf("%d tasks are pending, and for %s none was settled", n, progressTimeout), err)
 		}

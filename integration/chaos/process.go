@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// slot is one of the suite's workers, which runs as one process at a time. When that process is killed, its replacement gets a new name and
+// supervisor runs one of the suite's workers, as one process at a time. When that process is killed, its replacement gets a new name and
 // connects through the same proxy.
-type slot struct {
+type supervisor struct {
 	name string
 	url  string
 	dir  string
@@ -42,7 +42,7 @@ type process struct {
 	expected bool
 }
 
-func (s *slot) start() error {
+func (s *supervisor) start() error {
 	s.generation++
 	name := fmt.Sprintf("%s.%d", s.name, s.generation)
 	spec, err := json.Marshal(workerSpec{URL: s.url, Name: name, Journal: filepath.Join(s.dir, name+journalSuffix), Orders: s.orders})
@@ -126,8 +126,8 @@ func (p *process) drain(timeout time.Duration) error {
 	}
 }
 
-// take reserves the slot for a fault, and reports whether it was free.
-func (s *slot) take() bool {
+// take reserves the worker for a fault, and reports whether it was free.
+func (s *supervisor) take() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.busy {
@@ -137,7 +137,7 @@ func (s *slot) take() bool {
 	return true
 }
 
-func (s *slot) free() {
+func (s *supervisor) free() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.busy = false

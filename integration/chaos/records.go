@@ -48,12 +48,12 @@ func (j *journal) line(format string, args ...any) error {
 	return err
 }
 
-func (j *journal) begin(id uuid.UUID, lease int) error {
-	return j.line("B %d %s %d", time.Now().UnixNano(), id, lease)
+func (j *journal) begin(id uuid.UUID, leaseNumber int) error {
+	return j.line("B %d %s %d", time.Now().UnixNano(), id, leaseNumber)
 }
 
-func (j *journal) end(id uuid.UUID, lease int, how string) error {
-	return j.line("E %d %s %d %s", time.Now().UnixNano(), id, lease, how)
+func (j *journal) end(id uuid.UUID, leaseNumber int, how string) error {
+	return j.line("E %d %s %d %s", time.Now().UnixNano(), id, leaseNumber, how)
 }
 
 func (j *journal) stalled(from, to time.Time) error {
@@ -62,17 +62,17 @@ func (j *journal) stalled(from, to time.Time) error {
 
 // execution is one run of a task.
 type execution struct {
-	task    uuid.UUID
-	lease   int
-	process string
-	begin   time.Time
-	end     time.Time // zero if the process died first
-	how     string
+	task        uuid.UUID
+	leaseNumber int
+	process     string
+	begin       time.Time
+	end         time.Time // zero if the process died first
+	how         string
 }
 
 type execKey struct {
-	task  uuid.UUID
-	lease int
+	task        uuid.UUID
+	leaseNumber int
 }
 
 // journals holds the parsed journals of all workers.
@@ -125,16 +125,16 @@ func (n *journals) read(process string, text []byte) error {
 			continue
 		}
 		id, idErr := uuid.Parse(f[2])
-		lease, leaseErr := strconv.Atoi(f[3])
+		leaseNumber, leaseErr := strconv.Atoi(f[3])
 		if err := errors.Join(idErr, leaseErr); err != nil {
 			return err
 		}
-		key := execKey{id, lease}
+		key := execKey{id, leaseNumber}
 		switch x := open[key]; {
 		case f[0] == "B" && x != nil:
-			n.problems = append(n.problems, fmt.Sprintf("task %s was run twice by %s under lease number %d", id, process, lease))
+			n.problems = append(n.problems, fmt.Sprintf("task %s was run twice by %s under lease number %d", id, process, leaseNumber))
 		case f[0] == "B":
-			x = &execution{task: id, lease: lease, process: process, begin: at}
+			x = &execution{task: id, leaseNumber: leaseNumber, process: process, begin: at}
 			open[key] = x
 			n.executions = append(n.executions, x)
 		case x == nil:

@@ -63,7 +63,7 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 		noError(t, err)
 		return n
 	}
-	workers, dir := []*slot{{name: "w1"}, {name: "w2"}, {name: "w3"}, {name: "w4"}}, t.TempDir()
+	workers, dir := []*supervisor{{name: "w1"}, {name: "w2"}, {name: "w3"}, {name: "w4"}}, t.TempDir()
 	for _, w := range workers {
 		w.url, w.dir, w.onUnexpectedExit = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
 		noError(t, w.start())

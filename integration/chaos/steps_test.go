@@ -28,23 +28,23 @@ func TestE2_StepsUnderFaults(t *testing.T) {
 		noError(t, err)
 		return n
 	}
-	workers := []*slot{{name: "w1"}, {name: "w2"}}
+	workers := []*supervisor{{name: "w1"}, {name: "w2"}}
 	for _, w := range workers {
 		w.url, w.dir, w.onUnexpectedExit = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
 		noError(t, w.start())
 		defer func() { noError(t, w.process.kill()) }()
 	}
-	faults := []func(*slot){
-		func(w *slot) {
+	faults := []func(*supervisor){
+		func(w *supervisor) {
 			noError(t, w.process.kill())
 			noError(t, w.start())
 		},
-		func(w *slot) {
+		func(w *supervisor) {
 			noError(t, w.process.cmd.Process.Signal(syscall.SIGSTOP))
-			sleep(ctx, lease+3*reapInterval)
+			sleep(ctx, leaseLength+3*reapInterval)
 			noError(t, w.process.cmd.Process.Signal(syscall.SIGCONT))
 		},
-		func(*slot) {
+		func(*supervisor) {
 			noError(t, c.primary.Halt(ctx, devserver.Immediate))
 			noError(t, c.primary.Start(ctx))
 			c.admin().Reset()
@@ -91,8 +91,8 @@ func checkStepExecutions(t *testing.T, c *cluster, dir string) int {
 		t.Errorf("%d steps and %d executions, want %d; problems: %q", len(savedIn), len(journals.executions), want, journals.problems)
 	}
 	for _, x := range journals.executions {
-		if x.lease > savedIn[x.task] {
-			t.Fatalf("step %s was saved under lease number %d and ran under %d", x.task, savedIn[x.task], x.lease)
+		if x.leaseNumber > savedIn[x.task] {
+			t.Fatalf("step %s was saved under lease number %d and ran under %d", x.task, savedIn[x.task], x.leaseNumber)
 		}
 	}
 	return len(journals.executions)

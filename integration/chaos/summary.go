@@ -45,7 +45,7 @@ func (c *orchestrator) summarize() summary {
 		s.commitBefore += k.before
 		s.commitAfter += k.after
 	}
-	for _, w := range c.slots {
+	for _, w := range c.supervisors {
 		s.workers += w.generation
 	}
 	return s
@@ -63,9 +63,9 @@ func (s *summary) add(o summary) {
 	s.workers += o.workers
 	s.findings = append(s.findings, o.findings...)
 	for _, n := range [][2]*int{
-		{&s.offered, &o.offered}, {&s.created, &o.created}, {&s.reused, &o.reused}, {&s.refused, &o.refused},
+		{&s.offered, &o.offered}, {&s.created, &o.created}, {&s.reused, &o.reused}, {&s.rejected, &o.rejected},
 		{&s.active, &o.active}, {&s.window, &o.window}, {&s.both, &o.both}, {&s.conflicts, &o.conflicts},
-		{&s.composition, &o.composition}, {&s.unanswered, &o.unanswered}, {&s.maybe, &o.maybe}, {&s.races, &o.races},
+		{&s.composition, &o.composition}, {&s.noReply, &o.noReply}, {&s.maybe, &o.maybe}, {&s.races, &o.races},
 		{&s.recovered, &o.recovered}, {&s.unseen, &o.unseen}, {&s.tasks, &o.tasks}, {&s.successful, &o.successful},
 		{&s.failed, &o.failed}, {&s.lost, &o.lost}, {&s.discarded, &o.discarded}, {&s.settledOnce, &o.settledOnce},
 		{&s.ownOutcomeOnLost, &o.ownOutcomeOnLost}, {&s.executions, &o.executions}, {&s.doubles, &o.doubles}, {&s.overlapping, &o.overlapping},
@@ -106,10 +106,10 @@ func (s summary) write(out io.Writer) {
 	row("COMMITs lost", s.commitBefore+s.commitAfter, "%d before the server had them, %d after", s.commitBefore, s.commitAfter)
 	row(faultFailover, s.faults[faultFailover], "to a synchronous standby, after %d tasks on both servers", s.synchronous)
 	fmt.Fprintf(t, "producers saw\n")
-	row("offered", s.offered, "= created %d + reused %d + refused %d", s.created, s.reused, s.refused)
+	row("offered", s.offered, "= created %d + reused %d + refused %d", s.created, s.reused, s.rejected)
 	row("reused", s.reused, "by active key %d, by window key %d, by both %d", s.active, s.window, s.both)
-	row("refused", s.refused, "another request under the window key %d, keys of two tasks %d", s.conflicts, s.composition)
-	row("calls without an answer", s.unanswered, "of which %d may have been committed; all sent again", s.maybe)
+	row("refused", s.rejected, "another request under the window key %d, keys of two tasks %d", s.conflicts, s.composition)
+	row("calls without an answer", s.noReply, "of which %d may have been committed; all sent again", s.maybe)
 	fmt.Fprintf(t, "found\n")
 	row("tasks", s.tasks, "= created %d + recovered by window key %d + made by a call with an active key alone whose answer was lost %d",
 		s.created, s.recovered, s.unseen)

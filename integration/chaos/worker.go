@@ -22,11 +22,11 @@ const (
 	workerEnv     = "PGQUEUE_CHAOS_WORKER"
 	journalSuffix = ".journal"
 
-	lease        = 3 * time.Second
-	reapInterval = 300 * time.Millisecond
-	concurrency  = 16
-	tick         = 50 * time.Millisecond
-	stallTicks   = 400 * time.Millisecond
+	leaseLength    = 3 * time.Second
+	reapInterval   = 300 * time.Millisecond
+	concurrency    = 16
+	tick           = 50 * time.Millisecond
+	stallThreshold = 400 * time.Millisecond
 )
 
 type workerSpec struct {
@@ -98,14 +98,14 @@ func workerMain(spec string, input io.Reader) error {
 }
 
 func runWorker(ctx context.Context, pool *pgxpool.Pool, s workerSpec, j *journal, log *slog.Logger) error {
-	connecting, cancel := context.WithTimeout(ctx, lease)
+	connecting, cancel := context.WithTimeout(ctx, leaseLength)
 	defer cancel()
 	client, err := pgqueue.NewClient(connecting, pool, pgqueue.Config{Logger: log})
 	if err != nil {
 		return err
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
-		Name: s.Name, Concurrency: concurrency, Lease: lease, ReapInterval: reapInterval, PollInterval: 500 * time.Millisecond,
+		Name: s.Name, Concurrency: concurrency, Lease: leaseLength, ReapInterval: reapInterval, PollInterval: 500 * time.Millisecond,
 		DrainTimeout: 3 * time.Second,
 	})
 	pgqueue.Handle(w, jobType, func(ctx context.Context, t *pgqueue.Task[work]) error { return handle(ctx, t, s.Name, j) })
@@ -151,7 +151,7 @@ func do(ctx context.Context, t *pgqueue.Task[work]) (string, error) {
 func watchStalls(ctx context.Context, j *journal) {
 	for last := time.Now(); sleep(ctx, tick); {
 		now := time.Now()
-		if now.Sub(last) > stallTicks {
+		if now.Sub(last) > stallThreshold {
 			if err := j.stalled(last, now); err != nil {
 				fmt.Fprintln(os.Stderr, err)
 			}

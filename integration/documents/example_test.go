@@ -36,8 +36,8 @@ var (
 	psqlVariable = regexp.MustCompile(`\B:'?([a-z]\w*)'?`)
 	// noise matches the psql output that is omitted from the page: trailing spaces, the file and line prefix of an error, and the excess
 	// dashes of a long RECORD header.
-	noise   = regexp.MustCompile(`(?m) +$|^psql:[^ ]+:\d+: |^(-\[ RECORD .{60})-*$`)
-	refusal = regexp.MustCompile(`-- .*\b[A-Z0-9]{5}\b`)
+	noise         = regexp.MustCompile(`(?m) +$|^psql:[^ ]+:\d+: |^(-\[ RECORD .{60})-*$`)
+	expectedError = regexp.MustCompile(`-- .*\b[A-Z0-9]{5}\b`)
 )
 
 // examples runs the SQL examples in docs/sql/. They share one database and one psql session. psql exits on an error, so the example after
@@ -81,7 +81,7 @@ func (e *examples) run(t *testing.T, f function, text string) string {
 	if err != nil {
 		e.sql = nil
 	}
-	if refused := refusal.MatchString(shown); refused != (err != nil) {
+	if wantErr := expectedError.MatchString(shown); wantErr != (err != nil) {
 		t.Errorf("docs/sql/%s.sql: an example that ends with an error says so in a comment with the SQLSTATE, and no other does:\n%s", f.Name, output)
 	}
 	for _, m := range used {

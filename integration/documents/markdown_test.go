@@ -62,7 +62,7 @@ func readDocument(t *testing.T, path string) document {
 			comment := string(n.Lines().Value(source))
 			if strings.TrimSpace(comment) == emptyDatabase {
 				d.blocks = append(d.blocks, block{line: line, mark: emptyDatabase})
-			} else if hidden, found := strings.CutPrefix(comment, beforehand); found {
+			} else if hidden, found := strings.CutPrefix(comment, setupCommentPrefix); found {
 				d.blocks = append(d.blocks, block{line: line + 1, language: "sql", text: hidden})
 			}
 		case *ast.Heading:

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// mostNotRun is the maximum number of blocks that may be marked no-run, across all pages.
-	mostNotRun = 5
+	// maxNotRun is the maximum number of blocks that may be marked no-run, across all pages.
+	maxNotRun = 5
 
 	markNotRun     = "no-run"     // "```sh no-run: REASON" is never run.
 	markCI         = "ci"         // "```sh ci: REASON" needs more than Go and PostgreSQL. It runs only if documentsEnv is set, as in .ci/docs.
@@ -28,8 +28,8 @@ const (
 	// emptyDatabase is a marker for pages that install the schema themselves. The blocks after it run in a new database without the schema.
 	emptyDatabase = "<!-- in an empty database -->"
 
-	// beforehand begins an HTML comment that contains setup SQL. The test runs that SQL, but the rendered page does not show it.
-	beforehand = "<!-- beforehand\n"
+	// setupCommentPrefix begins an HTML comment that contains setup SQL. The test runs that SQL, but the rendered page does not show it.
+	setupCommentPrefix = "<!-- beforehand\n"
 )
 
 // TestPages runs every sh block, sql block and complete Go program of each page, in order, on a database with the schema. CONTRIBUTING.md
@@ -54,8 +54,8 @@ func TestPages(t *testing.T) {
 			d.run(t)
 		})
 	}
-	if notRun > mostNotRun {
-		t.Errorf("%d blocks are marked %s, at most %d may be: rewrite one so that it runs", notRun, markNotRun, mostNotRun)
+	if notRun > maxNotRun {
+		t.Errorf("%d blocks are marked %s, at most %d may be: rewrite one so that it runs", notRun, markNotRun, maxNotRun)
 	}
 }
 
@@ -70,7 +70,7 @@ func (d document) run(t *testing.T) {
 	r := reader{page: d.path}
 	defer func() {
 		if r.shell != nil && !t.Failed() {
-			r.do(t, block{line: 1, language: "sh", text: stillThere})
+			r.do(t, block{line: 1, language: "sh", text: checkBackgroundAlive})
 		}
 	}()
 	var printed string
@@ -82,7 +82,7 @@ func (d document) run(t *testing.T) {
 			if !matches(b.text, printed) {
 				t.Errorf("%s:%d: the command above prints something else:\n%s", d.path, b.line, printed)
 			}
-		case !b.commands():
+		case !b.isRunnable():
 			if b.mark != "" {
 				t.Fatalf("%s:%d: a block in %q is not run, so it needs no mark %q", d.path, b.line, b.language, b.mark)
 			}
@@ -101,9 +101,9 @@ func (d document) run(t *testing.T) {
 	}
 }
 
-// commands reports whether b is runnable: a shell script, SQL or a complete Go program. A block that contains "go test ./..." is excluded,
+// isRunnable reports whether b is a shell script, SQL or a complete Go program. A block that contains "go test ./..." is excluded,
 // because it would run this test recursively. CI runs those tests separately.
-func (b block) commands() bool {
+func (b block) isRunnable() bool {
 	if strings.Contains(b.text, "go test ./...") {
 		return false
 	}
@@ -114,16 +114,16 @@ var goCommand = regexp.MustCompile(`\bgo (-C \S+ )?(run|build|install|test)\b`)
 
 // buildsGo reports whether running a block links a Go program, which takes seconds.
 func (b block) buildsGo() bool {
-	return b.commands() && (b.language == "go" || goCommand.MatchString(b.text))
+	return b.isRunnable() && (b.language == "go" || goCommand.MatchString(b.text))
 }
 
-// matches reports whether printed matches picture, the output shown on the page. In picture, … matches any text.
-func matches(picture, printed string) bool {
-	tidy := func(text string) string {
+// matches reports whether printed matches want, the output shown on the page. In want, … matches any text.
+func matches(want, printed string) bool {
+	normalize := func(text string) string {
 		return strings.TrimSpace(regexp.MustCompile(`(?m)[ \t]+$`).ReplaceAllString(text, ""))
 	}
-	pattern := strings.ReplaceAll(regexp.QuoteMeta(tidy(picture)), "…", "(?s:.*)")
-	return regexp.MustCompile("^" + pattern + "$").MatchString(tidy(printed))
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(normalize(want)), "…", "(?s:.*)")
+	return regexp.MustCompile("^" + pattern + "$").MatchString(normalize(printed))
 }
 
 // reader simulates a user who runs the blocks of a page in a shell and in psql. Both are started when the first block runs.
@@ -156,7 +156,7 @@ func (r *reader) do(t *testing.T, b block) string {
 	if err != nil {
 		t.Fatalf("%s:%d: the reader runs\n\n%s\nand %v:\n\n%s", r.page, b.line, b.text, err, printed)
 	}
-	r.site.tidy(t, b.text)
+	r.site.dropRolesOnCleanup(t, b.text)
 	return printed
 }
 
@@ -176,8 +176,8 @@ background=$!
 set +m
 until [ -s "$log" ] || ! kill -0 $background 2>/dev/null; do sleep 0.05; done
 cat "$log"
-` + stillThere
+` + checkBackgroundAlive
 
-// stillThere is a shell command that fails if the command started by inBackground has exited.
-const stillThere = `[ -z "$background" ] || kill -0 "$background" 2>/dev/null || { echo "the command in the background has ended"; exit 1; }
+// checkBackgroundAlive is a shell command that fails if the command started by inBackground has exited.
+const checkBackgroundAlive = `[ -z "$background" ] || kill -0 "$background" 2>/dev/null || { echo "the command in the background has ended"; exit 1; }
 `

@@ -125,9 +125,9 @@ func (s *site) program(t *testing.T, b block) string {
 
 var newRole = regexp.MustCompile(`(?i)\bcreate (?:role|user) (\w+)`)
 
-// tidy registers a test cleanup that drops each role created by the block's text. Roles are server-wide, so they would outlive the test's
+// dropRolesOnCleanup drops, after the test, each role that text creates. Roles are server-wide, so they would outlive the test's
 // database.
-func (s *site) tidy(t *testing.T, text string) {
+func (s *site) dropRolesOnCleanup(t *testing.T, text string) {
 	for _, m := range newRole.FindAllStringSubmatch(text, -1) {
 		if m[1] == "mapping" { // CREATE USER MAPPING does not create a role
 			continue

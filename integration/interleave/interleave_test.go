@@ -33,7 +33,7 @@ func race(orders ...Order) Spec {
 				{Name: "a rollback", SQL: "rollback"},
 			}},
 			{Name: "b", Setup: []string{"begin"}, Steps: []Step{
-				{Name: "b look", SQL: "select count(*) from public.t where id = 1"},
+				{Name: "b read", SQL: "select count(*) from public.t where id = 1"},
 				{Name: "b insert", SQL: "insert into public.t values (1) on conflict do nothing"},
 				{Name: "b commit", SQL: "commit"},
 			}},
@@ -48,7 +48,7 @@ func TestUniqueRace(t *testing.T) {
 	serializationFailure := map[Isolation]string{RepeatableRead: "40001", Serializable: "40001"}
 	spec := race(
 		Order{Steps: []At{
-			{Step: "b look", Rows: []string{"0"}},
+			{Step: "b read", Rows: []string{"0"}},
 			{Step: "a insert", Rows: []string{"1"}, Tag: "INSERT 0 1"},
 			{Step: "b insert", Blocks: true, Tag: "INSERT 0 0", ErrorAt: serializationFailure},
 			{Step: "a commit", Unblocks: []string{"b insert"}},
@@ -65,14 +65,14 @@ func TestUniqueRace(t *testing.T) {
 			}
 		}},
 		Order{Name: "snapshot", Steps: []At{
-			{Step: "b look", Rows: []string{"0"}},
+			{Step: "b read", Rows: []string{"0"}},
 			{Step: "a insert"},
 			{Step: "a commit"},
 			{Step: "b insert", Tag: "INSERT 0 0", ErrorAt: serializationFailure},
 		}},
 		Order{Name: "one after the other", Steps: []At{
 			{Step: "a insert"}, {Step: "a commit"},
-			{Step: "b look", Rows: []string{"1"}, RowsAt: map[Isolation][]string{Serializable: {"1"}}}, {Step: "b commit"},
+			{Step: "b read", Rows: []string{"1"}, RowsAt: map[Isolation][]string{Serializable: {"1"}}}, {Step: "b commit"},
 		}},
 	)
 	spec.Isolations = AllLevels
@@ -172,13 +172,13 @@ func TestDifferencesAreReported(t *testing.T) {
 			[]string{"step b insert blocks and should not", "activity:", " a, idle in transaction", " b, active, waits for Lock/transactionid, blocked by {"},
 		},
 		"should block": {
-			[]At{{Step: "b look", Blocks: true}}, []string{"step b look ended instead of being blocked", `rows ["0"]`},
+			[]At{{Step: "b read", Blocks: true}}, []string{"step b read ended instead of being blocked", `rows ["0"]`},
 		},
 		"freed by surprise": {
 			append(blocked[:2:2], At{Step: "a commit"}), []string{"step b insert ended instead of being blocked"},
 		},
-		"wrong rows":   {[]At{{Step: "b look", Rows: []string{"7"}}}, []string{`want rows ["7"]`}},
-		"no rows":      {[]At{{Step: "b look", Rows: []string{}}}, []string{`want rows []`}},
+		"wrong rows":   {[]At{{Step: "b read", Rows: []string{"7"}}}, []string{`want rows ["7"]`}},
+		"no rows":      {[]At{{Step: "b read", Rows: []string{}}}, []string{`want rows []`}},
 		"wrong tag":    {[]At{{Step: "a insert", Tag: "INSERT 0 2"}}, []string{`want tag "INSERT 0 2"`}},
 		"no error":     {[]At{{Step: "a insert", Error: "23505"}}, []string{`want SQLSTATE "23505"`}},
 		"late results": {append(blocked[:2:2], At{Step: "a rollback", Unblocks: []string{"b insert"}}), nil},
@@ -233,7 +233,7 @@ func TestMistakesInTheData(t *testing.T) {
 		`no step is named "x"`:                           {{Step: "x"}},
 		"step a insert comes twice":                      {{Step: "a insert"}, {Step: "a insert"}},
 		"comes while its session is blocked in b insert": {{Step: "b insert", Blocks: true}, {Step: "b commit"}},
-		`unblocks "b look", which is not blocked there`:  {{Step: "a insert", Unblocks: []string{"b look"}}},
+		`unblocks "b read", which is not blocked there`:  {{Step: "a insert", Unblocks: []string{"b read"}}},
 		"nothing unblocks step b insert":                 {{Step: "a insert"}, {Step: "b insert", Blocks: true}},
 	} {
 		if err := race(Order{Steps: steps}).check(); err == nil || !strings.Contains(err.Error(), want) {

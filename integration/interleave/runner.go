@@ -191,9 +191,9 @@ func (r *runner) awaitBlocked(p *pending) {
 // At.Patience. No other step runs meanwhile, so only the server can end such a wait, through the deadlock detector or lock_timeout.
 func (r *runner) awaitDone(p *pending) {
 	r.t.Helper()
-	patience := p.at.Patience
-	if patience == 0 {
-		patience = pgtest.WaitTimeout
+	maxBlocked := p.at.Patience
+	if maxBlocked == 0 {
+		maxBlocked = pgtest.WaitTimeout
 	}
 	begin := time.Now()
 	var blockedSince time.Time
@@ -209,10 +209,10 @@ func (r *runner) awaitDone(p *pending) {
 			blockedSince = time.Time{}
 		case blockedSince.IsZero():
 			blockedSince = time.Now()
-		case time.Since(blockedSince) > patience:
+		case time.Since(blockedSince) > maxBlocked:
 			r.t.Fatalf("interleave: step %s blocks and should not\n%s", p.at.Step, r.activity())
 		}
-		if time.Since(begin) > pgtest.WaitTimeout+patience {
+		if time.Since(begin) > pgtest.WaitTimeout+maxBlocked {
 			r.t.Fatalf("interleave: step %s does not end\n%s", p.at.Step, r.activity())
 		}
 	}

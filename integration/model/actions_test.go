@@ -46,7 +46,7 @@ var actions = []action{
 	}},
 	{"retry", 16, func(g *generator) *call {
 		a := args{}
-		if g.chance(15) && g.current {
+		if g.chance(15) && g.currentSchema {
 			a["ignore_members"] = true
 		}
 		if id, ok := g.task(func(r *row) bool { return r.reason("member") != "" }); g.chance(40) && ok {

@@ -45,7 +45,7 @@ func (c *client) hasClaimed() bool {
 // event is a successful call. It enters the ledger when its transaction commits.
 type event struct {
 	*call
-	answer
+	response
 	began, at time.Time
 	strict    bool
 }
@@ -61,7 +61,7 @@ func (c *concurrent) step() {
 	who, audit := c.clients[oneOf(c.generator, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 3)], c.chance(4)
 	switch end := c.chance(30); {
 	case c.chance(1):
-		c.settle()
+		c.checkMaintenance()
 	case who != c.clients[0] && who.level == "":
 		who.level, who.began = oneOf(c.generator, readCommitted, readCommitted, repeatableRead, serializable), c.now
 		who.query("begin isolation level " + who.level + "; select 1")
@@ -80,13 +80,13 @@ func (c *concurrent) step() {
 func (c *concurrent) act(who *client) {
 	committed := c.view
 	if c.chance(30) && who.level != "" { // act on what the transaction itself sees
-		answers, err := who.send("execute tasks")
+		responses, err := who.send("execute tasks")
 		if err != nil {
 			same("error of task_view", who.name, rejection(err).code, "40001")
 			c.end(who, false)
 			return
 		}
-		c.view = c.db.view(answers[0])
+		c.view = c.db.view(responses[0])
 	}
 	next := c.next()
 	c.view = committed
@@ -110,9 +110,9 @@ func (c *concurrent) mayMissClaim(who *client, next *call) bool {
 		(!c.lastClaim.Before(who.began) || slices.ContainsFunc(c.clients, (*client).hasClaimed))
 }
 
-func (c *concurrent) do(next *call) answer { return c.run(c.clients[0], next) }
+func (c *concurrent) do(next *call) response { return c.run(c.clients[0], next) }
 
-func (c *concurrent) run(who *client, next *call) answer {
+func (c *concurrent) run(who *client, next *call) response {
 	c.now = c.now.Add(time.Millisecond)
 	if who.level == "" {
 		who.began = c.now
@@ -139,16 +139,16 @@ func (c *concurrent) run(who *client, next *call) answer {
 
 // await sends a call, commits or rolls back any transactions that block it, and returns its result. An autocommit call is wrapped in a
 // transaction too. That keeps its effects invisible while end checks the state that each blocking transaction leaves behind.
-func (c *concurrent) await(who *client, statements string) answer {
+func (c *concurrent) await(who *client, statements string) response {
 	if who.level == "" {
 		statements = "begin; " + statements
 	}
-	var answers []answer
+	var responses []response
 	var err error
 	pid, done := who.conn.PgConn().PID(), make(chan struct{})
 	go func() {
 		defer close(done)
-		answers, err = who.send(statements)
+		responses, err = who.send(statements)
 	}()
 	defer func() {
 		select {
@@ -168,7 +168,7 @@ func (c *concurrent) await(who *client, statements string) answer {
 			if err != nil {
 				return rejection(err)
 			}
-			return answers[len(answers)-1]
+			return responses[len(responses)-1]
 		case <-time.After(3 * time.Millisecond):
 		}
 		if time.Now().After(deadline) {
@@ -192,7 +192,7 @@ func (c *concurrent) end(who *client, commit bool) {
 	if commit {
 		command = "commit"
 	}
-	answers, err := who.send(command + "; execute tasks")
+	responses, err := who.send(command + "; execute tasks")
 	if err != nil {
 		same("error of commit", who.level, rejection(err).code, "40001")
 		command, commit = "commit -> 40001", false
@@ -207,7 +207,7 @@ func (c *concurrent) end(who *client, commit bool) {
 	who.level, who.events = "", nil
 	if commit {
 		before := c.view
-		c.observe(c.db.view(answers[0]))
+		c.observe(c.db.view(responses[0]))
 		c.ledger.commit(events, before)
 	}
 }
@@ -220,17 +220,17 @@ func (c *concurrent) commitAll() {
 	}
 }
 
-// settle checks that maintenance completes whatever overlapping transactions have left undone.
-func (c *concurrent) settle() {
+// checkMaintenance checks that maintenance completes whatever overlapping transactions have left undone.
+func (c *concurrent) checkMaintenance() {
 	c.commitAll()
 	c.claimAll(c, func() {})
-	c.ledger.checkSettled()
+	c.ledger.checkWaitReasons()
 }
 
 func (c *concurrent) finish() {
-	c.settle()
+	c.checkMaintenance()
 	c.drain(c)
-	c.ledger.checkSettled()
+	c.ledger.checkWaitReasons()
 	for _, t := range c.tasks {
 		if r := c.view[t.value]; r != nil && isPending(r.Status) && r.reason("task")+r.reason("member")+r.reason("group")+r.reason("sequence") == "" {
 			differ("a task that may run never ran", "%s", r.ID)

@@ -108,13 +108,13 @@ type memberResult struct {
 	Result int
 }
 
-// answer is what a call returned: JSON rows, or an error.
-type answer struct {
+// response is what a call returned: JSON rows, or an error.
+type response struct {
 	rows          []string
 	code, message string
 }
 
-func decode[T any](a answer) []T {
+func decode[T any](a response) []T {
 	values := make([]T, len(a.rows))
 	for i, encoded := range a.rows {
 		if encoded != "" {
@@ -131,38 +131,38 @@ type session struct {
 }
 
 // send returns the results of those statements that return rows.
-func (s session) send(statements string) ([]answer, error) {
+func (s session) send(statements string) ([]response, error) {
 	results, err := s.conn.PgConn().Exec(s.ctx, statements).ReadAll()
-	var answers []answer
+	var responses []response
 	for _, result := range results {
 		if result.CommandTag.Select() || result.CommandTag.Delete() {
-			var a answer
+			var a response
 			for _, values := range result.Rows {
 				a.rows = append(a.rows, string(values[0]))
 			}
-			answers = append(answers, a)
+			responses = append(responses, a)
 		}
 	}
-	return answers, err
+	return responses, err
 }
 
 // query runs the statements and returns the last result. It panics on an error.
-func (s session) query(statements string) answer {
-	answers, err := s.send(statements)
+func (s session) query(statements string) response {
+	responses, err := s.send(statements)
 	must(err)
-	if len(answers) == 0 {
-		return answer{}
+	if len(responses) == 0 {
+		return response{}
 	}
-	return answers[len(answers)-1]
+	return responses[len(responses)-1]
 }
 
-// rejection turns a server error into an answer.
-func rejection(err error) answer {
+// rejection turns a server error into a response.
+func rejection(err error) response {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {
 		panic(err)
 	}
-	return answer{code: server.Code, message: server.Message}
+	return response{code: server.Code, message: server.Message}
 }
 
 // setClock returns SQL that resets the session's settings and then sets the clock that pgqueue._now reads.
@@ -173,11 +173,11 @@ type database struct {
 	session
 	others []session
 	owner  session // for DDL
-	// current is false if the -model.schema flag installed an older schema, which lacks explain_task and the function arguments added in
+	// currentSchema is false if the -model.schema flag installed an older schema, which lacks explain_task and the function arguments added in
 	// the same version.
-	current   bool
-	histories int
-	decoded   map[string]*row
+	currentSchema bool
+	histories     int
+	decoded       map[string]*row
 }
 
 func newDatabase(t *testing.T, otherSessions int) *database {
@@ -204,9 +204,9 @@ func newDatabase(t *testing.T, otherSessions int) *database {
 	for range otherSessions {
 		d.others = append(d.others, connect())
 	}
-	d.current = decode[bool](d.query("select to_json(to_regproc('pgqueue.explain_task') is not null)"))[0]
+	d.currentSchema = decode[bool](d.query("select to_json(to_regproc('pgqueue.explain_task') is not null)"))[0]
 	explained := "null"
-	if d.current {
+	if d.currentSchema {
 		explained = explainColumns
 	}
 	if *schemaFile == "" {
@@ -241,7 +241,7 @@ func (d *database) reset(now time.Time) {
 }
 
 // view decodes the result of the prepared statement "tasks". Decoded rows are cached, so an unchanged row yields the same pointer.
-func (d *database) view(a answer) view {
+func (d *database) view(a response) view {
 	v := make(view, len(a.rows))
 	for _, encoded := range a.rows {
 		r := d.decoded[encoded]

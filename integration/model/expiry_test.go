@@ -110,9 +110,9 @@ func (m *model) expiryAllows(c *call, t *task) bool {
 	return true
 }
 
-// leavesExpiryOpen reports whether the result of c depends on whether maintenance has already discarded an expired task. That is the case
+// dependsOnExpiryTiming reports whether the result of c depends on whether maintenance has already discarded an expired task. That is the case
 // for adopt_pending, which, unlike an enqueue, does not take an active key from an expired holder.
-func (s *sequential) leavesExpiryOpen(c *call) bool {
+func (s *sequential) dependsOnExpiryTiming(c *call) bool {
 	return c.function == "adopt_pending" && slices.ContainsFunc(s.model.tasks, func(t *task) bool {
 		return t.pending() && t.name == adoptedType && t.expiredBy(s.now.Add(time.Millisecond))
 	})

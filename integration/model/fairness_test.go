@@ -11,7 +11,7 @@ const fairnessClass = "f:*"
 var fairnessKeys = []string{"f:1", "f:2", "f:3"}
 
 func (g *generator) addFairnessKey(r args) {
-	if g.with("fairness", 70) && g.current {
+	if g.with("fairness", 70) && g.currentSchema {
 		r["fairness_key"] = oneOf(g, fairnessKeys...)
 	}
 }
@@ -28,7 +28,7 @@ func (g *generator) backlog() *call {
 }
 
 func (g *generator) setWeight() *call {
-	if !g.current {
+	if !g.currentSchema {
 		return nil
 	}
 	a := args{"key": oneOf(g, fairnessClass, fairnessKeys[0], fairnessKeys[1])}
@@ -86,7 +86,7 @@ func (m *model) noteWaitingLanes() {
 		soFar, seen := sure[t.lane()]
 		sure[t.lane()] = (soFar || !seen) && len(t.resources) == 0 && !t.suspect
 	}
-	for _, t := range m.dueButHeld() {
+	for _, t := range m.dueButPaused() {
 		delete(sure, t.lane())
 	}
 	for l := range sure {

@@ -40,11 +40,11 @@ type labelled[T any] struct {
 
 // generator turns a seed into calls. It uses only what a client could see: the results of earlier calls and task_view.
 type generator struct {
-	random  *rand.Rand
-	uses    map[string]bool
-	current bool
-	now     time.Time
-	view    view
+	random        *rand.Rand
+	uses          map[string]bool
+	currentSchema bool
+	now           time.Time
+	view          view
 
 	tasks, leases []labelled[string]
 	executions    []labelled[row]
@@ -55,7 +55,7 @@ type generator struct {
 
 func newGenerator(seed uint64, current bool) *generator {
 	g := &generator{
-		uses: map[string]bool{"": true}, current: current, leaseEnds: map[string]time.Time{}, batchLeases: map[string]bool{},
+		uses: map[string]bool{"": true}, currentSchema: current, leaseEnds: map[string]time.Time{}, batchLeases: map[string]bool{},
 		now: time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC),
 	}
 	g.seed(seed)
@@ -110,7 +110,7 @@ func inStatus(statuses ...string) func(*row) bool {
 func isOpen(r *row) bool { return r.reason("group") == r.ID+" open" }
 
 // learn records the tasks, attempts and leases in a call's result, so that later calls can refer to them.
-func (g *generator) learn(c *call, a answer) {
+func (g *generator) learn(c *call, a response) {
 	switch {
 	case a.code != "":
 	case c.enqueues():
@@ -241,7 +241,7 @@ func (g *generator) graph() *call {
 
 func (g *generator) openGroup() *call {
 	c := &call{"open_group", args{}, []args{g.request()}}
-	if !g.current {
+	if !g.currentSchema {
 		return c
 	}
 	if g.chance(20) {

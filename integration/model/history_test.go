@@ -57,7 +57,7 @@ type variant interface {
 	// step runs one generated step.
 	step()
 	// do runs a call in its own transaction at READ COMMITTED.
-	do(*call) answer
+	do(*call) response
 	// finish runs all tasks that can still run, and checks the final state.
 	finish()
 }
@@ -72,7 +72,7 @@ type history struct {
 
 // play runs a plan and returns its first difference, or nil.
 func play(db *database, p plan, reached counts, start func(*history) variant) (found *difference) {
-	h := &history{generator: newGenerator(p.features, db.current), db: db, reached: reached}
+	h := &history{generator: newGenerator(p.features, db.currentSchema), db: db, reached: reached}
 	db.reset(h.now)
 	steps := 0
 	defer func() {
@@ -98,8 +98,8 @@ func play(db *database, p plan, reached counts, start func(*history) variant) (f
 	return nil
 }
 
-// record logs a call and its answer.
-func (h *history) record(who string, c *call, statement string, a answer) {
+// record logs a call and its response.
+func (h *history) record(who string, c *call, statement string, a response) {
 	h.reached.add("operations")
 	h.learn(c, a)
 	result := strings.Join(a.rows, " ")
@@ -145,7 +145,7 @@ func (h *history) describe(message string) string {
 func (h *history) claimAll(v variant, between func()) {
 	lease := decode[string](v.do(newCall("open_lease", args{"worker": "w", "length": 30 * time.Second})))[0]
 	for idleRounds := 0; idleRounds < 3; idleRounds++ {
-		if h.current {
+		if h.currentSchema {
 			v.do(newCall("wake_step", args{"max_steps": 10}))
 		} else {
 			h.now = h.now.Add(time.Second)

@@ -15,7 +15,7 @@ func (l *ledger) started(r row, at time.Time) func() {
 	same("G1 start before its time", e.id, e.notBefore.After(at), false)
 	same("L1 start after a success", e.id, e.result, 0)
 	for _, key := range r.ResourceKeys {
-		may, _ := l.limits.room(key, 0, at)
+		may, _ := l.limits.hasCapacity(key, 0, at)
 		same("S14 S15 start within the limits", e.id, may, true)
 		l.limits.starts[key] = append(l.limits.starts[key], at)
 	}
@@ -63,7 +63,7 @@ func (l *ledger) checkRows(events []event, before view) {
 			e.followers = append(e.followers, l.entries[r.SupersededBy])
 			l.reached.add("superseded")
 		}
-		if r.Status == discarded && !e.mayDiscard && r.SupersededBy+r.reason("member") == "" && (l.current || !e.key.latest) {
+		if r.Status == discarded && !e.mayDiscard && r.SupersededBy+r.reason("member") == "" && (l.currentSchema || !e.key.latest) {
 			differ("F1 discarded without a reason", "%s", e.id)
 		}
 		wasSettled := was != "" && !isPending(was)
@@ -98,9 +98,9 @@ func (l *ledger) checkExclusion(before view) {
 	}
 }
 
-// checkSettled checks that every task that still waits, or was discarded because of a group member, has a valid reason. It must be called
+// checkWaitReasons checks that every task that still waits, or was discarded because of a group member, has a valid reason. It must be called
 // after maintenance, with no transaction open.
-func (l *ledger) checkSettled() {
+func (l *ledger) checkWaitReasons() {
 	edges := map[string][]string{}
 	for _, t := range l.tasks {
 		e, r := l.entries[t.value], l.view[t.value]
@@ -109,7 +109,7 @@ func (l *ledger) checkSettled() {
 		}
 		pending := l.checkMembers(e)
 		blamed := l.entries[r.reason("member")]
-		if blamed != nil && (blamed.result != 0 && !l.mayBeForgotten(blamed) || isPending(l.view.status(blamed.id))) {
+		if blamed != nil && (blamed.result != 0 && !l.mayMissOutcome(blamed) || isPending(l.view.status(blamed.id))) {
 			same("G8 named member has recovered", e.id, blamed.wasLost && r.ActiveKey != "", true)
 		}
 		l.reached.when(blamed != nil, "held back by a failed member")
@@ -133,10 +133,10 @@ func (l *ledger) checkSettled() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayBeForgotten reports whether a group may have missed the outcome of its member e, a limitation described in docs/groups.md. That can
+// mayMissOutcome reports whether a group may have missed the outcome of its member e, a limitation described in docs/groups.md. That can
 // happen if e is pruned above READ COMMITTED while it joins the group. It can also happen if on_duplicate LATEST replaces a member with a
 // task that is deleted before the join commits.
-func (l *ledger) mayBeForgotten(e *entry) bool {
+func (l *ledger) mayMissOutcome(e *entry) bool {
 	return e.erased || l.view[e.id] == nil && e.key.latest
 }
 
@@ -152,7 +152,7 @@ func (l *ledger) checkMembers(e *entry) (pending []string) {
 		listed[got.TaskID] = true
 		if r, member := l.view[got.TaskID], l.entries[got.TaskID]; r != nil {
 			same("G9 group_results", e.id, got, memberResult{r.ID, r.Status, r.Result})
-		} else if !l.mayBeForgotten(member) {
+		} else if !l.mayMissOutcome(member) {
 			same("G9 success of a deleted member", got.TaskID, got.Status == successful, member.result != 0)
 			l.reached.add("outcome of a deleted member read")
 		}

@@ -73,7 +73,7 @@ func (l *ledger) commit(events []event, before view) {
 		case ev.outcome() != "":
 			l.reported(ev)
 		case ev.function == "claim":
-			for _, r := range decode[row](ev.answer) {
+			for _, r := range decode[row](ev.response) {
 				startChecks = append(startChecks, l.started(r, ev.at))
 			}
 		case ev.function == "seal_group":
@@ -106,7 +106,7 @@ func (l *ledger) keyRecord(key scoped) *keyRecord {
 }
 
 func (l *ledger) enqueued(ev event) {
-	receipts, stored := decode[receipt](ev.answer), decode[row](ev.answer)
+	receipts, stored := decode[receipt](ev.response), decode[row](ev.response)
 	join := func(g, member *entry, d dependency) {
 		if d.member, d.since = member, ev.began; member != nil && member != g {
 			g.members = append(g.members, &d)
@@ -160,7 +160,7 @@ func (l *ledger) sealed(e *entry, needsSuccess bool) {
 
 func (l *ledger) reported(ev event) {
 	for i, item := range ev.items {
-		if !accepted(ev.call, ev.answer, i) {
+		if !accepted(ev.call, ev.response, i) {
 			continue
 		}
 		e := l.entries[arg[string](item, "task_id")]

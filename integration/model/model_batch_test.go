@@ -7,7 +7,7 @@ import (
 
 // addBatchType sometimes extends a, the arguments of open_lease, to declare a batch handler for plainType.
 func (g *generator) addBatchType(a args) args {
-	if g.with("batch handlers", 50) && g.current {
+	if g.with("batch handlers", 50) && g.currentSchema {
 		a["task_names"], a["batch_names"] = []string{plainType, declaredType, adoptedType}, []string{plainType}
 	}
 	return a
@@ -39,7 +39,7 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
 			})
 	}
-	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButHeld())) { // the database may count paused tasks too
+	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButPaused())) { // the database may count paused tasks too
 		differ("Y2 a partial batch did not wait", "%s", claimed[0].ID)
 	}
 	m.reached.when(len(claimed) > 1, "batch of several tasks")

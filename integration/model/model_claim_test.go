@@ -51,9 +51,9 @@ func (l limits) of(key string) (capacity, rate int, per time.Duration) {
 	return argOr(own, "capacity", argOr(class, "capacity", capacity)), rate, per
 }
 
-// room reports whether the limits of key allow another task to start (may), and whether the database is required to allow it (must). inUse
+// hasCapacity reports whether the limits of key allow another task to start (may), and whether the database is required to allow it (must). inUse
 // is the number of tasks running with the key. The results can differ because S14 lets the database leave up to 5% of a rate limit unused.
-func (l limits) room(key string, inUse int, now time.Time) (may, must bool) {
+func (l limits) hasCapacity(key string, inUse int, now time.Time) (may, must bool) {
 	capacity, rate, per := l.of(key)
 	if inUse >= capacity || l.closed[key].After(now) || l.closed[resourceClass].After(now) {
 		return false, false
@@ -67,18 +67,18 @@ func (l limits) room(key string, inUse int, now time.Time) (may, must bool) {
 	return may, now.Sub(oldest) > per*105/100 && now.Sub(l.changed[key]) > per*105/100
 }
 
-func (m *model) room(t *task) (may, must bool) {
+func (m *model) hasCapacity(t *task) (may, must bool) {
 	may, must = true, true
 	for _, key := range t.resources {
 		users := m.where(func(u *task) bool { return u.is(running) && slices.Contains(u.resources, key) })
-		keyMay, keyMust := m.limits.room(key, len(users), m.now)
+		keyMay, keyMust := m.limits.hasCapacity(key, len(users), m.now)
 		may, must = may && keyMay, must && keyMust
 	}
 	return may, must
 }
 
 // runnable reports whether t can start, ignoring the limits of its resource keys.
-func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] && !m.held(t) }
+func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] && !m.isPaused(t) }
 
 func (m *model) isDue(t *task) bool {
 	return t.is(ready) && !t.blocked() && !t.due.After(m.now) && !t.expiredBy(m.now)
@@ -95,15 +95,15 @@ func (m *model) claim(a args, claimed []row) {
 	wanted := func(t *task) bool {
 		return m.runnable(t) && m.claims(a, t) && (from[0] == "*" || slices.Contains(from, t.queue))
 	}
-	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButHeld()) >= 10 // a claim may give up after 10 paused tasks
-	m.reached.when(len(claimed) > 0 && len(m.dueButHeld()) > 0, "start beside a pause")
+	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButPaused()) >= 10 // a claim may give up after 10 paused tasks
+	m.reached.when(len(claimed) > 0 && len(m.dueButPaused()) > 0, "start during a pause")
 	m.noteWaitingLanes()
 	for _, r := range claimed {
 		t := m.byID[r.ID]
 		if t == nil || !wanted(t) {
 			differ("L1 G1 F3 claimed too early", "%s", r.ID)
 		}
-		if may, _ := m.room(t); !may {
+		if may, _ := m.hasCapacity(t); !may {
 			differ("S1 S14 S15 limit exceeded", "%s", t.id)
 		}
 		same("claimed payload", t.id, r.Payload, t.payload)
@@ -149,9 +149,9 @@ func (m *model) mayBeIsolated(t *task) bool {
 // nothing. A task may be left if a task with several resource keys has precedence over it (S9).
 func (m *model) checkIdle() {
 	for _, t := range m.where(m.runnable) {
-		_, must := m.room(t)
+		_, must := m.hasCapacity(t)
 		yields := slices.ContainsFunc(m.tasks, func(u *task) bool {
-			_, free := m.room(u)
+			_, free := m.hasCapacity(u)
 			return m.isDue(u) && len(u.resources) > 1 && (!free || m.paused[u.queue] || m.mayBeIsolated(u)) && claimOrder(u, t) < 0
 		})
 		if must && !yields && !m.mayBeIsolated(t) {

@@ -50,7 +50,7 @@ func reportsErrors(c *call) bool {
 // changing m.
 func (m *model) trial() *model {
 	trial := newModel(counts{}, nil)
-	trial.now, trial.windows, trial.sequences.places = m.now, maps.Clone(m.windows), m.sequences.places
+	trial.now, trial.windows, trial.sequences.lastPosition = m.now, maps.Clone(m.windows), m.sequences.lastPosition
 	for _, t := range m.where((*task).pending) {
 		copied := new(*t)
 		if trial.tasks = append(trial.tasks, copied); m.holders[t.activeKey()] == t {

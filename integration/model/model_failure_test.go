@@ -67,16 +67,16 @@ func (m *model) enqueueFailureTask(t *task) {
 	m.reached.when(t.cause != nil, "failure task of a failure task")
 }
 
-// heldByFailureTask reports whether t cannot be retried because its failure task has started or ended, or because t is itself the failure
+// blockedByFailureTask reports whether t cannot be retried because its failure task has started or ended, or because t is itself the failure
 // task of a task that has since been retried (H4). evenStarted corresponds to retry's ignore_failure_task, with which t's failure task
 // prevents the retry only while it is RUNNING.
-func (t *task) heldByFailureTask(evenStarted bool) bool {
+func (t *task) blockedByFailureTask(evenStarted bool) bool {
 	f := t.failureTask
 	if t.outdated || f == nil {
 		return t.outdated
 	}
 	untouched := f.is(ready) && f.number == 0 && !f.revived
-	return f.is(running) || !untouched && !evenStarted || !f.deleted && f.heldByFailureTask(evenStarted)
+	return f.is(running) || !untouched && !evenStarted || !f.deleted && f.blockedByFailureTask(evenStarted)
 }
 
 // withdrawFailureTask is called when the settled task t becomes READY again. It marks t's failure task as outdated, and discards that task
@@ -133,7 +133,7 @@ func (t *task) remainingBackoff() (earliest, latest time.Time) {
 // useFailureTasks either changes the on_failure declaration of plainType, or retries with ignore_failure_task a task for which an ordinary
 // retry would be rejected.
 func (s *sequential) useFailureTasks(level string) {
-	id, ok := s.task(func(r *row) bool { return s.model.byID[r.ID].heldByFailureTask(false) })
+	id, ok := s.task(func(r *row) bool { return s.model.byID[r.ID].blockedByFailureTask(false) })
 	if s.chance(50) && ok {
 		s.doAt(level, newCall("retry", args{"task_id": id, "ignore_failure_task": true}))
 		return

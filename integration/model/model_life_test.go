@@ -13,13 +13,13 @@ func (m *model) end(t *task, status string) {
 		m.enqueueFailureTask(t)
 	}
 	if m.strict {
-		m.unannounced[t] = true
+		m.unpropagated[t] = true
 	}
 }
 
-// handBack ends the current run of t and normally makes t READY again. It discards t instead if t was canceled (L8), expires before it can
+// requeue ends the current run of t and normally makes t READY again. It discards t instead if t was canceled (L8), expires before it can
 // run again, or is superseded by a newer task with its active key (F2).
-func (m *model) handBack(t *task) {
+func (m *model) requeue(t *task) {
 	switch holder := m.holders[t.activeKey()]; {
 	case t.cancelled:
 		m.end(t, discarded)
@@ -51,7 +51,7 @@ func (m *model) revive(t *task) {
 }
 
 // report applies the outcomes of complete, fail, snooze and their batch forms (L2, L4, L6).
-func (m *model) report(c *call, a answer) {
+func (m *model) report(c *call, a response) {
 	for i, item := range c.items {
 		t := m.byID[arg[string](item, "task_id")]
 		late := t.is(lost) && c.outcome() != "snooze"
@@ -72,7 +72,7 @@ func (m *model) report(c *call, a answer) {
 			t.attempt, t.due = t.attempt-1, m.now.Add(arg[time.Duration](item, "delay"))
 			t.backoff = time.Time{}
 			m.suspend(t)
-			m.handBack(t)
+			m.requeue(t)
 		default:
 			m.fail(t, item)
 			same("F2 L4 status that fail reports", t.id, decode[struct{ Status string }](a)[i].Status, t.status)
@@ -84,7 +84,7 @@ func (m *model) report(c *call, a answer) {
 }
 
 // accepted reports whether the database wrote the outcome of item i.
-func accepted(c *call, a answer, i int) bool {
+func accepted(c *call, a response, i int) bool {
 	switch c.function {
 	case "fail", "fail_many":
 		return decode[struct{ Result string }](a)[i].Result == "OK"
@@ -106,11 +106,11 @@ func (m *model) fail(t *task, item args) {
 		m.end(t, failed)
 	default:
 		t.due, t.slack = t.backoff, t.backoffSlack
-		m.handBack(t)
+		m.requeue(t)
 	}
 }
 
-func (m *model) changeLease(c *call, a answer) {
+func (m *model) changeLease(c *call, a response) {
 	id := arg[string](c.args, "lease_id")
 	switch l := m.leases[id]; c.function {
 	case "open_lease":
@@ -125,7 +125,7 @@ func (m *model) changeLease(c *call, a answer) {
 		delete(m.leases, id)
 		for _, t := range m.where(func(t *task) bool { return t.is(running) && t.lease == id }) {
 			t.attempt, t.slack, t.backoff = t.attempt-1, m.now.Sub(t.due), time.Time{}
-			m.handBack(t)
+			m.requeue(t)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (m *model) reap() {
 			m.end(t, lost)
 		} else {
 			t.slack = m.now.Sub(t.due)
-			m.handBack(t)
+			m.requeue(t)
 		}
 	}
 }
@@ -157,7 +157,7 @@ var operatorStatuses = map[string][]string{
 	"retry": {failed, lost, discarded}, "discard": {ready, failed, lost}, "cancel": {ready, running}, "reschedule": {ready},
 }
 
-func (m *model) operate(c *call, a answer) {
+func (m *model) operate(c *call, a response) {
 	t := m.byID[arg[string](c.args, "task_id")]
 	switch {
 	case c.function == "retry":
@@ -179,7 +179,7 @@ func (m *model) operate(c *call, a answer) {
 			m.moveDeadlines(t)
 		}
 	case c.function == deleteByHand:
-		t.deleted, t.status, m.unannounced[t] = true, "", true
+		t.deleted, t.status, m.unpropagated[t] = true, "", true
 		m.endInSequence(t)
 		m.reached.when(t.joined, "member deleted by hand")
 	case t.status == running:
@@ -209,7 +209,7 @@ func (m *model) retry(t *task, ignoreMembers bool) {
 	m.reviveDependents(t)
 	// If a member has failed, t stays READY and waits for it (G12). But if maintenance has not yet processed the member's end, the database
 	// may treat that end as happening after the retry, so the model follows task_view.
-	if m.seen[t.id].reason("member") != "" || !m.awaitsAnnouncement(t) {
+	if m.seen[t.id].reason("member") != "" || !m.hasUnpropagatedMember(t) {
 		_, t.blames = m.verdict(t)
 	}
 	m.reached.when(t.blames != nil, "retried task waits for a failed member")

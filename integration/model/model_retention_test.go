@@ -18,9 +18,9 @@ func (m *model) retentionOf(t *task, override args) time.Duration {
 	return retention
 }
 
-// expired returns the tasks that call c may prune: settled tasks past their retention (L10) that no pending task has as a group member or
+// prunable returns the tasks that call c may prune: settled tasks past their retention (L10) that no pending task has as a group member or
 // child (G9).
-func (m *model) expired(c *call) []*task {
+func (m *model) prunable(c *call) []*task {
 	if !c.prunes() {
 		return nil
 	}
@@ -32,15 +32,15 @@ func (m *model) expired(c *call) []*task {
 
 // prune marks the tasks that call c has deleted. expiredBefore holds the tasks that could be pruned before the call. Tasks that became
 // prunable only during the call may be left for a later call.
-func (m *model) prune(c *call, expiredBefore []*task) {
+func (m *model) prune(c *call, prunableBefore []*task) {
 	// A task in expiredBefore may be deleted even if it is no longer prunable: maintain prunes first, and may then revive a task that has
 	// the deleted task as a group member.
-	for _, t := range expiredBefore {
+	for _, t := range prunableBefore {
 		t.deleted = m.seen[t.id] == nil
 		m.reached.when(t.deleted, "pruned")
 	}
-	for _, t := range m.expired(c) {
-		t.deleted = m.seen[t.id] == nil || c.function != "prune_step" && !m.strict && slices.Contains(expiredBefore, t)
+	for _, t := range m.prunable(c) {
+		t.deleted = m.seen[t.id] == nil || c.function != "prune_step" && !m.strict && slices.Contains(prunableBefore, t)
 		m.reached.when(t.deleted, "pruned")
 	}
 	if c.outcome() != "complete" {

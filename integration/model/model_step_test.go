@@ -143,7 +143,7 @@ func (t *task) dropErrors(names []string) int {
 }
 
 // saveStepError models save_step_error, which stores a step's error unless the step has already been saved (E8).
-func (m *model) saveStepError(c *call, a answer) {
+func (m *model) saveStepError(c *call, a response) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	t.dropErrors([]string{name})
 	stored := t.savedStep(name) == nil
@@ -154,7 +154,7 @@ func (m *model) saveStepError(c *call, a answer) {
 	same("E8 error stored", t.id, decode[bool](a)[0], stored)
 }
 
-func (m *model) deleteStepErrors(c *call, a answer) {
+func (m *model) deleteStepErrors(c *call, a response) {
 	t, names := m.byID[arg[string](c.args, "task_id")], arg[[]string](c.args, "names")
 	want := t.dropErrors(names)
 	m.reached.when(want > 0, "step error deleted")
@@ -172,7 +172,7 @@ func (m *model) deleteStepErrors(c *call, a answer) {
 }
 
 // reachStep applies a call of save_step, sleep, await_signal, await_any_signal or await_children, and checks its result.
-func (m *model) reachStep(c *call, a answer) {
+func (m *model) reachStep(c *call, a response) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	got := decode[struct {
 		Created       bool
@@ -214,7 +214,7 @@ func (m *model) reachStep(c *call, a answer) {
 	}
 }
 
-func (m *model) sendSignal(c *call, a answer) {
+func (m *model) sendSignal(c *call, a response) {
 	t, name, want := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name"), "SENT"
 	switch s := t.savedStep(name); {
 	case t.deleted:

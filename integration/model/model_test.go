@@ -67,9 +67,9 @@ type model struct {
 	turns     turns
 	sequences sequences
 	adopting  bool // whether an active key has been declared for adoptedType
-	// unannounced holds the tasks that, since the last maintenance, have ended above READ COMMITTED or been deleted with a plain DELETE.
+	// unpropagated holds the tasks that, since the last maintenance, have ended above READ COMMITTED or been deleted with a plain DELETE.
 	// The groups that wait for these tasks may not be updated until maintenance runs (G2).
-	unannounced map[*task]bool
+	unpropagated map[*task]bool
 
 	onFailure map[string]args // the declare_task arguments that set on_failure, by task name
 	newLinks  []failureLink   // the failure tasks that the current call has enqueued
@@ -78,11 +78,11 @@ type model struct {
 	// askHolder returns the ID of the task that holds an active key in the database. The model uses it when the key could have passed to
 	// any of several tasks.
 	askHolder func(scoped) string
-	step
+	callState
 }
 
-// step is the model's state for the current call.
-type step struct {
+// callState is the model's state for the current call.
+type callState struct {
 	now        time.Time
 	seen       view // the rows of task_view after the call
 	strict     bool // the call runs at REPEATABLE READ or SERIALIZABLE
@@ -95,14 +95,14 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 	return &model{
 		byID: map[string]*task{}, holders: map[scoped]*task{}, windows: map[scoped]window{}, leases: map[string]*lease{},
 		paused: map[string]bool{}, retention: map[scoped]args{}, limits: newLimits(), reached: reached, askHolder: askHolder,
-		unannounced: map[*task]bool{}, turns: newTurns(), pauses: map[string]bool{},
+		unpropagated: map[*task]bool{}, turns: newTurns(), pauses: map[string]bool{},
 		onFailure: map[string]args{}, sequences: sequences{gaps: map[string]int{}},
 	}
 }
 
 // apply advances the model by one call. It checks the call's result a, and the rows of task_view in seen, against the model.
-func (m *model) apply(c *call, level string, now time.Time, a answer, seen view) {
-	m.step = step{now: now, seen: seen, strict: level != readCommitted, ended: map[*task]bool{}, decides: map[*task]bool{}}
+func (m *model) apply(c *call, level string, now time.Time, a response, seen view) {
+	m.callState = callState{now: now, seen: seen, strict: level != readCommitted, ended: map[*task]bool{}, decides: map[*task]bool{}}
 	m.passKeys() // a key's holder may have expired since the last call
 	if codes := m.rejections(c); len(codes) > 0 || a.code != "" {
 		if !slices.Contains(codes, a.code) {
@@ -110,14 +110,14 @@ func (m *model) apply(c *call, level string, now time.Time, a answer, seen view)
 		}
 		m.reached.add("rejected call")
 	} else {
-		expired := m.expired(c)
+		prunable := m.prunable(c)
 		m.perform(c, a)
 		m.propagate()
 		m.wakeParents(c)
 		m.passTurns()
-		m.prune(c, expired)
+		m.prune(c, prunable)
 		if m.maintained {
-			clear(m.unannounced)
+			clear(m.unpropagated)
 		}
 	}
 	m.compare()
@@ -133,7 +133,7 @@ func (m *model) rejections(c *call) []string {
 			return []string{"PQ008"}
 		}
 		valid = (t.is(operatorStatuses[c.function]...) || t.halts && c.function == "discard") && m.expiryAllows(c, t)
-		valid = valid && (c.function != "retry" || !t.heldByFailureTask(arg[bool](c.args, "ignore_failure_task")))
+		valid = valid && (c.function != "retry" || !t.blockedByFailureTask(arg[bool](c.args, "ignore_failure_task")))
 	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
 		return m.stepRejections(c)
 	case "delete_signal", "replace_signal", "delete_step":
@@ -158,7 +158,7 @@ func (m *model) rejections(c *call) []string {
 	return nil
 }
 
-func (m *model) perform(c *call, a answer) {
+func (m *model) perform(c *call, a response) {
 	switch c.function {
 	case "retry", "discard", "cancel", "reschedule", deleteByHand:
 		m.operate(c, a)

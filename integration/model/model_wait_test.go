@@ -89,7 +89,7 @@ func (t *task) verdict() (decided bool, culprit *task) {
 func (m *model) verdict(t *task) (decided bool, culprit *task) {
 	decided, culprit = t.verdict()
 	named := m.byID[m.seen[t.id].reason("member")]
-	if decided && t.needsSuccess && !m.maintained && m.unannounced[named] && named.succeededLate && t.hasMember(named) {
+	if decided && t.needsSuccess && !m.maintained && m.unpropagated[named] && named.succeededLate && t.hasMember(named) {
 		culprit = named
 	}
 	return decided, culprit
@@ -188,7 +188,7 @@ func (m *model) advanceGroup(t *task) bool {
 
 // mustDecide reports whether the current call must itself release or discard t, rather than leave that to maintenance (G2).
 func (m *model) mustDecide(t *task) bool {
-	direct, deferred := m.decides[t], m.strict || m.awaitsAnnouncement(t)
+	direct, deferred := m.decides[t], m.strict || m.hasUnpropagatedMember(t)
 	for _, e := range t.members {
 		if m.ended[e.task] {
 			direct, deferred = true, deferred || e.reused
@@ -197,14 +197,14 @@ func (m *model) mustDecide(t *task) bool {
 	return m.maintained || direct && !deferred
 }
 
-func (m *model) awaitsAnnouncement(t *task) bool {
-	return slices.ContainsFunc(t.members, func(e member) bool { return m.unannounced[e.task] })
+func (m *model) hasUnpropagatedMember(t *task) bool {
+	return slices.ContainsFunc(t.members, func(e member) bool { return m.unpropagated[e.task] })
 }
 
 // dependents returns, in ID order, the tasks that were discarded because the given member did not succeed and that can still be revived.
 func (m *model) dependents(of *task) []*task {
 	tasks := m.where(func(t *task) bool {
-		return t.is(discarded) && t.blames == of && !t.heldByFailureTask(false) && !t.expiredBy(m.now)
+		return t.is(discarded) && t.blames == of && !t.blockedByFailureTask(false) && !t.expiredBy(m.now)
 	})
 	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
 	return tasks
@@ -243,7 +243,7 @@ func (m *model) advanceRevival(t *task) bool {
 	r.optional = r.optional || held
 	rival := slices.ContainsFunc(m.tasks, func(u *task) bool { return u != t && u.revival != nil && t.key != "" && u.activeKey() == t.activeKey() })
 	switch shown := seen != nil && !seen.FinishedAt.Equal(t.finished); {
-	case !held && !t.heldByFailureTask(false) && (shown || due && seen != nil && !r.optional && !rival):
+	case !held && !t.blockedByFailureTask(false) && (shown || due && seen != nil && !r.optional && !rival):
 		m.revive(t)
 		m.scheduleRevivals(t, false)
 		m.reached.add("dependent revived by a late success")

@@ -70,18 +70,18 @@ func pauseOf(a args) string {
 	return "fairness " + arg[string](a, "fairness_key")
 }
 
-// held reports whether t's type or fairness key is paused (Q15).
-func (m *model) held(t *task) bool {
+// isPaused reports whether t's type or fairness key is paused (Q15).
+func (m *model) isPaused(t *task) bool {
 	return m.pauses["type "+t.name] || m.pauses["fairness "+t.fairnessKey]
 }
 
-// dueButHeld returns the tasks that are due but whose type or fairness key is paused. A claim may have to skip over them.
-func (m *model) dueButHeld() []*task {
-	return m.where(func(t *task) bool { return m.isDue(t) && m.held(t) })
+// dueButPaused returns the tasks that are due but whose type or fairness key is paused. A claim may have to skip over them.
+func (m *model) dueButPaused() []*task {
+	return m.where(func(t *task) bool { return m.isDue(t) && m.isPaused(t) })
 }
 
 func (m *model) comparePause(t *task, r *row) {
-	if pause := r.reason("pause"); pause != "" && (t.status != ready || !m.pauses[pause] || !m.held(t)) {
+	if pause := r.reason("pause"); pause != "" && (t.status != ready || !m.pauses[pause] || !m.isPaused(t)) {
 		differ("Q15 only a held task waits for a pause", "%s is %s and waits for %s", t.id, t.status, pause)
 	}
 }
@@ -96,7 +96,7 @@ func (m *model) repairRejections(c *call) []string {
 	return nil
 }
 
-func (m *model) repair(c *call, a answer) {
+func (m *model) repair(c *call, a response) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	var changed bool
 	switch c.function {
@@ -125,7 +125,7 @@ func (m *model) repair(c *call, a answer) {
 
 // repairEach checks the per-task results of change_tasks or time_out_signals. apply changes one task in the model and returns the expected
 // outcome, or the reason why the task is skipped.
-func (m *model) repairEach(c *call, a answer, apply func(*task, args) string) {
+func (m *model) repairEach(c *call, a response, apply func(*task, args) string) {
 	ids := slices.Compact(slices.Sorted(slices.Values(arg[[]string](c.args, "task_ids"))))
 	results := decode[struct {
 		TaskID          string `json:"task_id"`

@@ -28,14 +28,14 @@ func (g *generator) discardAgain() *call {
 // sequenced holds the fields of a task that concern its sequence.
 type sequenced struct {
 	sequenceKey                 string
-	place                       int // orders the tasks of a sequence; 0 if the task is not currently in one
+	position                    int // orders the tasks of a sequence; 0 if the task is not currently in one
 	continues, halts, waitsTurn bool
 }
 
 type sequences struct {
-	declared bool // whether a sequence key has been declared for declaredType
-	places   int
-	// gaps holds, for each sequence key, the highest position (sequenced.place) of a task that left the sequence before its turn or was
+	declared     bool // whether a sequence key has been declared for declaredType
+	lastPosition int
+	// gaps holds, for each sequence key, the highest position (sequenced.position) of a task that left the sequence before its turn or was
 	// removed with a plain DELETE. Until the sequence has advanced beyond that position, the database may leave it to maintenance to
 	// release the next task (Z6).
 	gaps map[string]int
@@ -43,8 +43,8 @@ type sequences struct {
 
 // inSequence returns the tasks that are currently in the sequence with the given key, in order.
 func (m *model) inSequence(key string) []*task {
-	tasks := m.where(func(t *task) bool { return t.sequenceKey == key && t.place != 0 })
-	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.place, b.place) })
+	tasks := m.where(func(t *task) bool { return t.sequenceKey == key && t.position != 0 })
+	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.position, b.position) })
 	return tasks
 }
 
@@ -54,9 +54,9 @@ func (m *model) enterSequence(t *task) {
 		return
 	}
 	m.reached.when(t.halts, "halting task revived")
-	if t.place == 0 {
-		m.sequences.places++
-		t.place = m.sequences.places
+	if t.position == 0 {
+		m.sequences.lastPosition++
+		t.position = m.sequences.lastPosition
 	}
 	t.halts, t.waitsTurn = false, true
 }
@@ -64,21 +64,21 @@ func (m *model) enterSequence(t *task) {
 // endInSequence is called when t has settled or been deleted. It either makes t halt its sequence (Z2) or removes t from the sequence. A
 // DISCARDED task halts the sequence only if the caller has set t.halts.
 func (m *model) endInSequence(t *task) {
-	if t.halts = t.place != 0 && !t.continues && (t.is(failed, lost) || t.is(discarded) && t.halts); t.halts {
+	if t.halts = t.position != 0 && !t.continues && (t.is(failed, lost) || t.is(discarded) && t.halts); t.halts {
 		m.reached.add("sequence halted by a " + t.status + " task")
-	} else if t.place != 0 {
+	} else if t.position != 0 {
 		if t.deleted || t.waitsTurn {
-			m.sequences.gaps[t.sequenceKey] = max(m.sequences.gaps[t.sequenceKey], t.place)
+			m.sequences.gaps[t.sequenceKey] = max(m.sequences.gaps[t.sequenceKey], t.position)
 			m.reached.add("task leaves the middle of a sequence")
 		}
-		t.place = 0
+		t.position = 0
 	}
 }
 
 // passTurns unblocks the first task of each sequence. If the database may leave that to maintenance (see sequences.gaps), the model follows
 // task_view.
 func (m *model) passTurns() {
-	for _, t := range m.where(func(t *task) bool { return t.place != 0 && t.waitsTurn }) {
+	for _, t := range m.where(func(t *task) bool { return t.position != 0 && t.waitsTurn }) {
 		shown := t.is(ready) && m.seen[t.id].reason("sequence") == ""
 		if m.inSequence(t.sequenceKey)[0] == t && (m.maintained || shown || m.sequences.gaps[t.sequenceKey] == 0) {
 			t.waitsTurn = false
@@ -87,7 +87,7 @@ func (m *model) passTurns() {
 		m.reached.when(t.waitsTurn && t.follows != nil, "follower waits for its sequence")
 	}
 	for key, gap := range m.sequences.gaps {
-		if tasks := m.inSequence(key); m.maintained && (len(tasks) == 0 || tasks[0].place > gap) {
+		if tasks := m.inSequence(key); m.maintained && (len(tasks) == 0 || tasks[0].position > gap) {
 			delete(m.sequences.gaps, key)
 		}
 	}
@@ -102,7 +102,7 @@ func (t *task) sequenceReason() string {
 
 // behind reports whether the task comes after another one in their sequence.
 func (t *task) behind(other *task) bool {
-	return t != nil && other != nil && other.place != 0 && t.sequenceKey == other.sequenceKey && t.place > other.place
+	return t != nil && other != nil && other.position != 0 && t.sequenceKey == other.sequenceKey && t.position > other.position
 }
 
 // joinsFromBehind reports whether the enqueue call c would give a task a group member or child that is later in the task's own sequence.
@@ -124,7 +124,7 @@ func (d *database) explainSequence(id string) sequenceExplanation {
 	return decode[sequenceExplanation](d.query(newCall("explain_sequence", args{"task_id": id}).sql()))[0]
 }
 
-func (s *sequential) checkPlace(t *task) {
+func (s *sequential) checkPosition(t *task) {
 	if t.sequenceKey == "" || t.deleted {
 		return
 	}
@@ -132,7 +132,7 @@ func (s *sequential) checkPlace(t *task) {
 	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // tasks_ahead may still count a deleted task
 		same("Z1 tasks ahead", t.id, *got.Ahead, slices.Index(s.model.inSequence(t.sequenceKey), t))
 	}
-	same("Z1 has a place", t.id, got.Ahead != nil, t.place != 0)
+	same("Z1 has a place", t.id, got.Ahead != nil, t.position != 0)
 	same("Z2 halts its sequence", t.id, got.Halts, t.halts)
 }
 
@@ -174,9 +174,9 @@ func (l *ledger) checkTurns(edges map[string][]string) {
 				same("Z6 waits for its turn", e.id, l.view[e.id].reason("sequence") != "", ahead[e.id] > 0)
 			}
 		}
-		for id, place := range ahead {
-			for other, otherPlace := range ahead {
-				if otherPlace < place {
+		for id, position := range ahead {
+			for other, otherPosition := range ahead {
+				if otherPosition < position {
 					edges[id] = append(edges[id], other)
 				}
 			}

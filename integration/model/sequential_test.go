@@ -38,7 +38,7 @@ func (s *sequential) step() {
 	if s.with("resources", 2) {
 		s.claimAll(s, func() {})
 		s.model.checkIdle()
-	} else if c := s.next(); c != nil && s.supported(c) && !s.leavesExpiryOpen(c) {
+	} else if c := s.next(); c != nil && s.supported(c) && !s.dependsOnExpiryTiming(c) {
 		s.doAt(level, c)
 	}
 	if s.with("steps", 25) && *schemaFile == "" {
@@ -76,21 +76,21 @@ func (s *sequential) supported(c *call) bool {
 	return c.function != deleteByHand || t.pending() && len(t.members) == 0 && !t.usedSteps
 }
 
-func (s *sequential) do(c *call) answer { return s.doAt(readCommitted, c) }
+func (s *sequential) do(c *call) response { return s.doAt(readCommitted, c) }
 
-func (s *sequential) doAt(level string, c *call) answer {
+func (s *sequential) doAt(level string, c *call) response {
 	s.now = s.now.Add(time.Millisecond)
 	statement, who := c.sql(), ""
-	answers, err := s.db.send("begin isolation level " + level + "; " + setClock(s.now) + statement + "; commit; execute tasks")
+	responses, err := s.db.send("begin isolation level " + level + "; " + setClock(s.now) + statement + "; commit; execute tasks")
 	if err != nil {
-		answers = []answer{rejection(err), s.db.query("rollback; execute tasks")}
+		responses = []response{rejection(err), s.db.query("rollback; execute tasks")}
 	}
 	if level != readCommitted {
 		who = "[" + level + "] "
 	}
-	a := answers[len(answers)-2]
+	a := responses[len(responses)-2]
 	s.record(who, c, statement, a)
-	s.observe(s.db.view(answers[len(answers)-1]))
+	s.observe(s.db.view(responses[len(responses)-1]))
 	s.learnFailureTasks()
 	s.model.apply(c, level, s.now, a, s.view)
 	if c.function == "claim" {
@@ -121,7 +121,7 @@ func (s *sequential) audit() {
 		s.checkSteps(t)
 		s.checkChildren(t)
 		s.checkFailure(t)
-		s.checkPlace(t)
+		s.checkPosition(t)
 	}
 }
 

@@ -86,15 +86,15 @@ func TestEnvironment(t *testing.T) {
 // If no PostgreSQL server is available, the test binary reports the error once, instead of failing every test with it.
 func TestNoServer(t *testing.T) {
 	t.Parallel()
-	for surroundings, want := range map[string]string{
+	for env, want := range map[string]string{
 		"PGBIN=" + t.TempDir(): "no PostgreSQL server programs found",
 		pgqueuetest.ServerEnv + "=postgres://nobody@127.0.0.1:1": "create the template database",
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=TestSessionSettings|TestEnvironment|TestWaiting|TestLook")
-		cmd.Env = append(os.Environ(), ImageEnv+"=", pgqueuetest.ServerEnv+"=", surroundings)
+		cmd.Env = append(os.Environ(), ImageEnv+"=", pgqueuetest.ServerEnv+"=", env)
 		out, err := cmd.CombinedOutput()
 		if err == nil || strings.Count(string(out), want) != 1 || strings.Count(string(out), "--- FAIL") > 1 {
-			t.Errorf("%s: %v, want %q once in\n%s", surroundings, err, want, out)
+			t.Errorf("%s: %v, want %q once in\n%s", env, err, want, out)
 		}
 	}
 }
@@ -130,9 +130,9 @@ func TestWaiting(t *testing.T) {
 	if err != nil || len(seen.BlockedBy) != 1 || seen.BlockedBy[0] != holder.PgConn().PID() {
 		t.Errorf("%+v, %v", seen, err)
 	}
-	picture := Activity(ctx, watching)
-	if !strings.Contains(picture, fmt.Sprintf("blocked by {%d}", holder.PgConn().PID())) {
-		t.Error(picture)
+	activity := Activity(ctx, watching)
+	if !strings.Contains(activity, fmt.Sprintf("blocked by {%d}", holder.PgConn().PID())) {
+		t.Error(activity)
 	}
 	if err := tx.Rollback(ctx); err != nil {
 		t.Fatal(err)
@@ -144,7 +144,7 @@ func TestWaiting(t *testing.T) {
 	fails(t, "did not wait for a lock\nactivity:\n  pid", func(t testing.TB) { waitBlocked(t, observer, pid, 0) })
 }
 
-func TestLookAtNobody(t *testing.T) {
+func TestLookAtUnknownPID(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	found, err := Look(t.Context(), New(t).Conn(t), 2_000_000_000)

@@ -57,7 +57,7 @@ func (d *fakeDaemon) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (d *fakeDaemon) asked(part string) bool {
+func (d *fakeDaemon) requested(part string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.ContainsFunc(d.requests, func(path string) bool { return strings.Contains(path, part) })
@@ -69,7 +69,7 @@ func (d *fakeDaemon) tests(t *testing.T, variables ...string) *exec.Cmd {
 	t.Helper()
 	daemon := httptest.NewServer(d)
 	t.Cleanup(daemon.Close)
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLookAtNobody$")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLookAtUnknownPID$")
 	cmd.Env = append([]string{
 		"PATH=" + localPrograms(t).Dir + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOME=" + t.TempDir(),
 		"DOCKER_HOST=tcp://" + daemon.Listener.Addr().String(),
@@ -101,7 +101,7 @@ func TestFallsBackToLocalServer(t *testing.T) {
 			if err != nil || !strings.Contains(string(out), "pgtest: using a local PostgreSQL") || !strings.Contains(string(out), reason) {
 				t.Errorf("%v, want success on a local server because of %q:\n%s", err, reason, out)
 			}
-			if daemon.asked("/images/create") || daemon.asked("ryuk") {
+			if daemon.requested("/images/create") || daemon.requested("ryuk") {
 				t.Error("the default pulls an image, or needs Ryuk")
 			}
 		})
@@ -121,8 +121,8 @@ func TestVariablesChooseServer(t *testing.T) {
 	} {
 		daemon := &fakeDaemon{hasImage: true}
 		out, err := daemon.tests(t, c.variable).CombinedOutput()
-		if (err == nil) != c.passes || !strings.Contains(string(out), c.want) || daemon.asked("/") != c.docker {
-			t.Errorf("%+v: %v, asked Docker: %t\n%s", c, err, daemon.asked("/"), out)
+		if (err == nil) != c.passes || !strings.Contains(string(out), c.want) || daemon.requested("/") != c.docker {
+			t.Errorf("%+v: %v, asked Docker: %t\n%s", c, err, daemon.requested("/"), out)
 		}
 	}
 }

@@ -21,9 +21,9 @@ import (
 )
 
 var (
-	all      = flag.Bool("all", slow.IsLong(), "run every case instead of a sample")
-	seed     = flag.Uint64("seed", 1, "selects the sample")
-	patience = flag.Duration("patience", pgtest.WaitTimeout, "how long to wait for something that must happen")
+	all         = flag.Bool("all", slow.IsLong(), "run every case instead of a sample")
+	seed        = flag.Uint64("seed", 1, "selects the sample")
+	waitTimeout = flag.Duration("patience", pgtest.WaitTimeout, "how long to wait for something that must happen")
 )
 
 const (
@@ -97,7 +97,7 @@ func values[T any](t *testing.T, db gen.DB, query string, args ...any) []T {
 // eventually polls pending until it returns an empty list. After the -patience timeout, it fails the test and reports the remaining items.
 func eventually(t *testing.T, what string, pending func() []string) {
 	t.Helper()
-	deadline, ticker := time.Now().Add(*patience), time.NewTicker(50*time.Millisecond)
+	deadline, ticker := time.Now().Add(*waitTimeout), time.NewTicker(50*time.Millisecond)
 	defer ticker.Stop()
 	for left := pending(); len(left) > 0; left = pending() {
 		if time.Now().After(deadline) {

@@ -140,7 +140,7 @@ type session struct {
 	statement string
 	function  string            // the last pgqueue function called; distinguishes commits, as in "commit guard"
 	prepared  map[string]string // SQL by statement name
-	answered  bool
+	responded bool
 }
 
 var (
@@ -163,7 +163,7 @@ func (s *session) request(kind byte, size int, start []byte) string {
 	case 'X':
 		s.statement = "disconnect"
 	}
-	s.answered = false
+	s.responded = false
 	if kind == 'D' || kind == 'P' {
 		return ""
 	}
@@ -183,10 +183,10 @@ func (s *session) begin(prefix, sql string) {
 func (s *session) response(_ byte, size int, _ []byte) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answered && size < largeMessage {
+	if s.responded && size < largeMessage {
 		return ""
 	}
-	s.answered = true
+	s.responded = true
 	return s.statement + "<" + sizeMark(size)
 }
 

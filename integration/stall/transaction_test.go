@@ -45,7 +45,7 @@ func TestA21_OpenTransaction(t *testing.T) {
 				_, err := r.stalled.Exec(t.Context(), c.Fill(s.Call))
 				c.check(t, err)
 			})
-			t.Run("beside a worker", func(t *testing.T) { r.begin(t, s, readCommitted).besideWorker(t) })
+			t.Run("beside a worker", func(t *testing.T) { r.begin(t, s, readCommitted).checkRunningWorker(t) })
 		})
 	}
 }

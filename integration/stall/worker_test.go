@@ -57,7 +57,7 @@ func (w *worker) shutDown(t *testing.T) {
 		if w.err != nil && t.Failed() {
 			t.Logf("the worker ended with: %v", w.err)
 		}
-	case <-time.After(*patience):
+	case <-time.After(*waitTimeout):
 		t.Error("the worker does not shut down")
 	}
 }
@@ -78,9 +78,9 @@ func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []strin
 	}
 }
 
-// besideWorker leaves the scenario's call uncommitted while a Go worker runs several tasks, and checks that the worker still completes the
+// checkRunningWorker leaves the scenario's call uncommitted while a Go worker runs several tasks, and checks that the worker still completes the
 // unrelated ones. If the call takes running tasks as arguments, it gets that worker's tasks.
-func (c *openCase) besideWorker(t *testing.T) {
+func (c *openCase) checkRunningWorker(t *testing.T) {
 	t.Helper()
 	const batch = 6
 	namespace := c.Names["ns"]

@@ -116,8 +116,8 @@ func TestN3_NewNode(t *testing.T) {
 	if !value[bool](t, connect(t, c.Servers[3].TCPURL, "app"), "select has_table_privilege('pgqueue.task_view', 'select')") {
 		t.Error("a reader has no privilege on the new node's views")
 	}
-	if said := value[string](t, admin, "select pgqueue.distribute(64)"); !strings.Contains(said, "shard_count") {
-		t.Errorf("distribute does not say that it ignores shard_count: %s", said)
+	if message := value[string](t, admin, "select pgqueue.distribute(64)"); !strings.Contains(message, "shard_count") {
+		t.Errorf("distribute does not say that it ignores shard_count: %s", message)
 	}
 	exec(t, admin, "select pgqueue.revoke_grants('tenant')")
 	denied(tenant, "enqueue('t', namespace => 'a')")

@@ -23,7 +23,7 @@ import (
 const (
 	allTenants    = 10
 	routedTenants = 7 // tenants that use a pgqueue.Router; the others send their calls to the Citus coordinator
-	patience      = 2 * time.Minute
+	waitTimeout   = 2 * time.Minute
 )
 
 var job = pgqueue.Define("job", pgqueue.TaskOptions[int]{UniqueWhileActive: strconv.Itoa})
@@ -96,7 +96,7 @@ func (n *tenant) produce(ctx context.Context, log *slog.Logger, keys []int) {
 
 func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); !done(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("timed out waiting for " + what)
 		}
