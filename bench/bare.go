@@ -111,7 +111,7 @@ func (q *bareQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *bareQueue) load(ctx context.Context, tasks int, half bool) error {
+func (q *bareQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	return batches(tasks, func(from, to int) error {
 		payloads := make([]string, 0, to-from)
 		for n := from; n < to; n++ {
@@ -121,7 +121,7 @@ func (q *bareQueue) load(ctx context.Context, tasks int, half bool) error {
 			}
 			payloads = append(payloads, payload)
 		}
-		_, err := q.pool.Exec(ctx, bareLoad, payloads, half)
+		_, err := q.pool.Exec(ctx, bareLoad, payloads, delayHalf)
 		return err
 	})
 }

@@ -92,7 +92,7 @@ func TestAdapters(t *testing.T) {
 					t.Fatal(err)
 				}
 				checkCount(ctx, t, q, 2*loadBatch, 0)
-				workOff(ctx, t, q, loadBatch)
+				drainQueue(ctx, t, q, loadBatch)
 				checkCount(ctx, t, q, loadBatch, loadBatch)
 			}
 		})
@@ -128,7 +128,7 @@ func checkCount(ctx context.Context, t *testing.T, q queue, pending, settled int
 	}
 }
 
-func workOff(ctx context.Context, t *testing.T, q queue, tasks int) {
+func drainQueue(ctx context.Context, t *testing.T, q queue, tasks int) {
 	working, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	handled := make(chan struct{}, tasks+workerConcurrency)
@@ -159,7 +159,7 @@ func TestWorkloadsAreDistinct(t *testing.T) {
 	}
 }
 
-func TestHeadlineBars(t *testing.T) {
+func TestHeadlineTargets(t *testing.T) {
 	at := func(name string, rate float64) variant { return variant{Name: name, Samples: []sample{{Rate: rate}}} }
 	live := group{Workload: "W23", Variants: []variant{at(pgqueueName, 140), at(riverTunedName, 50), at(graphileTunedSystem().name, 100)}}
 	if got := evaluateTargets([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured == nil || *got[0].Measured != 1.4 {

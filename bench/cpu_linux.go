@@ -50,7 +50,7 @@ func (s serverCPU) used() (time.Duration, error) {
 		if err != nil {
 			return 0, fmt.Errorf("CPU time of the server: %w", err)
 		}
-		living, err := s.living()
+		liveCPU, err := s.liveCPU()
 		if err != nil {
 			return 0, err
 		}
@@ -59,12 +59,12 @@ func (s serverCPU) used() (time.Duration, error) {
 			return 0, fmt.Errorf("CPU time of the server: %w", err)
 		}
 		if before.ended == after.ended {
-			return living + after.cpu + after.ended, nil
+			return liveCPU + after.cpu + after.ended, nil
 		}
 	}
 }
 
-func (s serverCPU) living() (total time.Duration, err error) {
+func (s serverCPU) liveCPU() (total time.Duration, err error) {
 	found, err := children(s.postmaster)
 	if err != nil {
 		return 0, err
@@ -74,7 +74,7 @@ func (s serverCPU) living() (total time.Duration, err error) {
 		switch {
 		case err == nil:
 			total += exact
-		case gone(err): // this kernel has no schedstat, or the process has just exited
+		case isNotExist(err): // this kernel has no schedstat, or the process has just exited
 			total += stat.cpu
 		default:
 			return 0, err
@@ -83,8 +83,10 @@ func (s serverCPU) living() (total time.Duration, err error) {
 	return total, nil
 }
 
-// gone reports whether an error from reading a process's files in /proc means that the process or the file does not exist.
-func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) }
+// isNotExist reports whether an error from reading a process's files in /proc means that the process or the file does not exist.
+func isNotExist(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
+}
 
 type procStat struct {
 	name       string
@@ -186,7 +188,7 @@ func children(parent int) (map[int]procStat, error) {
 			continue
 		}
 		stat, err := readStat(pid)
-		if gone(err) || err == nil && stat.parent != parent {
+		if isNotExist(err) || err == nil && stat.parent != parent {
 			continue
 		}
 		if err != nil {

@@ -186,13 +186,13 @@ func (q *graphileQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *graphileQueue) load(ctx context.Context, tasks int, half bool) error {
+func (q *graphileQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	later := time.Now().Add(time.Hour)
 	return batches(tasks, func(from, to int) error {
 		jobs := make([]graphileJob, 0, to-from)
 		for n := from; n < to; n++ {
 			job := graphileJob{Identifier: taskName, Payload: newOrder(n)}
-			if half && n%2 == 1 {
+			if delayHalf && n%2 == 1 {
 				job.RunAt = &later
 			}
 			jobs = append(jobs, job)

@@ -46,14 +46,14 @@ func graphileClientOf(url string, connections int32) (*graphileClient, error) {
 	go func() {
 		defer close(c.ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {
-			c.answer(lines.Text())
+			c.handleResponse(lines.Text())
 		}
 	}()
 	graphileClients[url+options] = c
 	return c, nil
 }
 
-func (c *graphileClient) answer(line string) {
+func (c *graphileClient) handleResponse(line string) {
 	var call, created int
 	if _, err := fmt.Sscan(line, &call, &created); err != nil {
 		panic(fmt.Sprintf("%s says %q", graphileModule, line))

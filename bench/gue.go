@@ -63,7 +63,7 @@ func (q *gueQueue) enqueuePlain(ctx context.Context, number int) error {
 	return q.client.Enqueue(ctx, job)
 }
 
-func (q *gueQueue) load(ctx context.Context, tasks int, half bool) error {
+func (q *gueQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	later := time.Now().Add(time.Hour)
 	return batches(tasks, func(from, to int) error {
 		jobs := make([]*gue.Job, 0, to-from)
@@ -72,7 +72,7 @@ func (q *gueQueue) load(ctx context.Context, tasks int, half bool) error {
 			if err != nil {
 				return err
 			}
-			if half && n%2 == 1 {
+			if delayHalf && n%2 == 1 {
 				job.RunAt = later
 			}
 			jobs = append(jobs, job)

@@ -55,12 +55,12 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 		|| '8' || substr(md5(n::text), 4, 15))::uuid`, rows)
 	return i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		return errors.Join(
-			multiply(ctx, conn, "task", rows, "n", map[string]string{
+			duplicateRow(ctx, conn, "task", rows, "n", map[string]string{
 				"id": id, "lock_key": key, "active_key": "'history:' || n", "lease_id": "md5((n / 1000)::text)::uuid",
 				"claimable": "null", // task is partitioned by claimable, and null selects the partition task_history
 			}),
 			execute(ctx, conn, "select pgqueue.recount_tasks()"),
-			multiply(ctx, conn, "unique_window", rows, key, map[string]string{
+			duplicateRow(ctx, conn, "unique_window", rows, key, map[string]string{
 				"key": key, "task_id": id, "window_key": "'history:' || n", "expires_at": "expires_at + n * interval '1 millisecond'",
 			}),
 			execute(ctx, conn, fmt.Sprintf(`insert into pgqueue.unique_lock (namespace, key, task_id)
@@ -69,9 +69,9 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// multiply inserts the given number of copies of a table's only row, sorted by the SQL expression in order. values maps column names to SQL
-// expressions that replace the original row's values. In all these expressions, n is the number of the copy, starting at 1.
-func multiply(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
+// duplicateRow inserts the given number of copies of a table's only row, sorted by the SQL expression in order. values maps column names to
+// SQL expressions that replace the original row's values. In all these expressions, n is the number of the copy, starting at 1.
+func duplicateRow(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
 	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute
 		where attrelid = ('pgqueue.' || $1)::regclass and attnum > 0 and not attisdropped order by attnum`, table)

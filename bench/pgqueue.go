@@ -89,26 +89,26 @@ func (q *pgqueueQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *pgqueueQueue) load(ctx context.Context, tasks int, half bool) error {
+func (q *pgqueueQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	if !q.grouped {
-		return q.loadInto(ctx, tasks, half, pgqueue.TaskID{})
+		return q.loadInto(ctx, tasks, delayHalf, pgqueue.TaskID{})
 	}
 	last, err := q.client.OpenGroup(ctx, plainOrder.Request(newOrder(0)))
 	if err != nil {
 		return err
 	}
-	if err := q.loadInto(ctx, tasks-1, half, last.TaskID); err != nil {
+	if err := q.loadInto(ctx, tasks-1, delayHalf, last.TaskID); err != nil {
 		return err
 	}
 	return q.client.SealGroup(ctx, last.TaskID, pgqueue.GroupOptions{NeedsSuccess: true})
 }
 
-func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, half bool, group pgqueue.TaskID) error {
+func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, delayHalf bool, group pgqueue.TaskID) error {
 	return batches(tasks, func(from, to int) error {
 		requests := make([]pgqueue.Request, 0, to-from)
 		for n := from; n < to; n++ {
 			r := plainOrder.Request(newOrder(n), pgqueue.WithGroup(group))
-			if half && n%2 == 1 {
+			if delayHalf && n%2 == 1 {
 				r.Delay = time.Hour
 			}
 			if q.resourceKey != nil {

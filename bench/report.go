@@ -127,71 +127,71 @@ func (g group) counterpart(name string, systems ...string) (found string) {
 // remarks formats the figures that only some workloads have.
 func (g group) remarks(v variant) string {
 	var list []string
-	say := func(format string, value float64) {
+	addRemark := func(format string, value float64) {
 		if !math.IsNaN(value) {
 			list = append(list, fmt.Sprintf(format, value))
 		}
 	}
 	switch g.Workload {
 	case "W3":
-		say("%.0f %% of the calls made a task", 100*median(pick(v.Samples, extra("created_share"))))
+		addRemark("%.0f %% of the calls made a task", 100*median(pick(v.Samples, extra("created_share"))))
 	case "W23":
-		say("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
+		addRemark("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
 	case "W18":
-		say("%.2f of the rate without keys", ratio(v.Samples, g.samples(pgqueueName), rate))
+		addRemark("%.2f of the rate without keys", ratio(v.Samples, g.samples(pgqueueName), rate))
 	case "W5":
-		say("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
+		addRemark("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
 	case "W6":
-		say("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
-		say("tuned River p50 %.2f ms", median(pick(v.Samples, extra("peer_p50_ms"))))
-		say("p99 %.2f ms (WAL and CPU average both)", median(pick(v.Samples, extra("peer_p99_ms"))))
+		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("tuned River p50 %.2f ms", median(pick(v.Samples, extra("peer_p50_ms"))))
+		addRemark("p99 %.2f ms (WAL and CPU average both)", median(pick(v.Samples, extra("peer_p99_ms"))))
 	case "W10":
-		say("p99 before %.2f ms", median(pick(v.Samples, extra("baseline_p99_ms"))))
-		say("beside the pruners %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("p99 before %.2f ms", median(pick(v.Samples, extra("baseline_p99_ms"))))
+		addRemark("beside the pruners %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W11":
 		for i, rate := range v.Samples[0].Windows {
-			say("%.0f/s", rate)
-			say("%.0f MB", v.Samples[0].Megabytes[i])
+			addRemark("%.0f/s", rate)
+			addRemark("%.0f MB", v.Samples[0].Megabytes[i])
 		}
 	case "W12":
-		say("p50 %.2f ms", median(pick(v.Samples, extra("p50_ms"))))
-		say("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
-		say("at most %.0f within a second", median(pick(v.Samples, extra("most_in_a_second"))))
+		addRemark("p50 %.2f ms", median(pick(v.Samples, extra("p50_ms"))))
+		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("at most %.0f within a second", median(pick(v.Samples, extra("most_in_a_second"))))
 	case "W13":
-		say("p99 %.2f s late", median(pick(v.Samples, extra("p99_s"))))
-		say("at most %.2f s", median(pick(v.Samples, extra("most_s"))))
-		say("p50 %.3f ms", median(pick(v.Samples, extra("p50_ms"))))
+		addRemark("p99 %.2f s late", median(pick(v.Samples, extra("p99_s"))))
+		addRemark("at most %.2f s", median(pick(v.Samples, extra("most_s"))))
+		addRemark("p50 %.3f ms", median(pick(v.Samples, extra("p50_ms"))))
 	case "W14":
-		say("known after p50 %.0f ms", median(pick(v.Samples, extra("p50_ms"))))
-		say("p99 %.0f ms", median(pick(v.Samples, extra("p99_ms"))))
-		say("%.1f queries a second", median(pick(v.Samples, extra("queries_per_second"))))
+		addRemark("known after p50 %.0f ms", median(pick(v.Samples, extra("p50_ms"))))
+		addRemark("p99 %.0f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("%.1f queries a second", median(pick(v.Samples, extra("queries_per_second"))))
 	case "W16":
-		say("late by p50 %.1f ms", median(pick(v.Samples, extra("p50_ms"))))
-		say("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("late by p50 %.1f ms", median(pick(v.Samples, extra("p50_ms"))))
+		addRemark("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W17":
 		for _, figure := range [][2]string{
 			{"upper_quartile_rate", "upper quartile %.0f/s"},
 			{"p99_ms", "p99 %.0f ms"}, {"last_to_first_minute", "last minute / first %.2f"}, {"table_mb", "tables %.0f MB"}, {"kept", "%.0f tasks kept"},
 			{"retention_s", "retention %.0f s"}, {"pruning_lag_s", "pruning %.0f s behind"}, {"scrape_ms", "scrape %.0f ms"}, {"worker_peak_mb", "worker %.0f MB"},
 		} {
-			say(figure[1], median(pick(v.Samples, extra(figure[0]))))
+			addRemark(figure[1], median(pick(v.Samples, extra(figure[0]))))
 		}
 	case "W20":
-		say("%.2f times one server's CPU", ratio(v.Samples, g.samples(oneServer), server))
-		say("coordinator %.1f%%", 100*median(pick(v.Samples, extra("coordinator_share"))))
+		addRemark("%.2f times one server's CPU", ratio(v.Samples, g.samples(oneServer), server))
+		addRemark("coordinator %.1f%%", 100*median(pick(v.Samples, extra("coordinator_share"))))
 	case "W15":
-		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
+		addRemark("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":
-		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), extra("handlers_per_second")))
+		addRemark("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), extra("handlers_per_second")))
 	case "W24":
 		list = liveSnapshotRemarks(v.Samples[0])
 	case "W8", "W25":
-		say("last window %.0f/s", median(pick(v.Samples, lastWindow)))
-		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), lastWindow))
+		addRemark("last window %.0f/s", median(pick(v.Samples, lastWindow)))
+		addRemark("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), lastWindow))
 	case "W9":
 		system, _, _ := strings.Cut(v.Name, ", ")
 		low, _ := growth(g, system)
-		say("%.0f %% of the rate with the fewest rows", 100*ratio(v.Samples, low, rate))
+		addRemark("%.0f %% of the rate with the fewest rows", 100*ratio(v.Samples, low, rate))
 	}
 	return strings.Join(list, ", ")
 }

@@ -120,13 +120,13 @@ func (q *riverQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *riverQueue) load(ctx context.Context, tasks int, half bool) error {
+func (q *riverQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	later := &river.InsertOpts{ScheduledAt: time.Now().Add(time.Hour)}
 	return batches(tasks, func(from, to int) error {
 		params := make([]river.InsertManyParams, 0, to-from)
 		for n := from; n < to; n++ {
 			p := river.InsertManyParams{Args: riverArgs(newOrder(n))}
-			if half && n%2 == 1 {
+			if delayHalf && n%2 == 1 {
 				p.InsertOpts = later
 			}
 			params = append(params, p)

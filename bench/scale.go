@@ -8,29 +8,29 @@ import (
 // scale sets how much work the benchmark does. W1, W2 and so on are the workloads in README.md. A round is one measurement of each system
 // or configuration that a workload compares.
 type scale struct {
-	rounds        int
-	slowRounds    int                // rounds of the workloads that need long preparation
-	latencyRounds int                // rounds of the latency workloads, such as W6
-	budget        time.Duration      // time limit of the whole run, met by skipping rounds; 0 for no limit
-	weights       map[string]float64 // shares of the budget, by workload
-	cell, warm    time.Duration      // for fixed-time measurements: how long to measure, and to warm up first
-	tasks         int                // W5: tasks in the backlog
-	slowTasks     int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
-	latencies     int                // W6: tasks whose latency is measured
-	pending       int                // W7: tasks in the long backlog
-	snapshot      int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
-	history       []int              // W9: the sizes of the history to compare, in tasks
-	pruned        int                // W10: finished tasks to prune
-	sustained     int                // W11: tasks to run; 0 skips the workload
-	retention     time.Duration      // W11: how long finished tasks are kept
-	waiting       int                // W12: tasks that wait for a resource key
-	passes        int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
-	rated         time.Duration      // W12: duration of the run under a rate limit
-	schedules     int                // W13: schedules that are due together
-	awaited       int                // W14: tasks that the client awaits
-	members       int                // W15: members of the group
-	keyLength     time.Duration      // W25: duration of each run
-	long          longScale
+	rounds          int
+	slowRounds      int                // rounds of the workloads that need long preparation
+	latencyRounds   int                // rounds of the latency workloads, such as W6
+	budget          time.Duration      // time limit of the whole run, met by skipping rounds; 0 for no limit
+	weights         map[string]float64 // shares of the budget, by workload
+	cell, warm      time.Duration      // for fixed-time measurements: how long to measure, and to warm up first
+	tasks           int                // W5: tasks in the backlog
+	slowTasks       int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
+	latencies       int                // W6: tasks whose latency is measured
+	pending         int                // W7: tasks in the long backlog
+	snapshotTasks   int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
+	history         []int              // W9: the sizes of the history to compare, in tasks
+	pruned          int                // W10: finished tasks to prune
+	sustained       int                // W11: tasks to run; 0 skips the workload
+	retention       time.Duration      // W11: how long finished tasks are kept
+	waiting         int                // W12: tasks that wait for a resource key
+	serialTasks     int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
+	rateLimitLength time.Duration      // W12: duration of the run under a rate limit
+	schedules       int                // W13: schedules that are due together
+	awaited         int                // W14: tasks that the client awaits
+	members         int                // W15: members of the group
+	keyLength       time.Duration      // W25: duration of each run
+	long            longScale
 }
 
 // longScale is the size of the workloads that run for minutes, W17 and W24.
@@ -45,15 +45,15 @@ type longScale struct {
 func newScale(o options) scale {
 	s := scale{
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
-		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshot: 100_000,
+		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshotTasks: 100_000,
 		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, sustained: 3_000_000, retention: time.Minute,
-		waiting: 100_000, passes: 1000, rated: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
+		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
 	}
 	if o.quick {
 		s = scale{
 			rounds: 3, slowRounds: 1, latencyRounds: 1, budget: 215 * time.Second, weights: quickWeights, cell: 500 * time.Millisecond, warm: 200 * time.Millisecond,
-			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, snapshot: 30_000,
-			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, passes: 200, rated: 5 * time.Second, keyLength: time.Second, schedules: 1000, awaited: 2000, members: 10_000,
+			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, snapshotTasks: 30_000,
+			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, serialTasks: 200, rateLimitLength: 5 * time.Second, keyLength: time.Second, schedules: 1000, awaited: 2000, members: 10_000,
 		}
 	}
 	if o.enqueues {

@@ -29,8 +29,8 @@ type queue interface {
 	enqueueMany(ctx context.Context, numbers []int) (created int, err error)
 	// enqueuePlain enqueues a task without a key, and wakes the worker immediately if the system can.
 	enqueuePlain(ctx context.Context, number int) error
-	// load enqueues the given number of tasks to build a backlog. If half is true, every other task is delayed by an hour.
-	load(ctx context.Context, tasks int, half bool) error
+	// load enqueues the given number of tasks to build a backlog. If delayHalf is true, every other task is delayed by an hour.
+	load(ctx context.Context, tasks int, delayHalf bool) error
 	// busy reports whether any task is pending.
 	busy(ctx context.Context) (bool, error)
 	count(ctx context.Context) (counts, error)

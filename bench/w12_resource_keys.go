@@ -98,7 +98,7 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 	var handler sync.Mutex
 	var ended time.Time
 	var latencies []float64
-	return e.workOneKey(ctx, "capacity => 1", e.passes+1, func() {
+	return e.workOneKey(ctx, "capacity => 1", e.serialTasks+1, func() {
 		start := time.Now()
 		handler.Lock()
 		defer handler.Unlock()
@@ -120,15 +120,16 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 // within any second, and the achieved start rate as a fraction of the allowed rate.
 func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	limits := fmt.Sprintf("rate => %d, per => '1 second'", keyRate)
-	// The + 1 is for the task that starts at time 0, so that the rate limit allows the last task to start exactly e.rated after the first.
-	return e.workOneKey(ctx, limits, int(keyRate*e.rated.Seconds())+1, func() {}, func(ctx context.Context, pool *pgxpool.Pool) (map[string]float64, error) {
-		var limit, used float64
+	// The + 1 is for the task that starts at time 0, so that the rate limit allows the last task to start exactly e.rateLimitLength after
+	// the first.
+	return e.workOneKey(ctx, limits, int(keyRate*e.rateLimitLength.Seconds())+1, func() {}, func(ctx context.Context, pool *pgxpool.Pool) (map[string]float64, error) {
+		var peak, used float64
 		err := pool.QueryRow(ctx, `select max(w.starts), $1 / extract(epoch from max(w.started_at) - min(w.started_at))
 			from (
 				select t.started_at, count(*) over (order by t.started_at range between current row and interval '0.999999 seconds' following) as starts
 				from pgqueue.task t
-			) w`, e.rated.Seconds()).Scan(&limit, &used)
-		return map[string]float64{"most_in_a_second": limit, "used": used}, err
+			) w`, e.rateLimitLength.Seconds()).Scan(&peak, &used)
+		return map[string]float64{"most_in_a_second": peak, "used": used}, err
 	})
 }
 

@@ -123,13 +123,13 @@ func awaitSchedules(ctx context.Context, pool *pgxpool.Pool, between func(turn i
 // unless there is exactly one task per schedule.
 func lateness(ctx context.Context, pool *pgxpool.Pool, schedules int) (map[string]float64, error) {
 	var tasks, different int
-	var p99, limit float64
+	var p99, maxLate float64
 	err := pool.QueryRow(ctx, `select count(*), count(distinct payload), percentile_disc(0.99) within group (order by late), max(late)
-		from (select t.payload, extract(epoch from t.created_at - t.scheduled_at)::float8 as late from pgqueue.task t) t`).Scan(&tasks, &different, &p99, &limit)
+		from (select t.payload, extract(epoch from t.created_at - t.scheduled_at)::float8 as late from pgqueue.task t) t`).Scan(&tasks, &different, &p99, &maxLate)
 	if err == nil && (tasks != schedules || different != schedules) {
 		err = fmt.Errorf("%d schedules gave %d tasks, %d of them different", schedules, tasks, different)
 	}
-	return map[string]float64{"p99_s": p99, "most_s": limit}, err
+	return map[string]float64{"p99_s": p99, "most_s": maxLate}, err
 }
 
 // nextTicks measures the cost of computing a schedule's next run time, for start times that span ten years.

@@ -49,12 +49,12 @@ func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
 	}
 	queries := pool.Stat().AcquireCount()
 	client := q.(*pgqueueQueue).client
-	known, failed := make([]time.Time, len(ids)), make([]error, len(ids))
+	returnedAt, failed := make([]time.Time, len(ids)), make([]error, len(ids))
 	var waiting sync.WaitGroup
 	for n, id := range ids {
 		waiting.Go(func() {
 			_, failed[n] = client.Await(ctx, id)
-			known[n] = time.Now()
+			returnedAt[n] = time.Now()
 		})
 	}
 	if err := worker.begin(); err != nil {
@@ -76,7 +76,7 @@ func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
 		if err := pool.QueryRow(ctx, "select finished_at from pgqueue.task where id = $1", id).Scan(&finished); err != nil {
 			return s, err
 		}
-		late[n] = known[n].Sub(finished).Seconds() * 1000
+		late[n] = returnedAt[n].Sub(finished).Seconds() * 1000
 	}
 	slices.Sort(late)
 	s.Extra = map[string]float64{"p50_ms": percentile(late, 50), "p99_ms": percentile(late, 99), "queries_per_second": float64(queries) / took.Seconds()}

@@ -129,12 +129,12 @@ func (e *env) shares(claimSize int) variant {
 		if _, err := pool.Exec(ctx, "select pgqueue.set_fairness_weight('tenant:1', 2), pgqueue.set_fairness_weight('tenant:2', 7)"); err != nil {
 			return 0, 0, err
 		}
-		var sentAt atomic.Int64
+		var requested atomic.Int64
 		var workers sync.WaitGroup
 		errs := make([]error, weightedWorkers)
 		for w := range errs {
 			workers.Go(func() {
-				for errs[w] == nil && sentAt.Add(int64(claimSize)) <= weightedStarts {
+				for errs[w] == nil && requested.Add(int64(claimSize)) <= weightedStarts {
 					_, errs[w] = pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => $2)", lease, claimSize)
 				}
 			})
@@ -162,18 +162,18 @@ func (e *env) newKeyDelay(state string, capacity int) variant {
 		if _, err := pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => 5)", lease); err != nil {
 			return 0, 0, err
 		}
-		newcomers, limit := []string{"a", "a", "z", "z", "a", ""}, 0.0
-		for _, key := range newcomers {
+		newKeyNames, peak := []string{"a", "a", "z", "z", "a", ""}, 0.0
+		for _, key := range newKeyNames {
 			_, err := pool.Exec(ctx, "select pgqueue.enqueue('newcomer', fairness_key => nullif($1, ''))", key)
 			for claims, started := 1.0, false; err == nil && !started && claims <= 100; claims++ {
 				err = pool.QueryRow(ctx, "select exists (select from pgqueue.claim($1) where name = 'newcomer')", lease).Scan(&started)
-				limit = math.Max(limit, claims)
+				peak = math.Max(peak, claims)
 			}
 			if err != nil {
 				return 0, 0, err
 			}
 		}
-		return len(newcomers), limit, nil
+		return len(newKeyNames), peak, nil
 	})
 }
 

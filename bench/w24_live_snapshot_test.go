@@ -15,7 +15,7 @@ func liveReport(name string, pages ...*float64) report {
 	return report{Groups: []group{{Workload: "W24", Name: "live", Variants: []variant{{Name: name, Samples: []sample{s}}}}}}
 }
 
-func TestLiveBarsUseTheWorstInterval(t *testing.T) {
+func TestLiveTargetsUseTheWorstInterval(t *testing.T) {
 	got := evaluateTargets(liveReport(pgqueueName, new(10.0), new(40.0), new(10.0)).Groups)
 	if len(got) != 4 || got[0].Met || *got[0].Measured != 4 || !got[1].Met || !got[2].Met || !got[3].Met {
 		t.Errorf("four times the pages in one interval: %+v", got)

@@ -21,11 +21,11 @@ const (
 // W27: how much sequences slow down their own tasks, and tasks outside any sequence.
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
-		// e.snapshot is the task count of W8; no snapshot is held here. Archiving starts only after a second, and with this many tasks both
+		// e.snapshotTasks is the task count of W8; no snapshot is held here. Archiving starts only after a second, and with this many tasks both
 		// variants run long enough to include its cost.
-		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshot), rounds: e.rounds}
+		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshotTasks), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
-			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshot, mark: 1000}))
+			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshotTasks, mark: 1000}))
 		}
 		others := group{Name: fmt.Sprintf("W5 beside a sequence of %d waiting tasks", e.pending), rounds: e.rounds}
 		for _, v := range []struct {
@@ -40,7 +40,7 @@ func workload27() workload {
 				return e.workUnarchived(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, keep: true, vacuum: true})
 			}})
 		}
-		one := group{Name: fmt.Sprintf("%s: %d tasks with %d behind them, or none", oneSequence, e.passes, e.pending), rounds: e.rounds}
+		one := group{Name: fmt.Sprintf("%s: %d tasks with %d behind them, or none", oneSequence, e.serialTasks, e.pending), rounds: e.rounds}
 		one.Variants = []variant{
 			{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, e.pending) }},
 			{Name: shortSequence, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, 0) }},
@@ -103,8 +103,8 @@ func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// workSequence appends e.passes tasks to a sequence that already has length tasks, and measures running the first e.passes tasks. The
-// sequence thus has the same length again for the next round.
+// workSequence appends e.serialTasks tasks to a sequence that already has length tasks, and measures running the first e.serialTasks tasks.
+// The sequence thus has the same length again for the next round.
 func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
 	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
 	if err := e.fill(ctx, h); err != nil {
@@ -114,7 +114,7 @@ func (e *env) workSequence(ctx context.Context, length int) (s sample, err error
 	if err != nil {
 		return s, err
 	}
-	if err := fillSequence(ctx, i, e.passes); err != nil {
+	if err := fillSequence(ctx, i, e.serialTasks); err != nil {
 		return s, err
 	}
 	if err := i.vacuum(ctx); err != nil {
@@ -124,11 +124,11 @@ func (e *env) workSequence(ctx context.Context, length int) (s sample, err error
 	if err != nil {
 		return s, err
 	}
-	if err := i.workUntil(ctx, e.passes, cellTimeout, func() {}); err != nil {
+	if err := i.workUntil(ctx, e.serialTasks, cellTimeout, func() {}); err != nil {
 		return s, err
 	}
 	if took := time.Since(start.at); took < cellTimeout {
-		return e.since(ctx, start, e.passes, took)
+		return e.since(ctx, start, e.serialTasks, took)
 	}
-	return s, fmt.Errorf("%d tasks of a sequence did not run within %s", e.passes, cellTimeout)
+	return s, fmt.Errorf("%d tasks of a sequence did not run within %s", e.serialTasks, cellTimeout)
 }

@@ -103,8 +103,8 @@ func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
 func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *pgxpool.Pool, backlog int) error {
 	ticker := time.NewTicker(arrivalInterval)
 	defer ticker.Stop()
-	for gone := int64(0); gone < int64(backlog) || r.started.Load() < r.sent.Load(); <-ticker.C {
-		if gone >= int64(backlog) {
+	for removed := int64(0); removed < int64(backlog) || r.started.Load() < r.sent.Load(); <-ticker.C {
+		if removed >= int64(backlog) {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -114,10 +114,10 @@ func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *p
 			return err
 		}
 		if r.sent.Add(1)%10 == 0 {
-			if err := pool.QueryRow(ctx, "select coalesce(sum(tasks), 0)::bigint from pgqueue.count_expired()").Scan(&gone); err != nil {
+			if err := pool.QueryRow(ctx, "select coalesce(sum(tasks), 0)::bigint from pgqueue.count_expired()").Scan(&removed); err != nil {
 				return err
 			}
-			gone += r.stale.Load()
+			removed += r.stale.Load()
 		}
 	}
 	return nil

@@ -99,10 +99,10 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if err != nil {
 		return s, err
 	}
-	made := 1 + warm.created + done.created
-	s.Extra = map[string]float64{"created_share": float64(done.created) / float64(done.sent), "started_share": float64(last.Tasks) / float64(made)}
+	created := 1 + warm.created + done.created
+	s.Extra = map[string]float64{"created_share": float64(done.created) / float64(done.sent), "started_share": float64(last.Tasks) / float64(created)}
 
-	if err := checkHandled(ctx, q, system.name, made, last.Tasks); err != nil {
+	if err := checkHandled(ctx, q, system.name, created, last.Tasks); err != nil {
 		return s, err
 	}
 	return s, i.cleanUp(ctx, false)
@@ -111,14 +111,14 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 // checkHandled returns an error unless the task counts in the database agree with made and handled. These are the numbers of tasks created
 // and run, respectively, after the worker's warm-up.
 // It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect its startup.
-func checkHandled(ctx context.Context, q queue, name string, made, handled int) error {
+func checkHandled(ctx context.Context, q queue, name string, created, handled int) error {
 	found, err := q.count(ctx)
 	if err != nil {
 		return err
 	}
-	if found.pending != made-handled || found.settled != noHistory && found.settled != handled+warmTasks {
+	if found.pending != created-handled || found.settled != noHistory && found.settled != handled+warmTasks {
 		return fmt.Errorf("%s: %d tasks were made and %d handled, but %d are pending and %d settled",
-			name, made, handled, found.pending, found.settled)
+			name, created, handled, found.pending, found.settled)
 	}
 	if handled == 1 {
 		return errors.New("the worker did nothing")

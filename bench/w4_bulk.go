@@ -18,8 +18,8 @@ const (
 func workload4() workload {
 	return workload{"W4", "bulk of 1,000", func(e *env) []group {
 		var groups []group
-		for _, half := range []bool{false, true} {
-			groups = append(groups, e.bulkGroup(1, half), e.bulkGroup(8, half))
+		for _, halfDuplicates := range []bool{false, true} {
+			groups = append(groups, e.bulkGroup(1, halfDuplicates), e.bulkGroup(8, halfDuplicates))
 		}
 		larger := e.bulkGroup(8, false, pgqueueNoOptionsSystem(), insertsOnlySystem())
 		larger.Name, larger.payload = larger.Name+", 200-byte payloads", 200
@@ -27,9 +27,9 @@ func workload4() workload {
 	}}
 }
 
-func (e *env) bulkGroup(connections int, half bool, more ...system) group {
+func (e *env) bulkGroup(connections int, halfDuplicates bool, more ...system) group {
 	name, held := newBatches, 0
-	if half {
+	if halfDuplicates {
 		name, held = "1,000 keys a call, half of them duplicates, ", bulk/2
 	}
 	p := producers{connections, connections}

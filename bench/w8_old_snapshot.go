@@ -8,9 +8,9 @@ const snapshotWindows = 10
 // variants do the same work without the snapshot.
 func workload8() workload {
 	return workload{"W8", "W5 under an old snapshot", func(e *env) []group {
-		g := group{Name: fmt.Sprintf("%d tasks under a snapshot in another session", e.snapshot), rounds: e.slowRounds}
+		g := group{Name: fmt.Sprintf("%d tasks under a snapshot in another session", e.snapshotTasks), rounds: e.slowRounds}
 		for _, s := range e.longSystems() {
-			tasks := e.tasksOf(s, e.snapshot)
+			tasks := e.tasksOf(s, e.snapshotTasks)
 			c := workCell{system: s, tasks: tasks, mark: tasks / snapshotWindows, snapshot: true}
 			g.Variants = append(g.Variants, e.workVariant(s.name, c))
 			c.snapshot = false

@@ -130,11 +130,11 @@ func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell)
 	return before, w, nil
 }
 
-func (e *env) load(ctx context.Context, q queue, tasks int, half bool) error {
+func (e *env) load(ctx context.Context, q queue, tasks int, delayHalf bool) error {
 	if err := e.checkpoint(ctx); err != nil {
 		return err
 	}
-	return q.load(ctx, tasks, half)
+	return q.load(ctx, tasks, delayHalf)
 }
 
 // loadCell prepares the tables after the worker's warm-up, and returns the task counts. Unless the tasks to measure come from a backlog, it

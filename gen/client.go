@@ -202,12 +202,12 @@ func many[T any](ctx context.Context, db DB, columns, function string, a *args, 
 // scan returns a function that reads one row into a T. targets returns the pointers to a T's fields, in column order. So that targets is
 // called only once, the returned function scans every row into the same variable and returns a copy of it.
 func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
-	place := new(T)
-	into := targets(place)
+	dest := new(T)
+	into := targets(dest)
 	return func(row pgx.CollectableRow) (T, error) {
-		*place = *new(T)
+		*dest = *new(T)
 		err := row.Scan(into...)
-		return *place, err
+		return *dest, err
 	}
 }
 

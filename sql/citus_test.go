@@ -37,30 +37,30 @@ func TestCitusUpgrade(t *testing.T) {
 
 			command(t, ".", current, "migrate", "--database-url", c.URL())
 			// Run the command that docs/citus.md tells operators to run after an upgrade.
-			wantAnswer(t, conn, `select bool_and(r.success)::text
+			wantResult(t, conn, `select bool_and(r.success)::text
 				from unnest('{pgqueue.rotation,pgqueue.queue,pgqueue.chore,pgqueue.unique_lock}'::regclass[]) t,
 					run_command_on_placements(t, 'alter table %s alter column namespace set statistics 0') r`, "true")
 			for _, node := range conns {
-				differ(t, "rows", value[string](t, node, storedRows), before)
-				wantAnswer(t, node, "select count(*) from pg_proc where pronamespace = 'pgqueue'::regnamespace and has_function_privilege('public', oid, 'execute')", "0")
+				wantSameDump(t, "rows", value[string](t, node, storedRows), before)
+				wantResult(t, node, "select count(*) from pg_proc where pronamespace = 'pgqueue'::regnamespace and has_function_privilege('public', oid, 'execute')", "0")
 				execute(t, node, "begin")
 				wantDataWorks(t, node)
 				execute(t, node, "rollback; begin; set local role tenant")
-				wantAnswer(t, node, "select disposition from pgqueue.enqueue('t', namespace => 'b')", "CREATED")
+				wantResult(t, node, "select disposition from pgqueue.enqueue('t', namespace => 'b')", "CREATED")
 				if _, err := node.Exec(t.Context(), "select pgqueue.enqueue('t')"); err == nil || !strings.Contains(err.Error(), "42501") {
 					t.Errorf("enqueue in another namespace: got %v, want 42501", err)
 				}
 				execute(t, node, "rollback")
 			}
 			execute(t, conn, "select citus_drain_node(host, port) from pgqueue.namespace_node()")
-			differ(t, "rows after a move", value[string](t, conn, storedRows), before)
+			wantSameDump(t, "rows after a move", value[string](t, conn, storedRows), before)
 			for _, server := range c.Servers {
 				for _, line := range []string{"enqueue old", "work --exec true --drain", "stats", "tasks", "reap", "prune"} {
 					command(t, ".", old, append(strings.Fields(line), "--database-url", server.TCPURL)...)
 				}
 			}
-			wantAnswer(t, conn, "select count(*) from pgqueue.task where name = 'old' and status = 'SUCCESSFUL'", "3")
-			wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+			wantResult(t, conn, "select count(*) from pgqueue.task where name = 'old' and status = 'SUCCESSFUL'", "3")
+			wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 		})
 	}
 }

@@ -27,11 +27,11 @@ func TestDeprecatedRetentionArguments(t *testing.T) {
 		"failed_retention => '1 day', lost_retention => '1 year'": "lost successful",
 	} {
 		execute(t, conn, "begin; select pgqueue.prune("+arguments+")")
-		wantAnswer(t, conn, "select string_agg(name, ' ' order by name) from pgqueue.task where finished_at is not null", kept)
+		wantResult(t, conn, "select string_agg(name, ' ' order by name) from pgqueue.task where finished_at is not null", kept)
 		execute(t, conn, "rollback")
 	}
-	wantAnswer(t, conn, "select severity from pgqueue.diagnose() where check_name = 'retention'", "OK")
-	wantAnswer(t, conn, "select severity from pgqueue.diagnose(retention => '1 day') where check_name = 'retention'", "WARNING")
+	wantResult(t, conn, "select severity from pgqueue.diagnose() where check_name = 'retention'", "OK")
+	wantResult(t, conn, "select severity from pgqueue.diagnose(retention => '1 day') where check_name = 'retention'", "WARNING")
 	for _, call := range []string{"prune(lost_retention", "prune(discarded_retention", "diagnose(retention"} {
 		if _, err := conn.Exec(t.Context(), "select pgqueue."+call+" => '-1 day')"); err == nil || !strings.Contains(err.Error(), "22023") {
 			t.Errorf("%s is negative: got %v, want 22023", call, err)

@@ -30,7 +30,7 @@ func problems(t testing.TB, conn *pgx.Conn, check string) string {
 
 // runRemedies checks that pgqueue.diagnose reports a problem containing want for the named check. It then runs the SQL statements that the
 // report quotes in backticks.
-func (s site) runRemedies(t testing.TB, check, want string) {
+func (s testDB) runRemedies(t testing.TB, check, want string) {
 	t.Helper()
 	conn := s.as("postgres").connect(t)
 	found := problems(t, conn, check)
@@ -43,7 +43,7 @@ func (s site) runRemedies(t testing.TB, check, want string) {
 }
 
 // applyRemedies calls runRemedies, and then checks that pgqueue.diagnose reports no more problems for the named check.
-func (s site) applyRemedies(t testing.TB, check, want string) {
+func (s testDB) applyRemedies(t testing.TB, check, want string) {
 	t.Helper()
 	s.runRemedies(t, check, want)
 	if left := problems(t, s.connect(t), check); left != "" {
@@ -52,19 +52,19 @@ func (s site) applyRemedies(t testing.TB, check, want string) {
 }
 
 // wantQueueWorks checks that the queue is consistent, and that tasks can be enqueued, claimed and completed. s must be a restored or
-// replicated copy of a database that site.fill populated.
-func (s site) wantQueueWorks(t testing.TB) {
+// replicated copy of a database that testDB.fill populated.
+func (s testDB) wantQueueWorks(t testing.TB) {
 	t.Helper()
 	conn := s.as("postgres").connect(t)
-	wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 	execute(t, conn, "set role shop")
-	wantAnswer(t, conn, "select pgqueue.schema_version()", fmt.Sprint(len(mustLoad(t))))
-	wantAnswer(t, conn, "select disposition from pgqueue.enqueue('send', active_key => 'a')", "REUSED")
+	wantResult(t, conn, "select pgqueue.schema_version()", fmt.Sprint(len(mustLoad(t))))
+	wantResult(t, conn, "select disposition from pgqueue.enqueue('send', active_key => 'a')", "REUSED")
 	execute(t, conn, "select pgqueue.enqueue('new', queue => 'new')")
-	wantAnswer(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), queues => '{new}')", "OK")
+	wantResult(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), queues => '{new}')", "OK")
 }
 
-func (s site) mustRun(t testing.TB, program string, args ...string) {
+func (s testDB) mustRun(t testing.TB, program string, args ...string) {
 	t.Helper()
 	if _, stderr, err := s.run(t, "", program, args...); err != nil || stderr != "" {
 		t.Fatalf("%s %s: %v\n%s", program, args, err, stderr)
@@ -116,13 +116,13 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 				}
 			}
 			conn = s.connect(t)
-			differ(t, "rows", queueRows(t, conn), rows)
+			wantSameDump(t, "rows", queueRows(t, conn), rows)
 			if mode.remedy != "" {
 				s.applyRemedies(t, "privileges", mode.remedy)
 			}
 			s.wantQueueWorks(t)
-			if said := mustMigrate(t, conn, mustLoad(t)) + problems(t, conn, "replication") + problems(t, conn, "privileges"); said != "" {
-				t.Errorf("migrate and diagnose said: %s", said)
+			if output := mustMigrate(t, conn, mustLoad(t)) + problems(t, conn, "replication") + problems(t, conn, "privileges"); output != "" {
+				t.Errorf("migrate and diagnose said: %s", output)
 			}
 			wantVersionRows(t, conn)
 		})
@@ -131,28 +131,28 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 
 func wantVersionRows(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
-	wantAnswer(t, conn, "select version from pgqueue.schema_migration", fmt.Sprint(len(mustLoad(t))))
-	wantAnswer(t, conn, "select breaking_version from pgqueue.schema_compatibility", "1")
+	wantResult(t, conn, "select version from pgqueue.schema_migration", fmt.Sprint(len(mustLoad(t))))
+	wantResult(t, conn, "select breaking_version from pgqueue.schema_compatibility", "1")
 }
 
 // U2: an upgrade determines the installed version from the system catalogs. It cannot rely on the rows of schema_migration and
 // schema_compatibility, because a restore or replication can delete, duplicate or change them.
-func TestU2_VersionRowsDoNotDecide(t *testing.T) {
+func TestU2_VersionComesFromTablesNotRows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	newest := len(mustLoad(t))
 	const remove = "delete from pgqueue.schema_migration; delete from pgqueue.schema_compatibility"
 	const repeat = "insert into pgqueue.schema_migration select * from pgqueue.schema_migration"
 	for _, test := range []struct {
-		version      int
-		damage, note string
+		version         int
+		damage, warning string
 	}{
 		{4, remove, ""}, {4, repeat, ""}, {4, "update pgqueue.schema_migration set version = 13", "said version 13"},
 		{13, remove, ""}, {13, repeat, ""}, {13, fmt.Sprint("update pgqueue.schema_migration set version = ", newest), "while the tables had version 13"},
 		{newest, remove, ""}, {newest, "insert into pgqueue.schema_migration values (4)", "rows copied from schema 4"},
 	} {
 		t.Run(fmt.Sprint(test.version, " ", test.damage), func(t *testing.T) {
-			if test.version != 13 || test.note == "" {
+			if test.version != 13 || test.warning == "" {
 				slow.Long(t)
 			}
 			t.Parallel()
@@ -166,29 +166,29 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 			}
 			mustMigrate(t, conn, old)
 			execute(t, conn, test.damage)
-			if test.version == newest && (problems(t, conn, "replication") == "") != (test.note == "") {
+			if test.version == newest && (problems(t, conn, "replication") == "") != (test.warning == "") {
 				t.Errorf("diagnose found %q", problems(t, conn, "replication"))
 			}
-			stranger := s.as("postgres").connect(t)
-			execute(t, stranger, "set role pg_monitor")
-			for _, c := range []*pgx.Conn{conn, stranger} {
+			unprivileged := s.as("postgres").connect(t)
+			execute(t, unprivileged, "set role pg_monitor")
+			for _, c := range []*pgx.Conn{conn, unprivileged} {
 				if version, err := InstalledVersion(t.Context(), c); version != test.version || err != nil {
 					t.Errorf("InstalledVersion returned %d, %v", version, err)
 				}
 			}
-			if test.version == 13 && test.note == "" {
+			if test.version == 13 && test.warning == "" {
 				s.psql(t, must(t)(UpgradeScript(13)))
-			} else if said := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(said, test.note) || test.note == "" && said != "" {
-				t.Errorf("migrate said %q, want %q", said, test.note)
+			} else if output := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(output, test.warning) || test.warning == "" && output != "" {
+				t.Errorf("migrate said %q, want %q", output, test.warning)
 			}
 			wantVersionRows(t, conn)
-			wantAnswer(t, conn, "select disposition from pgqueue.enqueue('send')", "CREATED")
+			wantResult(t, conn, "select disposition from pgqueue.enqueue('send')", "CREATED")
 		})
 	}
 }
 
 // U2: Migrate fails on a partly restored schema, and its error names what is missing.
-func TestU2_IncompleteRestoreIsNamed(t *testing.T) {
+func TestU2_IncompleteRestoreIsReported(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	source := newDatabase(t)

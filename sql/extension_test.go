@@ -15,9 +15,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// offer writes the extension files for the loaded migrations to the server's extension directory. releases lists the schema versions from
-// which the extension can be updated.
-func (s site) offer(t testing.TB, loaded []migration, releases []int) {
+// writeExtensionFiles writes the extension files for the loaded migrations to the server's extension directory. releases lists the schema
+// versions from which the extension can be updated.
+func (s testDB) writeExtensionFiles(t testing.TB, loaded []migration, releases []int) {
 	t.Helper()
 	files, err := files(loaded, releases)
 	if err != nil {
@@ -36,9 +36,9 @@ func (s site) offer(t testing.TB, loaded []migration, releases []int) {
 	}
 }
 
-// setFree detaches all objects from the pgqueue extension and drops the empty extension. pg_dump omits the definitions of extension
-// members, so this makes the objects appear in a dump.
-func setFree(t testing.TB, conn *pgx.Conn) {
+// detachFromExtension detaches all objects from the pgqueue extension and drops the empty extension. pg_dump omits the definitions of
+// extension members, so this makes the objects appear in a dump.
+func detachFromExtension(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
 	execute(t, conn, `do $$
 		declare v_member text;
@@ -57,7 +57,7 @@ func setFree(t testing.TB, conn *pgx.Conn) {
 }
 
 // fill puts rows into every pgqueue table. It also makes the role "shop" an admin, and the role "tenant" a producer in namespace "b".
-func (s site) fill(t testing.TB) {
+func (s testDB) fill(t testing.TB) {
 	t.Helper()
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role shop; create role tenant; exception when duplicate_object or unique_violation then null; end $$`)
 	execute(t, s.connect(t), `
@@ -107,7 +107,7 @@ func TestExtensionSurvivesDump(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := newDatabase(t)
-	s.offer(t, loaded, nil)
+	s.writeExtensionFiles(t, loaded, nil)
 	execute(t, s.connect(t), "create extension pgqueue")
 	s.fill(t)
 	wantRestored(t, s)
@@ -115,7 +115,7 @@ func TestExtensionSurvivesDump(t *testing.T) {
 
 // wantRestored dumps s and restores the dump into a new database. It checks that the copy has the same rows and schema, and still enforces
 // active keys and privileges.
-func wantRestored(t *testing.T, s site) {
+func wantRestored(t *testing.T, s testDB) {
 	t.Helper()
 	text := s.dump(t)
 	if empty := regexp.MustCompile(`(?m)^COPY (\S+) .*\n\\\.$`).FindAllStringSubmatch(text, -1); empty != nil || strings.Count(text, "\nCOPY ") < 8 {
@@ -125,7 +125,7 @@ func wantRestored(t *testing.T, s site) {
 	if stdout, stderr, err := restored.run(t, text, "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-o", os.DevNull); err != nil || stderr != "" {
 		t.Fatalf("restore: %v\n%s%s", err, stdout, stderr)
 	}
-	differ(t, "restored", restored.dump(t), text)
+	wantSameDump(t, "restored", restored.dump(t), text)
 	conn := restored.connect(t)
 	if got := value[string](t, conn, "select disposition::text from pgqueue.enqueue_unique('send', active_key => 'a')"); got != "REUSED" {
 		t.Errorf("the key that a restored task holds is answered with %s", got)
@@ -136,15 +136,15 @@ func wantRestored(t *testing.T, s site) {
 	if _, err := tenant.Exec(t.Context(), "select pgqueue.enqueue('send', namespace => 'a')"); err == nil || !strings.Contains(err.Error(), "may not call pgqueue.enqueue") {
 		t.Errorf("R1: a role that was granted one namespace enqueues into another after a restore: %v", err)
 	}
-	setFree(t, conn)
+	detachFromExtension(t, conn)
 	original := s.connect(t)
-	setFree(t, original)
-	differ(t, "the schema after the restore", restored.dump(t, "--schema-only"), s.dump(t, "--schema-only"))
+	detachFromExtension(t, original)
+	wantSameDump(t, "the schema after the restore", restored.dump(t, "--schema-only"), s.dump(t, "--schema-only"))
 }
 
 // If pgqueue is installed as an extension, Migrate and the install and upgrade scripts fail. Dropping the extension leaves nothing behind.
 // Conversely, the extension cannot be created over a schema that Migrate installed.
-func TestExtensionIsInCharge(t *testing.T) {
+func TestExtensionExcludesOtherInstallMethods(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
@@ -152,7 +152,7 @@ func TestExtensionIsInCharge(t *testing.T) {
 	}
 	s := newDatabase(t)
 	empty := s.dump(t)
-	s.offer(t, loaded, nil)
+	s.writeExtensionFiles(t, loaded, nil)
 	conn := s.connect(t)
 	execute(t, conn, "create extension pgqueue")
 	const want = "alter extension pgqueue update"
@@ -165,7 +165,7 @@ func TestExtensionIsInCharge(t *testing.T) {
 		}
 	}
 	execute(t, conn, "drop extension pgqueue")
-	differ(t, "drop extension", s.dump(t), empty)
+	wantSameDump(t, "drop extension", s.dump(t), empty)
 
 	if err := Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
@@ -185,16 +185,16 @@ func hint(err error) string {
 
 // Only the schema's owner may update the extension. New functions would otherwise belong to another role, and the owner's existing
 // functions would have no privilege to call them.
-func TestExtensionUpdateByAnother(t *testing.T) {
+func TestExtensionUpdateByAnotherRole(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := newDatabase(t)
-	s.offer(t, loaded, nil)
+	s.writeExtensionFiles(t, loaded, nil)
 	execute(t, s.connect(t), "create extension pgqueue")
-	s.offer(t, nextRelease(t, loaded), []int{len(loaded)})
+	s.writeExtensionFiles(t, nextRelease(t, loaded), []int{len(loaded)})
 	superuser := s.as("postgres").connect(t)
 	if _, err := superuser.Exec(t.Context(), "alter extension pgqueue update"); err == nil || !strings.Contains(err.Error(), "belongs to role owner") {
 		t.Errorf("the update by a superuser: %v", err)

@@ -53,7 +53,7 @@ func TestHistorySuspendedTasks(t *testing.T) {
 		execute(t, conn, endSleeps)
 		run(old, map[bool]string{true: "fallback card, "}[version == firstWithSteps]+"fallback ship, ")
 
-		wantAnswer(t, conn, `select string_agg(concat_ws(' ', active_key, attempt, result ->> 0), ', ' order by active_key)
+		wantResult(t, conn, `select string_agg(concat_ws(' ', active_key, attempt, result ->> 0), ', ' order by active_key)
 			from pgqueue.task where status = 'SUCCESSFUL'`, "early 1 before, fallback 1 slept, late 1 after, sleep 1 slept, timeout 1 timed out")
 	}
 }

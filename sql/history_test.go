@@ -58,14 +58,14 @@ func olderReleases(t testing.TB) []int {
 	return slices.DeleteFunc(releases(released), func(version int) bool { return version == newest })
 }
 
-func (s site) cli(t testing.TB, program string, args ...string) string {
+func (s testDB) cli(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	return command(t, ".", program, append(args, "--database-url", s.url(t))...)
 }
 
 // catalog returns a dump of the schema in which the columns of some tables, the column comments and the grants are sorted. Their order can
 // differ between an upgraded database and a fresh install.
-func (s site) catalog(t testing.TB) string {
+func (s testDB) catalog(t testing.TB) string {
 	t.Helper()
 	unordered := regexp.MustCompile(`(?m)^CREATE TABLE pgqueue\.(task|task_live|task_history|lease|task_type) \(\n(    .*\n)+|(^(COMMENT ON COLUMN|GRANT) .*\n)+`)
 	return unordered.ReplaceAllStringFunc(s.dump(t, "--schema-only"), func(block string) string {
@@ -73,7 +73,7 @@ func (s site) catalog(t testing.TB) string {
 	})
 }
 
-func (s site) grantEverything(t testing.TB) {
+func (s testDB) grantEverything(t testing.TB) {
 	t.Helper()
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role shop; create role tenant; exception when duplicate_object then null; end $$;
 		create publication everything for all tables`)
@@ -101,28 +101,28 @@ func TestHistoryUpgrade(t *testing.T) {
 	fresh.grantEverything(t)
 	for _, version := range versions {
 		old := build(t, checkout(t, version), "./cmd/pgqueue")
-		for _, way := range []string{"migrate", "psql", "extension", "tern"} {
-			t.Run(fmt.Sprintf("%d/%s", version, way), func(t *testing.T) {
+		for _, method := range []string{"migrate", "psql", "extension", "tern"} {
+			t.Run(fmt.Sprintf("%d/%s", version, method), func(t *testing.T) {
 				s := newDatabase(t)
-				s.installRelease(t, old, version, way)
+				s.installRelease(t, old, version, method)
 				s.grantEverything(t)
 				conn := s.connect(t)
 				execute(t, conn, string(data))
-				wantAnswer(t, conn, "select count(distinct status) from pgqueue.task", "6")
+				wantResult(t, conn, "select count(distinct status) from pgqueue.task", "6")
 				before := value[string](t, conn, storedRows)
 
-				said := s.upgradeRelease(t, current, version, way)
-				if told := strings.Contains(said, "namespaces: b, default."); told != (version == legacyVersion) {
-					t.Errorf("the upgrade said:\n%s", said)
+				output := s.upgradeRelease(t, current, version, method)
+				if warned := strings.Contains(output, "namespaces: b, default."); warned != (version == legacyVersion) {
+					t.Errorf("the upgrade said:\n%s", output)
 				}
-				if way == "extension" {
+				if method == "extension" {
 					if !strings.Contains(s.dump(t, "--schema-only"), "GRANT SELECT ON TABLE pgqueue.metrics TO tenant") {
 						t.Error("pg_dump omits a grant on a view of the extension")
 					}
-					setFree(t, conn)
+					detachFromExtension(t, conn)
 				}
-				differ(t, "catalog", s.catalog(t), fresh.catalog(t))
-				differ(t, "rows", value[string](t, conn, storedRows), before)
+				wantSameDump(t, "catalog", s.catalog(t), fresh.catalog(t))
+				wantSameDump(t, "rows", value[string](t, conn, storedRows), before)
 				wantDataWorks(t, conn)
 				if version == legacyVersion {
 					wantLegacyBehavior(t, conn)
@@ -134,7 +134,7 @@ func TestHistoryUpgrade(t *testing.T) {
 					"workers", "windows", "reap", "prune --failed-retention 30d", "doctor"} {
 					s.cli(t, old, strings.Fields(line)...)
 				}
-				wantAnswer(t, conn, "select status from pgqueue.task where name = 'old'", "SUCCESSFUL")
+				wantResult(t, conn, "select status from pgqueue.task where name = 'old'", "SUCCESSFUL")
 				if out := s.cli(t, current, "demo", "--limit", "200", "--spread", "1s"); !strings.HasSuffix(out, ": ok\n") {
 					t.Errorf("the demo does not end in ok:\n%s", out)
 				}
@@ -143,9 +143,9 @@ func TestHistoryUpgrade(t *testing.T) {
 	}
 }
 
-func (s site) installRelease(t testing.TB, program string, version int, way string) {
+func (s testDB) installRelease(t testing.TB, program string, version int, method string) {
 	t.Helper()
-	switch way {
+	switch method {
 	case "migrate", "tern":
 		s.cli(t, program, "migrate")
 	case "psql":
@@ -161,17 +161,17 @@ func (s site) installRelease(t testing.TB, program string, version int, way stri
 }
 
 // upgradeRelease upgrades the database and returns the output that the operator sees.
-func (s site) upgradeRelease(t testing.TB, program string, version int, way string) string {
+func (s testDB) upgradeRelease(t testing.TB, program string, version int, method string) string {
 	t.Helper()
-	if way == "migrate" {
+	if method == "migrate" {
 		return s.cli(t, program, "migrate")
 	}
-	if way == "tern" {
+	if method == "tern" {
 		return s.mustTern(t, mustLoad(t))
 	}
 	s.cli(t, program, "sql", "--files", s.extension)
 	args := []string{"-Xq", "-v", "ON_ERROR_STOP=1", "-d", s.url(t)}
-	if way == "psql" {
+	if method == "psql" {
 		args = append(args, "-f", fmt.Sprintf("pgqueue-upgrade-%d.sql", version))
 	} else {
 		args = append(args, "-c", "alter extension pgqueue update; select pgqueue.renew_grants()")
@@ -179,7 +179,7 @@ func (s site) upgradeRelease(t testing.TB, program string, version int, way stri
 	return command(t, s.extension, s.programs.Path("psql"), args...)
 }
 
-func wantAnswer(t testing.TB, conn *pgx.Conn, query, want string) {
+func wantResult(t testing.TB, conn *pgx.Conn, query, want string) {
 	t.Helper()
 	if got := value[string](t, conn, "select coalesce(("+query+")::text, 'null')"); got != want {
 		t.Errorf("%s: got %s, want %s", query, got, want)
@@ -188,18 +188,18 @@ func wantAnswer(t testing.TB, conn *pgx.Conn, query, want string) {
 
 func wantDataWorks(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
-	wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
-	wantAnswer(t, conn, "select disposition from pgqueue.enqueue('ready', active_key => 'ready')", "REUSED")
-	wantAnswer(t, conn, "select disposition from pgqueue.enqueue_unique('derived', '[1]', namespace => 'b')", "REUSED")
-	wantAnswer(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('typed', '{"id": "a"}')`, "(REUSED,f)")
-	wantAnswer(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('failed', '"failed"', queue => 'failed', active_key => 'failed',
+	wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	wantResult(t, conn, "select disposition from pgqueue.enqueue('ready', active_key => 'ready')", "REUSED")
+	wantResult(t, conn, "select disposition from pgqueue.enqueue_unique('derived', '[1]', namespace => 'b')", "REUSED")
+	wantResult(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('typed', '{"id": "a"}')`, "(REUSED,f)")
+	wantResult(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('failed', '"failed"', queue => 'failed', active_key => 'failed',
 		window_key => 'failed', window_length => '1 day', max_attempts => 1, resource_keys => '{failed}', metadata => '{"a": 1}')`, "(REUSED,f)")
-	wantAnswer(t, conn, "select window_length = '3 days' from pgqueue.task_type", "true")
-	wantAnswer(t, conn, "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), queues => '{paused}')", "0")
+	wantResult(t, conn, "select window_length = '3 days' from pgqueue.task_type", "true")
+	wantResult(t, conn, "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), queues => '{paused}')", "0")
 	lease := value[string](t, conn, "select quote_literal(id) from pgqueue.lease where worker = 'alive'")
-	wantAnswer(t, conn, "select renewed from pgqueue.renew_lease("+lease+")", "true")
+	wantResult(t, conn, "select renewed from pgqueue.renew_lease("+lease+")", "true")
 	running := value[string](t, conn, "select format('%L, %s', id, lease_number) from pgqueue.task where name = 'running'")
-	wantAnswer(t, conn, "select pgqueue.complete("+running+")", "OK")
+	wantResult(t, conn, "select pgqueue.complete("+running+")", "OK")
 }
 
 // wantLegacyBehavior checks a database that was upgraded from schema 3. No task may be pruned until the operator calls set_retention, and
@@ -208,15 +208,15 @@ func wantLegacyBehavior(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
 	execute(t, conn, `begin;
 		create or replace function pgqueue._now() returns timestamptz language sql as $$ select clock_timestamp() + interval '5 years' $$`)
-	wantAnswer(t, conn, "select tasks from pgqueue.prune_step()", "0")
+	wantResult(t, conn, "select tasks from pgqueue.prune_step()", "0")
 	execute(t, conn, "select pgqueue.set_retention(namespace => 'default')")
-	wantAnswer(t, conn, "select tasks from pgqueue.prune()", "5")
+	wantResult(t, conn, "select tasks from pgqueue.prune()", "5")
 
 	const enqueue = "select pgqueue.enqueue('limited', resource_keys => '{%s}') from generate_series(1, 3)"
 	const claim = "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), max_tasks => 3)"
 	execute(t, conn, fmt.Sprintf(enqueue, "unseen,tenant:1"))
-	wantAnswer(t, conn, claim, "3")
+	wantResult(t, conn, claim, "3")
 	execute(t, conn, "select pgqueue.declare_scope('*', namespace => 'default');"+fmt.Sprintf(enqueue, "other"))
-	wantAnswer(t, conn, claim, "1")
+	wantResult(t, conn, claim, "1")
 	execute(t, conn, "rollback")
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// altered sets up an upgrade that will be blocked. It returns a database with the current schema, the migrations of a made-up next release
-// that alters the task table, and a connection whose open transaction has read that table.
-func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
+// setUpBlockedUpgrade sets up an upgrade that will be blocked. It returns a database with the current schema, the migrations of a made-up
+// next release that alters the task table, and a connection whose open transaction has read that table.
+func setUpBlockedUpgrade(t *testing.T) (s testDB, next []migration, reader *pgx.Conn) {
 	t.Helper()
 	loaded, err := load()
 	if err != nil {
@@ -29,16 +29,16 @@ func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
 	return s, nextRelease(t, loaded), reader
 }
 
-// waitBehind blocks until waiter is waiting for a lock that other holds or is queued for. It polls on the connection look.
-func waitBehind(t *testing.T, look, waiter, other *pgx.Conn) {
+// waitBehind blocks until waiter is waiting for a lock that other holds or is queued for. It polls on the connection monitor.
+func waitBehind(t *testing.T, monitor, waiter, other *pgx.Conn) {
 	t.Helper()
 	behind := fmt.Sprintf("select %d = any (pg_blocking_pids(%d)) from pg_sleep(0.005)", other.PgConn().PID(), waiter.PgConn().PID())
-	for !value[bool](t, look, behind) {
+	for !value[bool](t, monitor, behind) {
 	}
 }
 
-// wantBlamed checks that text identifies reader, and no other session, as the blocking session.
-func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
+// wantBlocker checks that text identifies reader, and no other session, as the blocking session.
+func wantBlocker(t *testing.T, text string, reader *pgx.Conn) {
 	t.Helper()
 	pid := reader.PgConn().PID()
 	for _, want := range []string{
@@ -56,18 +56,18 @@ func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
 
 // An upgrade alters the task table while tasks are enqueued and a long transaction is open. No enqueue has to wait for that transaction,
 // and the upgrade succeeds once it ends.
-func TestU1_MigrateGivesWay(t *testing.T) {
+func TestU1_MigrateRetriesOnLockTimeout(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, next, reader := altered(t)
-	look, migrator := s.connect(t), s.connect(t)
+	s, next, reader := setUpBlockedUpgrade(t)
+	monitor, migrator := s.connect(t), s.connect(t)
 	notes := make(chan string, 1000)
 	var migration errgroup.Group
 	migration.Go(func() error {
 		defer close(notes)
 		return migrateTo(t.Context(), migrator, next, func(text string) { notes <- text })
 	})
-	waitBehind(t, look, migrator, reader)
+	waitBehind(t, monitor, migrator, reader)
 
 	ended, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -86,13 +86,13 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 			return nil
 		})
 		if i == 0 {
-			waitBehind(t, look, producer, migrator)
+			waitBehind(t, monitor, producer, migrator)
 		}
 	}
 	for range 2 { // wait until the migration has timed out twice and reported reader each time
 		select {
 		case text := <-notes:
-			wantBlamed(t, text, reader)
+			wantBlocker(t, text, reader)
 		case <-failed.Done():
 			t.Fatal(producers.Wait())
 		}
@@ -105,10 +105,10 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 	if err := producers.Wait(); err != nil {
 		t.Error(err)
 	}
-	if version := value[int](t, look, "select pgqueue.schema_version()"); version != len(next) {
+	if version := value[int](t, monitor, "select pgqueue.schema_version()"); version != len(next) {
 		t.Errorf("version %d, want %d", version, len(next))
 	}
-	if n := value[int](t, look, "select count(*) from pgqueue.task where made_up is null"); n != counts[0]+counts[1]+counts[2] || counts[0] == 0 {
+	if n := value[int](t, monitor, "select count(*) from pgqueue.task where made_up is null"); n != counts[0]+counts[1]+counts[2] || counts[0] == 0 {
 		t.Errorf("%d tasks, want the sum of %d", n, counts)
 	}
 }
@@ -118,7 +118,7 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 func TestMigrateAfterDeadlock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, next, reader := altered(t)
+	s, next, reader := setUpBlockedUpgrade(t)
 	execute(t, reader, "commit")
 	other := s.as("postgres").connect(t)
 	// The long deadlock_timeout makes the migrator's session detect the deadlock first, so the server aborts the migration.
@@ -137,22 +137,22 @@ func TestMigrateAfterDeadlock(t *testing.T) {
 func TestMigrateGivesUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, next, reader := altered(t)
+	s, next, reader := setUpBlockedUpgrade(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := migrateTo(ctx, s.connect(t), next, func(string) { cancel() })
 	if err == nil {
 		t.Fatal("the table was changed beside a transaction that reads it")
 	}
-	wantBlamed(t, err.Error(), reader)
+	wantBlocker(t, err.Error(), reader)
 }
 
 // When an open transaction blocks the upgrade or uninstall script, the script cannot retry, so it fails and names the blocking session. The
 // Go function Uninstall also names the session, but retries until the transaction has ended.
-func TestScriptsGiveWay(t *testing.T) {
+func TestScriptsTimeOutOnLocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, next, reader := altered(t)
+	s, next, reader := setUpBlockedUpgrade(t)
 	for name, script := range map[string]string{
 		"upgrade":   must(t)(upgradeScript(next, len(next)-2, "upgrade.sql")),
 		"uninstall": must(t)(UninstallScript()),
@@ -161,10 +161,10 @@ func TestScriptsGiveWay(t *testing.T) {
 		if err == nil || !strings.Contains(stderr, "the queue is in use") || !strings.Contains(stderr, "Run this again") {
 			t.Errorf("%s: %v\n%s", name, err, stderr)
 		}
-		wantBlamed(t, stderr, reader)
+		wantBlocker(t, stderr, reader)
 	}
 	_, err := Uninstall(t.Context(), s.connect(t), func(text string) {
-		wantBlamed(t, text, reader)
+		wantBlocker(t, text, reader)
 		execute(t, reader, "commit")
 	})
 	if err != nil {
@@ -172,28 +172,28 @@ func TestScriptsGiveWay(t *testing.T) {
 	}
 }
 
-func TestExtensionUpdateGivesWay(t *testing.T) {
+func TestExtensionUpdateTimesOutOnLocks(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := newDatabase(t)
-	s.offer(t, loaded, nil)
+	s.writeExtensionFiles(t, loaded, nil)
 	conn, reader := s.connect(t), s.connect(t)
 	execute(t, conn, "create extension pgqueue")
 	execute(t, reader, "begin; select from pgqueue.task")
-	s.offer(t, nextRelease(t, loaded), []int{len(loaded)})
+	s.writeExtensionFiles(t, nextRelease(t, loaded), []int{len(loaded)})
 	if _, err := conn.Exec(t.Context(), "alter extension pgqueue update"); err == nil || !strings.Contains(err.Error(), "lock timeout") {
 		t.Errorf("the update beside a transaction that reads the table: %v", err)
 	}
 }
 
 // blockingSessions reports a prepared transaction that holds locks, even though it has no row in pg_stat_activity.
-func TestPreparedTransactionInTheWay(t *testing.T) {
+func TestPreparedTransactionIsReportedAsBlocker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, _, reader := altered(t)
+	s, _, reader := setUpBlockedUpgrade(t)
 	execute(t, reader, "prepare transaction 'forgotten'")
 	who, err := blockingSessions(t.Context(), s.connect(t))
 	if want := "prepared transaction 'forgotten' of user owner, since 20"; err != nil || !strings.HasPrefix(who, want) || !strings.HasSuffix(who, "rollback prepared 'forgotten'") {

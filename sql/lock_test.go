@@ -30,13 +30,13 @@ func TestMigrateNamesTheHolderOfItsLock(t *testing.T) {
 	conn, holder := s.connect(t), s.connect(t)
 	const take = "select pg_advisory_lock(" + lockKey + ")"
 	execute(t, holder, take)
-	var said string
+	var output string
 	err := migrateTo(t.Context(), conn, mustLoad(t), func(text string) {
-		said += text
+		output += text
 		execute(t, holder, "select pg_advisory_unlock_all()")
 	})
-	if want := fmt.Sprintf("pg_terminate_backend(%d)", holder.PgConn().PID()); err != nil || !strings.Contains(said, want) {
-		t.Errorf("got %v and %q, want a message with %q", err, said, want)
+	if want := fmt.Sprintf("pg_terminate_backend(%d)", holder.PgConn().PID()); err != nil || !strings.Contains(output, want) {
+		t.Errorf("got %v and %q, want a message with %q", err, output, want)
 	}
 
 	execute(t, holder, take)
@@ -61,7 +61,7 @@ func owner(t testing.TB, path string) string {
 
 // pooler starts PgBouncer in transaction mode, and returns a function that connects through it. Each transaction gets the server
 // connection that has been idle the longest.
-func (s site) pooler(t *testing.T, size int) func() *pgx.Conn {
+func (s testDB) pooler(t *testing.T, size int) func() *pgx.Conn {
 	t.Helper()
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
@@ -112,9 +112,9 @@ func TestMigrateThroughATransactionPooler(t *testing.T) {
 		if err := migrators.Wait(); err != nil {
 			t.Fatal(err)
 		}
-		wantAnswer(t, s.connect(t), advisoryLocks, "0")
+		wantResult(t, s.connect(t), advisoryLocks, "0")
 		mustMigrate(t, direct.connect(t), loaded)
-		differ(t, "through the pooler", s.dump(t), direct.dump(t))
+		wantSameDump(t, "through the pooler", s.dump(t), direct.dump(t))
 	}
 }
 
@@ -128,5 +128,5 @@ func TestMigrateRejectsAPoolOfOne(t *testing.T) {
 	}
 	conn := s.connect(t)
 	await(t, "the lock's release", nil, func() bool { return value[int](t, conn, advisoryLocks) == 0 })
-	wantAnswer(t, conn, "select to_regnamespace('pgqueue')", "null")
+	wantResult(t, conn, "select to_regnamespace('pgqueue')", "null")
 }

@@ -64,8 +64,8 @@ func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	if err != nil {
 		return found, err
 	}
-	if note := found.note(); note != "" {
-		m.notify(note)
+	if warning := found.mismatchWarning(); warning != "" {
+		m.notify(warning)
 	}
 	return found, m.finish(ctx)
 }

@@ -79,22 +79,22 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 	fresh.fill(t)
 	execute(t, fresh.connect(t), directGrant)
 
-	for way, statement := range map[string]string{
+	for method, statement := range map[string]string{
 		"migrate":   "",
 		"tern":      "",
 		"script":    must(t)(upgradeScript(next, len(next)-2, "upgrade.sql")),
 		"extension": "alter extension pgqueue update; select pgqueue.renew_grants()",
 	} {
-		t.Run(way, func(t *testing.T) {
-			if way != "migrate" {
+		t.Run(method, func(t *testing.T) {
+			if method != "migrate" {
 				slow.Long(t)
 			}
 			s := newDatabase(t)
 			conn, holder := s.connect(t), s.connect(t)
-			if way == "extension" {
-				s.offer(t, mustLoad(t), nil)
+			if method == "extension" {
+				s.writeExtensionFiles(t, mustLoad(t), nil)
 				execute(t, conn, "create extension pgqueue")
-				s.offer(t, next, []int{len(next) - 2})
+				s.writeExtensionFiles(t, next, []int{len(next) - 2})
 			} else {
 				mustMigrate(t, conn, mustLoad(t))
 			}
@@ -115,7 +115,7 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 			execute(t, holder, "select pg_advisory_lock(1)")
 			var running errgroup.Group
 			running.Go(func() error {
-				switch way {
+				switch method {
 				case "migrate":
 					return migrateTo(t.Context(), conn, next, nil)
 				case "tern":
@@ -144,11 +144,11 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 			if n := value[int](t, conn, "select count(*) from pgqueue.task where made_up is null and name <> 'waits'"); n != 0 {
 				t.Errorf("%d tasks were not repaired", n)
 			}
-			if way == "extension" {
+			if method == "extension" {
 				execute(t, conn, "insert into pgqueue.made_up_table values ('a')")
 				wantRestored(t, s)
 			}
-			differ(t, way, s.dump(t, "--schema-only"), fresh.dump(t, "--schema-only"))
+			wantSameDump(t, method, s.dump(t, "--schema-only"), fresh.dump(t, "--schema-only"))
 		})
 	}
 }
@@ -195,7 +195,7 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 			if n := value[int](t, conn, "select count(*) from pgqueue.task where made_up is null"); n != 0 {
 				t.Errorf("%d tasks were not repaired", n)
 			}
-			differ(t, phase, s.dump(t, "--schema-only"), fresh.dump(t, "--schema-only"))
+			wantSameDump(t, phase, s.dump(t, "--schema-only"), fresh.dump(t, "--schema-only"))
 		})
 	}
 }
@@ -212,7 +212,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 	if err := migrateTo(t.Context(), conn, next, nil); err == nil || !strings.Contains(err.Error(), "division by zero") {
 		t.Errorf("got %v, want the migration's error", err)
 	}
-	differ(t, "after the failure", s.dump(t), before)
+	wantSameDump(t, "after the failure", s.dump(t), before)
 }
 
 func TestUnknownSchemaIsRejected(t *testing.T) {
@@ -235,7 +235,7 @@ func TestUnknownSchemaIsRejected(t *testing.T) {
 				t.Errorf("%s: got %v, want %q", change, err, want)
 			}
 		}
-		differ(t, change, s.dump(t), before)
+		wantSameDump(t, change, s.dump(t), before)
 	}
 }
 
@@ -254,7 +254,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 	if n := value[int](t, conn, "select ready + pgqueue.mine() from public.report"); n != 2 {
 		t.Errorf("got %d, want 2", n)
 	}
-	wantAnswer(t, conn, "select severity from pgqueue.diagnose() where check_name = 'privileges'", "OK")
+	wantResult(t, conn, "select severity from pgqueue.diagnose() where check_name = 'privileges'", "OK")
 	execute(t, conn, view)
 	mustMigrate(t, conn, next)
 	if n := value[int](t, conn, "select count(*) from pg_proc where proname ~ '^_retired_'"); n != 0 {
@@ -264,7 +264,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 
 // Every public function gets the upgrade barrier (see script/barrier.sql). The upgrade also parses every function's signature correctly, so
 // it does not drop and recreate functions whose signature is unchanged.
-func TestUpgradeUnderstandsEveryFunction(t *testing.T) {
+func TestUpgradeParsesEveryFunction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
@@ -276,7 +276,7 @@ func TestUpgradeUnderstandsEveryFunction(t *testing.T) {
 		t.Errorf("no barrier in:\n%s", missed)
 	}
 	mustMigrate(t, conn, nextRelease(t, mustLoad(t)))
-	differ(t, "unchanged functions keep their OIDs", value[string](t, conn, functions+" and proname <> 'made_up'"), before)
+	wantSameDump(t, "unchanged functions keep their OIDs", value[string](t, conn, functions+" and proname <> 'made_up'"), before)
 }
 
 func TestSignatures(t *testing.T) {
@@ -326,7 +326,7 @@ func TestMigrateLeavesTheSessionAlone(t *testing.T) {
 	before := value[string](t, conn, settings)
 	for _, loaded := range [][]migration{mustLoad(t), mustLoad(t), disruptiveRelease(t)} {
 		mustMigrate(t, conn, loaded)
-		differ(t, "settings", value[string](t, conn, settings), before)
+		wantSameDump(t, "settings", value[string](t, conn, settings), before)
 	}
 }
 

@@ -40,16 +40,16 @@ func TestPartitioningKeepsTasksVisible(t *testing.T) {
 	if strings.Count(notes, "\n") != len(named) {
 		t.Errorf("the notes should name only what could not be repaired:\n%s", notes)
 	}
-	wantAnswer(t, conn, "select count(*) from pg_proc where proname = 'newer'", "1")
-	wantAnswer(t, conn, "select has_column_privilege('pg_monitor', 'pgqueue.task', 'id', 'select')::integer", "1")
+	wantResult(t, conn, "select count(*) from pg_proc where proname = 'newer'", "1")
+	wantResult(t, conn, "select has_column_privilege('pg_monitor', 'pgqueue.task', 'id', 'select')::integer", "1")
 	for _, step := range []struct{ call, archived string }{
 		{"select pgqueue.maintain(max_tasks => 400)", "400"}, {"call pgqueue.maintain_all(batch => 400)", "2500"},
 	} {
 		execute(t, conn, step.call)
-		wantAnswer(t, conn, "select count(*) from pgqueue.task_history", step.archived)
-		wantAnswer(t, conn, "select tasks from public.report", "2500")
-		wantAnswer(t, conn, "select public.counted()", "2500")
-		wantAnswer(t, conn, "select discarded from pgqueue.queue_stats()", "2500")
+		wantResult(t, conn, "select count(*) from pgqueue.task_history", step.archived)
+		wantResult(t, conn, "select tasks from public.report", "2500")
+		wantResult(t, conn, "select public.counted()", "2500")
+		wantResult(t, conn, "select discarded from pgqueue.queue_stats()", "2500")
 	}
 }
 
@@ -67,13 +67,13 @@ func TestUpgradeFromSchema4LeavesNoArchivingWarning(t *testing.T) {
 		from generate_series(1, 6500), (values (now() - interval '5 hours')) v (t)`)
 	mustMigrate(t, conn, mustLoad(t))
 	const archiving = "select severity from pgqueue.diagnose() where check_name = 'archiving'"
-	wantAnswer(t, conn, archiving, "OK")
+	wantResult(t, conn, archiving, "OK")
 
 	execute(t, conn, "create or replace function pgqueue._now() returns timestamptz language sql as $$ select clock_timestamp() + interval '2 hours' $$")
 	for _, archived := range []string{"5000", "6500"} {
-		wantAnswer(t, conn, archiving, "WARNING")
+		wantResult(t, conn, archiving, "WARNING")
 		execute(t, conn, "select pgqueue.wake_step()")
-		wantAnswer(t, conn, "select count(*) from pgqueue.task_history", archived)
+		wantResult(t, conn, "select count(*) from pgqueue.task_history", archived)
 	}
-	wantAnswer(t, conn, archiving, "OK")
+	wantResult(t, conn, archiving, "OK")
 }

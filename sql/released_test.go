@@ -27,7 +27,7 @@ func TestReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	if *update {
-		if err := os.WriteFile(releasedFile, []byte(noteReleased(string(text), loaded)), 0o644); err != nil {
+		if err := os.WriteFile(releasedFile, []byte(appendReleased(string(text), loaded)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		if shape(len(loaded)) == "" {
@@ -71,9 +71,9 @@ func releaseLine(m migration) string {
 	return strings.Join(fields, " ")
 }
 
-// noteReleased takes the text of released.txt and returns it with a line appended for each migration that it does not list yet, followed by
-// a "release N" line. If no migration is new, it returns text unchanged.
-func noteReleased(text string, loaded []migration) string {
+// appendReleased takes the text of released.txt and returns it with a line appended for each migration that it does not list yet, followed
+// by a "release N" line. If no migration is new, it returns text unchanged.
+func appendReleased(text string, loaded []migration) string {
 	noted := len(releasedLines(text))
 	if noted >= len(loaded) {
 		return text
@@ -116,13 +116,13 @@ func releaseProblems(text string, loaded []migration) []string {
 func TestReleaseProblems(t *testing.T) {
 	tables := migration{name: "001_tables.sql", source: "create table a ()"}
 	functions := migration{name: "002_functions.sql", source: functionsPlaceholder, functions: "create function f()"}
-	released := noteReleased("# head\n", []migration{tables, functions})
+	released := appendReleased("# head\n", []migration{tables, functions})
 
 	tablesChanged, functionsChanged := tables, functions
 	tablesChanged.source += ";"
 	functionsChanged.functions += ";"
-	relieved := functions
-	relieved.functions = ""
+	withoutFunctions := functions
+	withoutFunctions.functions = ""
 	newer := migration{name: "003_functions.sql", source: functionsPlaceholder, functions: functionsChanged.functions}
 
 	for name, test := range map[string]struct {
@@ -131,7 +131,7 @@ func TestReleaseProblems(t *testing.T) {
 	}{
 		"unchanged":                      {[]migration{tables, functions}, ""},
 		"new table":                      {[]migration{tables, functions, {name: "003_more.sql", source: "x"}}, ""},
-		"new number":                     {[]migration{tables, relieved, newer}, ""},
+		"new number":                     {[]migration{tables, withoutFunctions, newer}, ""},
 		"table changed":                  {[]migration{tablesChanged, functions}, "001_tables.sql was changed"},
 		"functions changed":              {[]migration{tables, functionsChanged}, "add a migration 003_functions.sql"},
 		"functions changed, table added": {[]migration{tables, functionsChanged, {name: "003_more.sql", source: "x"}}, "add a migration 004_functions.sql"},
@@ -145,14 +145,14 @@ func TestReleaseProblems(t *testing.T) {
 			}
 		})
 	}
-	again := noteReleased(released, []migration{tables, relieved, newer})
+	again := appendReleased(released, []migration{tables, withoutFunctions, newer})
 	if !strings.HasPrefix(again, released) || strings.Count(again, "\n") != strings.Count(released, "\n")+2 {
 		t.Errorf("a second release made %q of %q", again, released)
 	}
 	if got := releases(again); !slices.Equal(got, []int{2, 3}) {
 		t.Errorf("the releases of %q are %v", again, got)
 	}
-	if same := noteReleased(again, []migration{tables, relieved, newer}); same != again {
+	if same := appendReleased(again, []migration{tables, withoutFunctions, newer}); same != again {
 		t.Errorf("a release without migrations made %q of %q", same, again)
 	}
 }

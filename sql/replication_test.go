@@ -14,11 +14,11 @@ import (
 
 // replica is a logical subscriber of a database on the same server.
 type replica struct {
-	publisher, subscriber site
+	publisher, subscriber testDB
 	from, to              *pgx.Conn // superuser connections to the publisher and the subscriber
 }
 
-func subscribe(t testing.TB, publisher, subscriber site, publication string) replica {
+func subscribe(t testing.TB, publisher, subscriber testDB, publication string) replica {
 	t.Helper()
 	r := replica{publisher, subscriber, publisher.as("postgres").connect(t), subscriber.as("postgres").connect(t)}
 	execute(t, r.from, "create publication copy "+publication)
@@ -49,7 +49,7 @@ func (r replica) wantEqual(t testing.TB) {
 	t.Helper()
 	r.awaitCopy(t)
 	r.awaitChanges(t)
-	differ(t, "the subscriber's rows", queueRows(t, r.to), queueRows(t, r.from))
+	wantSameDump(t, "the subscriber's rows", queueRows(t, r.to), queueRows(t, r.from))
 }
 
 func (r replica) awaitChanges(t testing.TB) {
@@ -72,7 +72,7 @@ const churn = `
 	select pgqueue._archive_step('default', 'infinity', 100);
 	select pgqueue.retry(id) from pgqueue.task where name = 'retried' and status = 'FAILED'`
 
-func notBefore15(t testing.TB, conn *pgx.Conn) {
+func skipBeforePG15(t testing.TB, conn *pgx.Conn) {
 	t.Helper()
 	if value[int](t, conn, "select current_setting('server_version_num')::integer") < 150000 {
 		t.Skip("needs PostgreSQL 15")
@@ -95,7 +95,7 @@ func TestU2_LogicalReplica(t *testing.T) {
 			mustMigrate(t, conn, mustLoad(t))
 			publisher.fill(t)
 			if strings.Contains(publication, "schema") {
-				notBefore15(t, conn)
+				skipBeforePG15(t, conn)
 				subscriber.psql(t, publisher.dump(t, "--schema-only"), "-o", os.DevNull)
 			} else {
 				mustMigrate(t, subscriber.connect(t), mustLoad(t))
@@ -107,7 +107,7 @@ func TestU2_LogicalReplica(t *testing.T) {
 				t.Error(found)
 			}
 			// Replica identity FULL writes more WAL, so task_live has it only if the publication uses publish_via_partition_root.
-			wantAnswer(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
+			wantResult(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
 				fmt.Sprint(strings.Contains(publication, "root")))
 			execute(t, subscriber.connect(t), "select pgqueue.renew_grants()")
 			subscriber.wantQueueWorks(t)
@@ -125,13 +125,13 @@ func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
 	execute(t, conn, "select pgqueue.discard((pgqueue.enqueue('send')).task_id)")
 	execute(t, reader, "begin; select from pgqueue.task")
 	execute(t, conn, "select pgqueue.maintain()")
-	wantAnswer(t, conn, "select count(*) from pgqueue.task_history", "0")
+	wantResult(t, conn, "select count(*) from pgqueue.task_history", "0")
 	if found := problems(t, conn, "replication"); !strings.Contains(found, "replica identity FULL") {
 		t.Errorf("diagnose found %q", found)
 	}
 	execute(t, reader, "commit")
 	execute(t, conn, "select pgqueue.maintain()")
-	wantAnswer(t, conn, "select count(*) from pgqueue.task_history", "1")
+	wantResult(t, conn, "select count(*) from pgqueue.task_history", "1")
 }
 
 // When a task moves between the partitions task_live and task_history, logical decoding emits the delete before the insert. In the opposite
@@ -146,14 +146,14 @@ func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 	execute(t, conn, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput', temporary => true)", s.name))
 	execute(t, conn, `set synchronous_commit = on; select pgqueue.discard((pgqueue.enqueue('send')).task_id); select pgqueue.archive_step();
 		select pgqueue.retry(id) from pgqueue.task`)
-	wantAnswer(t, conn, fmt.Sprintf(`select string_agg(kind, '')
+	wantResult(t, conn, fmt.Sprintf(`select string_agg(kind, '')
 		from pg_logical_slot_get_binary_changes('%s', null, null, 'proto_version', '1', 'publication_names', 'moves'), chr(get_byte(data, 0)) kind
 		where kind in ('I', 'D')`, s.name), "IDIDI")
 }
 
 // U2: Migrate and pgqueue.diagnose report a publication that makes the queue's updates fail or leaves the replica incomplete. The remedy
 // that they suggest fixes the problem.
-func TestU2_UnfitPublications(t *testing.T) {
+func TestU2_MisconfiguredPublications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
@@ -174,15 +174,15 @@ func TestU2_UnfitPublications(t *testing.T) {
 		publication, want := test[0], test[1]
 		t.Run(publication, func(t *testing.T) {
 			if strings.Contains(publication, "where") || strings.Contains(publication, "id, ") {
-				notBefore15(t, conn)
+				skipBeforePG15(t, conn)
 			}
 			execute(t, admin, "create publication p "+publication)
 			defer execute(t, admin, "drop publication p")
 			if _, err := conn.Exec(t.Context(), churn); (err != nil) != (want == rejected) {
 				t.Errorf("using the queue: %v", err)
 			}
-			if said := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(said, want) || want == "" && said != "" {
-				t.Errorf("migrate said %q, want %q", said, want)
+			if output := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(output, want) || want == "" && output != "" {
+				t.Errorf("migrate said %q, want %q", output, want)
 			}
 			if strings.Contains(publication, "root") {
 				execute(t, admin, "alter publication p set table pgqueue.task")
@@ -204,12 +204,12 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 	}
 	for _, version := range append(olderReleases(t), legacyVersion) {
 		old := build(t, checkout(t, version), "./cmd/pgqueue")
-		ways := []string{"publisher first", "subscriber first"}
+		scenarios := []string{"publisher first", "subscriber first"}
 		if version == 4 {
-			ways = append(ways, "subscriber behind", "via root")
+			scenarios = append(scenarios, "subscriber behind", "via root")
 		}
-		for _, way := range ways {
-			t.Run(fmt.Sprint(version, "/", way), func(t *testing.T) {
+		for _, scenario := range scenarios {
+			t.Run(fmt.Sprint(version, "/", scenario), func(t *testing.T) {
 				publisher, subscriber := newDatabase(t), newDatabase(t)
 				publisher.cli(t, old, "migrate")
 				execute(t, publisher.connect(t), string(data))
@@ -217,24 +217,24 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 					execute(t, publisher.connect(t), `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]')`)
 				}
 				subscriber.psql(t, publisher.dump(t, "--schema-only"), "-o", os.DevNull)
-				publication := fmt.Sprintf("for all tables with (publish_via_partition_root = %t)", way == "via root")
-				subscribe(t, publisher, subscriber, publication).upgrade(t, version, way)
+				publication := fmt.Sprintf("for all tables with (publish_via_partition_root = %t)", scenario == "via root")
+				subscribe(t, publisher, subscriber, publication).upgrade(t, version, scenario)
 				wantDataWorks(t, subscriber.connect(t))
 			})
 		}
 	}
 }
 
-func (r replica) upgrade(t *testing.T, version int, way string) {
+func (r replica) upgrade(t *testing.T, version int, scenario string) {
 	from, to := r.publisher.connect(t), r.subscriber.connect(t)
 	const enqueue = "select pgqueue.enqueue('meanwhile', queue => 'meanwhile')"
 	upgradeEarly := func() {
 		err := migrateTo(t.Context(), to, mustLoad(t), func(string) {})
-		if refused := err != nil && strings.Contains(err.Error(), "upgrade the publisher first"); refused != (version < 9) || err != nil && !refused {
+		if rejected := err != nil && strings.Contains(err.Error(), "upgrade the publisher first"); rejected != (version < 9) || err != nil && !rejected {
 			t.Fatalf("upgrading the subscriber early: %v", err)
 		}
 	}
-	switch way {
+	switch scenario {
 	case "subscriber first":
 		upgradeEarly()
 	case "subscriber behind":
@@ -247,11 +247,11 @@ func (r replica) upgrade(t *testing.T, version int, way string) {
 	if version == legacyVersion {
 		r.awaitChanges(t)
 	}
-	if said := mustMigrate(t, from, mustLoad(t)); !strings.Contains(said, "Run pgqueue migrate on each subscriber") {
-		t.Errorf("on the publisher, migrate said %q", said)
+	if output := mustMigrate(t, from, mustLoad(t)); !strings.Contains(output, "Run pgqueue migrate on each subscriber") {
+		t.Errorf("on the publisher, migrate said %q", output)
 	}
 	execute(t, from, enqueue+"; select pgqueue.discard((pgqueue.enqueue('archived')).task_id); select pgqueue.archive_step()")
-	if way == "subscriber behind" {
+	if scenario == "subscriber behind" {
 		upgradeEarly()
 		execute(t, r.to, "alter subscription "+r.subscriber.name+" enable")
 	}
@@ -261,10 +261,10 @@ func (r replica) upgrade(t *testing.T, version int, way string) {
 		execute(t, to, fmt.Sprint("update pgqueue.schema_migration set version = ", len(mustLoad(t))))
 	}
 	await(t, "the version row", nil, func() bool { return value[int](t, r.to, "select max(version) from "+VersionTable) == len(mustLoad(t)) })
-	if said := mustMigrate(t, to, mustLoad(t)); strings.Contains(said, "refresh publication") {
+	if output := mustMigrate(t, to, mustLoad(t)); strings.Contains(output, "refresh publication") {
 		r.subscriber.runRemedies(t, "replication", "refresh publication")
 	}
-	if way == "via root" {
+	if scenario == "via root" {
 		r.subscriber.runRemedies(t, "replication", "truncate pgqueue.task_live")
 	}
 	execute(t, from, enqueue)

@@ -23,12 +23,14 @@ func TestR1_RestoreWithoutACLs(t *testing.T) {
 	s.fill(t)
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role clerk; exception when duplicate_object or unique_violation then null; end $$`)
 	execute(t, s.connect(t), "select pgqueue.grant_producer('clerk')")
-	rights := func(s site) string { return strings.Join(slices.Sorted(strings.Lines(s.dump(t, "--schema-only"))), "") }
+	sortedSchemaDump := func(s testDB) string {
+		return strings.Join(slices.Sorted(strings.Lines(s.dump(t, "--schema-only"))), "")
+	}
 	for _, single := range []bool{true, false} { // whether the role "tenant" keeps its grant, which is limited to one namespace
 		if !single {
 			execute(t, s.connect(t), "select pgqueue.revoke_grants('tenant')")
 		}
-		text, granted := s.dump(t, "--no-acl"), rights(s)
+		text, granted := s.dump(t, "--no-acl"), sortedSchemaDump(s)
 		for _, first := range []string{"select pgqueue.renew_grants()", "select pgqueue.grant_producer('clerk')", "grant usage on schema pgqueue to clerk"} {
 			restored := newDatabase(t)
 			restored.psql(t, text, "-o", os.DevNull)
@@ -43,7 +45,7 @@ func TestR1_RestoreWithoutACLs(t *testing.T) {
 			}
 			execute(t, owner, "select pgqueue.renew_grants()")
 			execute(t, clerk, "select pgqueue.enqueue('send')")
-			differ(t, "renewed after "+first, rights(restored), granted)
+			wantSameDump(t, "renewed after "+first, sortedSchemaDump(restored), granted)
 		}
 	}
 }

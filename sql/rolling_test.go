@@ -34,7 +34,7 @@ type application struct {
 	err    error
 }
 
-func (s site) startApplication(t testing.TB, program, role string) *application {
+func (s testDB) startApplication(t testing.TB, program, role string) *application {
 	t.Helper()
 	a := &application{exited: make(chan struct{}), events: map[string][]string{}}
 	a.cmd = exec.CommandContext(t.Context(), program, role, s.url(t)+"&pool_max_conns=16")
@@ -132,18 +132,18 @@ func TestHistoryRollingUpgrade(t *testing.T) {
 			return strings.Join(slices.Sorted(slices.Values(slices.Concat(ids...))), "\n")
 		}
 		created := sorted(oldProducer.events["created"], newProducer.events["created"])
-		differ(t, "every task ran once", sorted(oldWorker.events["ran"], newWorker.events["ran"]), created)
-		differ(t, "every task succeeded", sorted(value[[]string](t, conn,
+		wantSameDump(t, "every task ran once", sorted(oldWorker.events["ran"], newWorker.events["ran"]), created)
+		wantSameDump(t, "every task succeeded", sorted(value[[]string](t, conn,
 			"select array_agg(id::text) from pgqueue.task where queue = 'default' and status = 'SUCCESSFUL'")), created)
-		wantAnswer(t, conn, "select count(*) - count(distinct payload) from pgqueue.task where name = 'window'", "0")
-		wantAnswer(t, conn, "select count(*) from pgqueue.task where queue = 'stored'", fmt.Sprint(*storedTasks))
-		wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+		wantResult(t, conn, "select count(*) - count(distinct payload) from pgqueue.task where name = 'window'", "0")
+		wantResult(t, conn, "select count(*) from pgqueue.task where queue = 'stored'", fmt.Sprint(*storedTasks))
+		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 		reportLongestWait(t, oldProducer.events["took"])
 	}
 }
 
 // store adds n tasks with active keys to a queue that no worker serves, and completes half of them.
-func (s site) store(t testing.TB, n int) {
+func (s testDB) store(t testing.TB, n int) {
 	t.Helper()
 	conn := s.connect(t)
 	lease := value[string](t, conn, "select pgqueue.open_lease('history', '1 hour')::text")

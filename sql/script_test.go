@@ -23,8 +23,8 @@ func must(t testing.TB) func(text string, err error) string {
 	}
 }
 
-// differ fails the test if two database dumps differ, and reports the lines that occur in only one of them.
-func differ(t testing.TB, what, got, want string) {
+// wantSameDump fails the test if two database dumps differ, and reports the lines that occur in only one of them.
+func wantSameDump(t testing.TB, what, got, want string) {
 	t.Helper()
 	if got == want {
 		return
@@ -52,7 +52,7 @@ func differ(t testing.TB, what, got, want string) {
 }
 
 // Every installation method, run as an ordinary role, gives the same database dump.
-func TestEveryWayMakesTheSameSchema(t *testing.T) {
+func TestInstallMethodsGiveTheSameSchema(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	migrated := newDatabase(t)
@@ -68,18 +68,18 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := must(t)(Script())
-	for name, install := range map[string]func(t *testing.T, s site){
-		"psql -1": func(t *testing.T, s site) { s.psql(t, script, "-1") },
-		"psql":    func(t *testing.T, s site) { s.psql(t, script) },
-		"in a schema that was made for the role": func(t *testing.T, s site) {
+	for name, install := range map[string]func(t *testing.T, s testDB){
+		"psql -1": func(t *testing.T, s testDB) { s.psql(t, script, "-1") },
+		"psql":    func(t *testing.T, s testDB) { s.psql(t, script) },
+		"in a schema that was made for the role": func(t *testing.T, s testDB) {
 			execute(t, s.connect(t), "create schema pgqueue")
 			s.psql(t, script)
 		},
-		"tern": func(t *testing.T, s site) {
+		"tern": func(t *testing.T, s testDB) {
 			execute(t, s.connect(t), "create schema pgqueue")
 			s.mustTern(t, loaded)
 		},
-		"psql after tern status": func(t *testing.T, s site) {
+		"psql after tern status": func(t *testing.T, s testDB) {
 			conn := s.connect(t)
 			execute(t, conn, "create schema pgqueue")
 			if _, err := migrate.NewMigrator(t.Context(), conn, VersionTable); err != nil {
@@ -87,21 +87,21 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 			}
 			s.psql(t, script)
 		},
-		"tern from the first version": func(t *testing.T, s site) {
+		"tern from the first version": func(t *testing.T, s testDB) {
 			mustMigrate(t, s.connect(t), loaded[:1])
 			s.mustTern(t, loaded)
 		},
-		"upgrade from the first version": func(t *testing.T, s site) {
+		"upgrade from the first version": func(t *testing.T, s testDB) {
 			if err := migrateTo(t.Context(), s.connect(t), loaded[:1], nil); err != nil {
 				t.Fatal(err)
 			}
 			s.psql(t, must(t)(UpgradeScript(1)))
 		},
-		"extension": func(t *testing.T, s site) {
-			s.offer(t, loaded, nil)
+		"extension": func(t *testing.T, s testDB) {
+			s.writeExtensionFiles(t, loaded, nil)
 			conn := s.connect(t)
 			execute(t, conn, "create extension pgqueue")
-			setFree(t, conn)
+			detachFromExtension(t, conn)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -111,17 +111,17 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 			t.Parallel()
 			s := newDatabase(t)
 			install(t, s)
-			differ(t, name, s.dump(t), want)
+			wantSameDump(t, name, s.dump(t), want)
 		})
 	}
 }
 
 // If a script's preconditions are not met, it raises a single error that states the problem and how to fix it.
-func TestScriptsRefuse(t *testing.T) {
+func TestScriptsCheckPreconditions(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	installed := func(then string) func(*testing.T, site) {
-		return func(t *testing.T, s site) {
+	installed := func(then string) func(*testing.T, testDB) {
+		return func(t *testing.T, s testDB) {
 			s.psql(t, must(t)(Script()))
 			execute(t, s.connect(t), then)
 		}
@@ -129,7 +129,7 @@ func TestScriptsRefuse(t *testing.T) {
 	current := fmt.Sprintf("has pgqueue version %d", len(mustLoad(t)))
 	install, upgrade := must(t)(Script()), must(t)(UpgradeScript(2))
 	for name, test := range map[string]struct {
-		before func(*testing.T, site)
+		before func(*testing.T, testDB)
 		script string
 		want   []string
 	}{
@@ -137,19 +137,19 @@ func TestScriptsRefuse(t *testing.T) {
 		"function missing":    {installed("drop function pgqueue.prune, pgqueue.get_task"), install, []string{"half installed: it has no function get_task, prune", "drop schema pgqueue cascade"}},
 		"version row gone":    {installed("delete from pgqueue.schema_migration"), install, []string{current + " already", "nothing to do"}},
 		"version table gone":  {installed("drop table pgqueue.schema_migration"), install, []string{"half installed: it has no version", "drop schema pgqueue cascade"}},
-		"older":               {func(t *testing.T, s site) { mustMigrate(t, s.connect(t), mustLoad(t)[:2]) }, install, []string{"has pgqueue version 2", "pgqueue sql --from 2"}},
+		"older":               {func(t *testing.T, s testDB) { mustMigrate(t, s.connect(t), mustLoad(t)[:2]) }, install, []string{"has pgqueue version 2", "pgqueue sql --from 2"}},
 		"newer":               {installed("update pgqueue.schema_migration set version = 77"), install, []string{"has pgqueue version 77, which is newer", "Leave it as it is"}},
-		"somebody's schema":   {func(t *testing.T, s site) { execute(t, s.connect(t), "create schema pgqueue create table mine ()") }, install, []string{"has no version"}},
-		"another's schema":    {func(t *testing.T, s site) { execute(t, s.as("postgres").connect(t), "create schema pgqueue") }, install, []string{"belongs to role postgres", "role owner", "set role"}},
+		"unrelated schema":    {func(t *testing.T, s testDB) { execute(t, s.connect(t), "create schema pgqueue create table mine ()") }, install, []string{"has no version"}},
+		"other role's schema": {func(t *testing.T, s testDB) { execute(t, s.as("postgres").connect(t), "create schema pgqueue") }, install, []string{"belongs to role postgres", "role owner", "set role"}},
 		"old server":          {nil, strings.Replace(install, "140000", "990000", 1), []string{"the server is PostgreSQL", "needs 14 or newer"}},
 		"upgrade of nothing":  {nil, upgrade, []string{"no pgqueue that could be upgraded", "pgqueue sql"}},
 		"upgrade of the same": {installed(""), upgrade, []string{current, "nothing to do"}},
 		"upgrade of another":  {installed("update pgqueue.schema_migration set version = 77"), upgrade, []string{"has pgqueue version 77; this file upgrades version 2", "newer"}},
-		"upgrade by another": {func(t *testing.T, s site) {
+		"upgrade by another role": {func(t *testing.T, s testDB) {
 			mustMigrate(t, s.as("postgres").connect(t), mustLoad(t)[:2])
 			execute(t, s.as("postgres").connect(t), "grant usage on schema pgqueue to owner; grant select on pgqueue.schema_migration to owner")
 		}, upgrade, []string{"belongs to role postgres", "set role"}},
-		"another installation": {func(t *testing.T, s site) {
+		"another installation": {func(t *testing.T, s testDB) {
 			execute(t, s.connect(t), "select pg_advisory_lock(hashtextextended('pgqueue.migrate', 0))")
 		}, install, []string{"at this moment", "Try again"}},
 	} {
@@ -187,7 +187,7 @@ func TestScriptFailsAsAWhole(t *testing.T) {
 		if strings.Count(stderr, "ERROR:") != 1 || !strings.Contains(stderr, "ERROR:  disk full") {
 			t.Errorf("psql %s says\n%s", args, stderr)
 		}
-		differ(t, strings.Join(args, " "), s.dump(t), before)
+		wantSameDump(t, strings.Join(args, " "), s.dump(t), before)
 	}
 }
 
@@ -195,15 +195,15 @@ func TestScriptFailsAsAWhole(t *testing.T) {
 func TestScriptsKeepSettings(t *testing.T) {
 	slow.Test(t)
 	s := newDatabase(t)
-	const look = "\n;select current_setting('search_path'), current_setting('lock_timeout');\n"
+	const showSettings = "\n;select current_setting('search_path'), current_setting('lock_timeout');\n"
 	uninstall := must(t)(UninstallScript())
-	stdout, stderr, err := s.run(t, "set search_path = 'Mine', public; set lock_timeout = '7s';"+must(t)(Script())+look+uninstall+look, "psql", "-XqAt", "-1")
+	stdout, stderr, err := s.run(t, "set search_path = 'Mine', public; set lock_timeout = '7s';"+must(t)(Script())+showSettings+uninstall+showSettings, "psql", "-XqAt", "-1")
 	if want := strings.Repeat("\"Mine\", public|7s\n", 2); err != nil || stdout != want {
 		t.Errorf("the settings are %q, want %q: %v\n%s", stdout, want, err, stderr)
 	}
 }
 
-func TestUpgradeScriptFromNowhere(t *testing.T) {
+func TestUpgradeScriptRejectsInvalidVersion(t *testing.T) {
 	newest, err := Version()
 	if err != nil {
 		t.Fatal(err)

@@ -90,27 +90,27 @@ func (l *localServer) start(ctx context.Context) error {
 // relocate mirrors the PostgreSQL installation under l.dir, so that tests get an extension directory that they can write to. Most files are
 // symlinks. The server binary is a real copy, because it resolves symlinks to itself and then finds all other files relative to that path.
 func (l *localServer) relocate(ctx context.Context, installed devserver.Programs) error {
-	place := map[string]string{}
+	dirs := map[string]string{}
 	for _, name := range []string{"bindir", "sharedir", "pkglibdir"} {
 		out, err := exec.CommandContext(ctx, installed.Path("pg_config"), "--"+name).Output()
 		if err != nil {
 			return fmt.Errorf("pg_config: %w", err)
 		}
-		place[name] = strings.TrimSpace(string(out))
+		dirs[name] = strings.TrimSpace(string(out))
 	}
-	top := place["bindir"]
-	for !strings.HasPrefix(place["sharedir"], top+"/") || !strings.HasPrefix(place["pkglibdir"], top+"/") {
+	top := dirs["bindir"]
+	for !strings.HasPrefix(dirs["sharedir"], top+"/") || !strings.HasPrefix(dirs["pkglibdir"], top+"/") {
 		top = filepath.Dir(top)
 	}
 	copyOf := func(dir string) string { return filepath.Join(l.dir, strings.TrimPrefix(dir, top)) }
-	bin, share := copyOf(place["bindir"]), copyOf(place["sharedir"])
+	bin, share := copyOf(dirs["bindir"]), copyOf(dirs["sharedir"])
 	l.programs, l.extension = devserver.Programs{Dir: bin}, filepath.Join(share, "extension")
 	return errors.Join(
-		linkAll(place["bindir"], bin, "postgres"),
-		copyFile(filepath.Join(place["bindir"], "postgres"), filepath.Join(bin, "postgres")),
-		linkAll(place["sharedir"], share, "extension"),
-		linkAll(filepath.Join(place["sharedir"], "extension"), l.extension, ""),
-		linkAll(place["pkglibdir"], copyOf(place["pkglibdir"]), ""),
+		linkAll(dirs["bindir"], bin, "postgres"),
+		copyFile(filepath.Join(dirs["bindir"], "postgres"), filepath.Join(bin, "postgres")),
+		linkAll(dirs["sharedir"], share, "extension"),
+		linkAll(filepath.Join(dirs["sharedir"], "extension"), l.extension, ""),
+		linkAll(dirs["pkglibdir"], copyOf(dirs["pkglibdir"]), ""),
 	)
 }
 
@@ -146,30 +146,30 @@ func copyFile(from, to string) error {
 	return errors.Join(err, target.Close())
 }
 
-// site is a test's database and the role to connect as.
-type site struct {
+// testDB is a test's database and the role to connect as.
+type testDB struct {
 	*localServer
 	name, role string
 }
 
-// newDatabase creates an empty database that is owned by "owner", a role without superuser privileges. The returned site connects as that
+// newDatabase creates an empty database that is owned by "owner", a role without superuser privileges. The returned testDB connects as that
 // role.
-func newDatabase(t testing.TB) site {
+func newDatabase(t testing.TB) testDB {
 	t.Helper()
 	l := local.use(t)
-	s := site{localServer: l, name: fmt.Sprintf("test_%d", l.databases.Add(1)), role: "owner"}
-	admin := site{localServer: l, name: "postgres", role: "postgres"}.connect(t)
+	s := testDB{localServer: l, name: fmt.Sprintf("test_%d", l.databases.Add(1)), role: "owner"}
+	admin := testDB{localServer: l, name: "postgres", role: "postgres"}.connect(t)
 	execute(t, admin, `do $$ begin create role owner login; exception when duplicate_object or unique_violation then null; end $$`)
 	execute(t, admin, "create database "+s.name+" owner owner template template0")
 	return s
 }
 
-func (s site) as(role string) site {
+func (s testDB) as(role string) testDB {
 	s.role = role
 	return s
 }
 
-func (s site) url(t testing.TB) string {
+func (s testDB) url(t testing.TB) string {
 	t.Helper()
 	u, err := url.Parse(s.server.URL)
 	if err != nil {
@@ -182,7 +182,7 @@ func (s site) url(t testing.TB) string {
 	return u.String()
 }
 
-func (s site) connect(t testing.TB) *pgx.Conn {
+func (s testDB) connect(t testing.TB) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), s.url(t))
 	if err != nil {
@@ -193,7 +193,7 @@ func (s site) connect(t testing.TB) *pgx.Conn {
 }
 
 // run runs a PostgreSQL client program, such as psql or pg_dump, against the database.
-func (s site) run(t testing.TB, stdin, program string, args ...string) (stdout, stderr string, err error) {
+func (s testDB) run(t testing.TB, stdin, program string, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), s.programs.Path(program), append(args, "-d", s.url(t))...)
 	var out, errs strings.Builder
@@ -203,7 +203,7 @@ func (s site) run(t testing.TB, stdin, program string, args ...string) (stdout, 
 }
 
 // psql runs a script that must succeed without output.
-func (s site) psql(t testing.TB, script string, args ...string) {
+func (s testDB) psql(t testing.TB, script string, args ...string) {
 	t.Helper()
 	stdout, stderr, err := s.run(t, script, "psql", append([]string{"-Xq", "-v", "ON_ERROR_STOP=1"}, args...)...)
 	if err != nil || stdout+stderr != "" {
@@ -212,7 +212,7 @@ func (s site) psql(t testing.TB, script string, args ...string) {
 }
 
 // dump returns the output of pg_dump, without comments and lines that differ between runs.
-func (s site) dump(t testing.TB, args ...string) string {
+func (s testDB) dump(t testing.TB, args ...string) string {
 	t.Helper()
 	stdout, stderr, err := s.run(t, "", "pg_dump", args...)
 	if err != nil || stderr != "" {

@@ -139,8 +139,8 @@ func (s server) check() error {
 // createSchema creates the schema pgqueue if it is missing. It checks first, because the owner of an existing schema may lack the privilege
 // to create schemas. If the schema exists but has no version table yet, it checks that the current role owns the schema.
 func createSchema(ctx context.Context, conn *pgx.Conn) error {
-	var exists, empty bool
-	err := conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass($1) is null`, VersionTable).Scan(&exists, &empty)
+	var exists, noVersionTable bool
+	err := conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass($1) is null`, VersionTable).Scan(&exists, &noVersionTable)
 	switch {
 	case err != nil:
 		return fmt.Errorf("look for schema pgqueue: %w", err)
@@ -148,7 +148,7 @@ func createSchema(ctx context.Context, conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, "create schema pgqueue"); err != nil {
 			return fmt.Errorf("create schema pgqueue: %w", err)
 		}
-	case empty:
+	case noVersionTable:
 		return checkOwner(ctx, conn)
 	}
 	return nil

@@ -18,13 +18,13 @@ func TestVacuumDoesNotTruncate(t *testing.T) {
 	if after := value[int](t, conn, size); after != before {
 		t.Errorf("vacuum truncated task_live from %d to %d bytes", before, after)
 	}
-	wantAnswer(t, conn, `select coalesce(string_agg(relname, ', '), 'none') from pg_class
+	wantResult(t, conn, `select coalesce(string_agg(relname, ', '), 'none') from pg_class
 		where relnamespace = 'pgqueue'::regnamespace and relkind = 'r' and relname not like 'schema\_%'
 			and ('vacuum_truncate=off' = any (reloptions)) is not true`, "none")
 
 	// An explicit "vacuum (truncate)", as described in docs/managed.md, still shrinks the table.
 	execute(t, conn, "vacuum (truncate) pgqueue.task_live")
-	wantAnswer(t, conn, size, "0")
+	wantResult(t, conn, size, "0")
 }
 
 func TestUpgradeKeepsStorageOptions(t *testing.T) {
@@ -34,6 +34,6 @@ func TestUpgradeKeepsStorageOptions(t *testing.T) {
 	execute(t, conn, "alter table pgqueue.attempt set (vacuum_truncate = on); alter table pgqueue.unique_window set (autovacuum_vacuum_scale_factor = 0.5)")
 	mustMigrate(t, conn, loaded)
 	const options = "select reloptions::text from pg_class where oid = 'pgqueue.%s'::regclass"
-	wantAnswer(t, conn, fmt.Sprintf(options, "attempt"), "{vacuum_truncate=on}")
-	wantAnswer(t, conn, fmt.Sprintf(options, "unique_window"), "{fillfactor=90,autovacuum_vacuum_scale_factor=0.5,vacuum_truncate=off}")
+	wantResult(t, conn, fmt.Sprintf(options, "attempt"), "{vacuum_truncate=on}")
+	wantResult(t, conn, fmt.Sprintf(options, "unique_window"), "{fillfactor=90,autovacuum_vacuum_scale_factor=0.5,vacuum_truncate=off}")
 }

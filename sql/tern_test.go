@@ -37,7 +37,7 @@ func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 }
 
 // tern runs tern on a connection of its own, and returns the server's warnings.
-func (s site) tern(t testing.TB, loaded []migration) (warnings string, err error) {
+func (s testDB) tern(t testing.TB, loaded []migration) (warnings string, err error) {
 	t.Helper()
 	config, err := pgx.ParseConfig(s.url(t))
 	if err != nil {
@@ -52,7 +52,7 @@ func (s site) tern(t testing.TB, loaded []migration) (warnings string, err error
 	return warnings, err
 }
 
-func (s site) mustTern(t testing.TB, loaded []migration) (warnings string) {
+func (s testDB) mustTern(t testing.TB, loaded []migration) (warnings string) {
 	t.Helper()
 	warnings, err := s.tern(t, loaded)
 	if err != nil {
@@ -74,14 +74,14 @@ func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
 	if _, err := s.tern(t, broken); err == nil || !strings.Contains(err.Error(), "division by zero") {
 		t.Errorf("got %v, want the last migration's error", err)
 	}
-	differ(t, "after the failure", s.dump(t), before)
+	wantSameDump(t, "after the failure", s.dump(t), before)
 
 	loaded := mustLoad(t)
 	loaded[len(loaded)-1].text += "comment on schema pgqueue is '{{ not a template }}';"
 	s.mustTern(t, loaded)
 	conn := s.connect(t)
-	wantAnswer(t, conn, "select version from "+VersionTable, fmt.Sprint(len(loaded)))
-	wantAnswer(t, conn, "select obj_description('pgqueue'::regnamespace)", "{{ not a template }}")
+	wantResult(t, conn, "select version from "+VersionTable, fmt.Sprint(len(loaded)))
+	wantResult(t, conn, "select obj_description('pgqueue'::regnamespace)", "{{ not a template }}")
 }
 
 func TestTernRejectsWhatMigrateRejects(t *testing.T) {
@@ -103,7 +103,7 @@ func TestTernRejectsWhatMigrateRejects(t *testing.T) {
 		if !errors.As(err, &failed) || !strings.Contains(failed.Message, want.message) || !strings.Contains(failed.Detail, want.detail) {
 			t.Errorf("%s: got %v, want %+v", change, err, want)
 		}
-		differ(t, change, s.dump(t), before)
+		wantSameDump(t, change, s.dump(t), before)
 	}
 }
 
@@ -118,6 +118,6 @@ func TestMigrateNamesTheFailingLine(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	wantAnswer(t, conn, "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()", "0")
-	wantAnswer(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
+	wantResult(t, conn, "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()", "0")
+	wantResult(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
 }

@@ -30,14 +30,14 @@ func TestUninstall(t *testing.T) {
 	if left, err := Uninstall(t.Context(), conn, nil); err != nil || len(left) > 0 {
 		t.Errorf("left: %q, %v", left, err)
 	}
-	differ(t, "uninstalled", s.dump(t), empty)
+	wantSameDump(t, "uninstalled", s.dump(t), empty)
 	if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "no schema pgqueue") {
 		t.Errorf("once more: %v", err)
 	}
 }
 
 // Uninstall fails, and drops nothing, if a user's object depends on the pgqueue schema.
-func TestUninstallRefuses(t *testing.T) {
+func TestUninstallFailsWithDependentObjects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)

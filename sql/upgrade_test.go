@@ -34,14 +34,14 @@ alter table pgqueue.task add column made_up integer;`
 
 // Upgrading a database that has tasks and granted roles gives the same result, including role privileges (R1), with Migrate, with the
 // upgrade script and with "alter extension".
-func TestEveryWayUpgradesTheSame(t *testing.T) {
+func TestUpgradeMethodsGiveTheSameSchema(t *testing.T) {
 	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	next := nextRelease(t, loaded)
-	inUse := func(t *testing.T) site {
+	inUse := func(t *testing.T) testDB {
 		s := newDatabase(t)
 		if err := migrateTo(t.Context(), s.connect(t), loaded, nil); err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.psql(t, published[fmt.Sprintf("pgqueue-upgrade-%d.sql", len(loaded))])
-		differ(t, "upgraded by psql", s.dump(t, "--schema-only"), want)
+		wantSameDump(t, "upgraded by psql", s.dump(t, "--schema-only"), want)
 		if version := value[int](t, s.connect(t), "select pgqueue.schema_version()"); version != len(next) {
 			t.Errorf("version %d, want %d", version, len(next))
 		}
@@ -77,10 +77,10 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 	t.Run("extension", func(t *testing.T) {
 		s := newDatabase(t)
 		conn := s.connect(t)
-		s.offer(t, loaded, nil)
+		s.writeExtensionFiles(t, loaded, nil)
 		execute(t, conn, "create extension pgqueue")
 		s.fill(t)
-		s.offer(t, next, []int{len(loaded)})
+		s.writeExtensionFiles(t, next, []int{len(loaded)})
 		execute(t, conn, "alter extension pgqueue update")
 		execute(t, conn, "insert into pgqueue.made_up_table values ('a')")
 		tenant := s.as("postgres").connect(t)
@@ -95,13 +95,13 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 			t.Errorf("version %d, want %d", version, len(next))
 		}
 		wantRestored(t, s)
-		differ(t, "upgraded extension", s.dump(t, "--schema-only"), want)
+		wantSameDump(t, "upgraded extension", s.dump(t, "--schema-only"), want)
 	})
 }
 
 // Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise the functions would have
 // different owners, and could not call each other.
-func TestMigrateByAnother(t *testing.T) {
+func TestMigrateByAnotherRole(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
 	if err != nil {

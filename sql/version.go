@@ -87,9 +87,9 @@ func (s state) needsWork(newest int) bool {
 	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
 }
 
-// note returns a warning if a row of the version table disagreed with the version of the installed tables, as after restoring data from
-// another version. Otherwise it returns "", even if the row was missing or duplicated.
-func (s state) note() string {
+// mismatchWarning returns a warning if a row of the version table disagreed with the version of the installed tables, as after restoring
+// data from another version. Otherwise it returns "", even if the row was missing or duplicated.
+func (s state) mismatchWarning() string {
 	switch {
 	case s.version == 0 || len(s.recorded) == 0:
 		return ""

@@ -107,7 +107,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-func TestRefusedCatalogs(t *testing.T) {
+func TestRejectedCatalogs(t *testing.T) {
 	for want, change := range map[string]func(c *catalog){
 		"function find: argument name: no Go type for money": func(c *catalog) { c.functions[0].Types[0] = "money" },
 		"no Go type for bytea[]":                             func(c *catalog) { c.functions[0].Types[0] = "bytea[]" },

@@ -114,9 +114,9 @@ func build(c catalog) (model, error) {
 	return b.model, nil
 }
 
-// take reserves a Go name for the SQL object that the parameter sql names. It fails if that Go name is already reserved, for example for an
-// overload of the same function.
-func (b *builder) take(name, sql string) error {
+// reserveName reserves a Go name for the SQL object that the parameter sql names. It fails if that Go name is already reserved, for example
+// for an overload of the same function.
+func (b *builder) reserveName(name, sql string) error {
 	if other, ok := b.taken[name]; ok {
 		return fmt.Errorf("%s and %s would both be %s in Go", other, sql, name)
 	}
@@ -126,25 +126,25 @@ func (b *builder) take(name, sql string) error {
 
 func (b *builder) addEnum(e enumRow) error {
 	name := camel(e.Name)
-	made := enum{name: name, sql: schema + e.Name, doc: e.Comment, labels: e.Labels}
+	built := enum{name: name, sql: schema + e.Name, doc: e.Comment, labels: e.Labels}
 	b.enumFor[schema+e.Name] = name
-	if err := b.take(name, made.sql); err != nil {
+	if err := b.reserveName(name, built.sql); err != nil {
 		return err
 	}
 	for _, label := range e.Labels {
 		constant := name + camel(strings.ToLower(label))
-		if err := b.take(constant, made.sql+" "+label); err != nil {
+		if err := b.reserveName(constant, built.sql+" "+label); err != nil {
 			return err
 		}
-		made.constants = append(made.constants, constant)
+		built.constants = append(built.constants, constant)
 	}
-	b.enums = append(b.enums, made)
+	b.enums = append(b.enums, built)
 	return nil
 }
 
 func (b *builder) addFunction(f functionRow) error {
-	made := function{name: camel(f.Name), sql: schema + f.Name, doc: f.Comment}
-	if err := b.take(made.name, made.sql); err != nil {
+	built := function{name: camel(f.Name), sql: schema + f.Name, doc: f.Comment}
+	if err := b.reserveName(built.name, built.sql); err != nil {
 		return err
 	}
 	if !f.OnlyIn {
@@ -154,7 +154,7 @@ func (b *builder) addFunction(f functionRow) error {
 		return fmt.Errorf("an argument has no name")
 	}
 	if len(f.Names) > 0 {
-		if err := b.take(made.name+"Params", "arguments of "+made.sql); err != nil {
+		if err := b.reserveName(built.name+"Params", "arguments of "+built.sql); err != nil {
 			return err
 		}
 	}
@@ -172,19 +172,19 @@ func (b *builder) addFunction(f functionRow) error {
 		}
 		arg := field{name: camel(name), sql: name, typ: t}
 		if i < f.Required {
-			made.required = append(made.required, arg)
+			built.required = append(built.required, arg)
 		} else {
-			made.optional = append(made.optional, arg)
+			built.optional = append(built.optional, arg)
 		}
 	}
-	if made.result, err = b.resultOf(f); err != nil {
+	if built.result, err = b.resultOf(f); err != nil {
 		return err
 	}
-	b.functions = append(b.functions, made)
+	b.functions = append(b.functions, built)
 	return nil
 }
 
-var saysNull = regexp.MustCompile(`\bor null when\b`)
+var nullableResult = regexp.MustCompile(`\bor null when\b`)
 
 func (b *builder) resultOf(f functionRow) (result, error) {
 	if f.Result == "void" {
@@ -194,7 +194,7 @@ func (b *builder) resultOf(f functionRow) (result, error) {
 		name, err := b.structFor(relation)
 		return result{kind: resultRow, typ: goType{name: name}, set: f.Set}, err
 	}
-	t, err := b.typeOf(f.Result, saysNull.MatchString(f.Comment))
+	t, err := b.typeOf(f.Result, nullableResult.MatchString(f.Comment))
 	return result{kind: resultValue, typ: t, set: f.Set}, err
 }
 
@@ -215,8 +215,8 @@ func (b *builder) structFor(relation string) (string, error) {
 			return "", fmt.Errorf("the comment of %s says that %q is never null, but there is no such column", relation, column)
 		}
 	}
-	made := structType{name: name, sql: schema + relation, doc: doc}
-	if err := b.take(name, made.sql); err != nil {
+	built := structType{name: name, sql: schema + relation, doc: doc}
+	if err := b.reserveName(name, built.sql); err != nil {
 		return "", err
 	}
 	for i, column := range row.Columns {
@@ -227,9 +227,9 @@ func (b *builder) structFor(relation string) (string, error) {
 		if b.enumFor[row.Types[i]] != "" {
 			t.pointer, t.empty = false, t.pointer
 		}
-		made.fields = append(made.fields, field{name: camel(column), sql: column, doc: row.Comments[i], typ: t})
+		built.fields = append(built.fields, field{name: camel(column), sql: column, doc: row.Comments[i], typ: t})
 	}
-	b.structs = append(b.structs, made)
+	b.structs = append(b.structs, built)
 	return name, nil
 }
 

@@ -75,10 +75,10 @@ func archiveOf(t *testing.T, folder string) []byte {
 	return archive.Bytes()
 }
 
-// trusting fills r with fake archives, and returns the path of a test binary that accepts them. The embedded-postgres library has the
-// checksums of the real archives built in, so trusting compiles this package's tests against a copy of it that has the fake archives'
-// checksums.
-func trusting(t *testing.T, r *repository) (test string) {
+// buildWithFakeChecksums fills r with fake archives, and returns the path of a test binary that accepts them. The embedded-postgres library
+// has the checksums of the real archives built in, so this compiles the package's tests against a copy of the library that has the fake
+// archives' checksums.
+func buildWithFakeChecksums(t *testing.T, r *repository) (test string) {
 	t.Helper()
 	dir := t.TempDir()
 	run := func(args ...string) string {
@@ -135,7 +135,7 @@ func copyFile(from, to string) error {
 func TestFetch(t *testing.T) {
 	slow.Test(t)
 	r := &repository{half: make(chan struct{})}
-	test, mirror := trusting(t, r), r.serve(t)
+	test, mirror := buildWithFakeChecksums(t, r), r.serve(t)
 	dir := sharedDir(t)
 	fetching := func() *exec.Cmd {
 		cmd := helperCommand(t, "fetch", mirror, "DIR="+dir)
@@ -154,21 +154,21 @@ func TestFetch(t *testing.T) {
 
 	// As in go test ./..., several processes start concurrently with an empty cache.
 	const processes = 5
-	var found, said [processes]strings.Builder
+	var found, stderr [processes]strings.Builder
 	var group sync.WaitGroup
 	for i := range processes {
 		cmd := fetching()
-		cmd.Stdout, cmd.Stderr = &found[i], &said[i]
+		cmd.Stdout, cmd.Stderr = &found[i], &stderr[i]
 		group.Go(func() {
 			if err := cmd.Run(); err != nil {
-				t.Errorf("%v\n%s", err, &said[i])
+				t.Errorf("%v\n%s", err, &stderr[i])
 			}
 		})
 	}
 	group.Wait()
 	var lines string
 	for i := range processes {
-		lines += said[i].String()
+		lines += stderr[i].String()
 		if version, folder, _ := strings.Cut(strings.TrimSpace(found[i].String()), " "); version != "18.6" || !strings.HasPrefix(folder, dir) {
 			t.Errorf("process %d found %q", i, &found[i])
 		}

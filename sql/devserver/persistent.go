@@ -104,12 +104,12 @@ func (h *Handle) Close() error {
 	h.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 		defer cancel()
-		h.closeErr = errors.Join(h.leave(ctx), h.users.Close())
+		h.closeErr = errors.Join(h.stopIfLastUser(ctx), h.users.Close())
 	})
 	return h.closeErr
 }
 
-func (h *Handle) leave(ctx context.Context) error {
+func (h *Handle) stopIfLastUser(ctx context.Context) error {
 	if h.keepRunning {
 		return nil
 	}

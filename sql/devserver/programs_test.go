@@ -67,7 +67,7 @@ func TestFindPrograms(t *testing.T) {
 	}
 }
 
-func TestFindProgramsSaysWhatToInstall(t *testing.T) {
+func TestFindProgramsReportsWhatToInstall(t *testing.T) {
 	root := t.TempDir()
 	old := fakePrograms(t, filepath.Join(root, "old"), "9.6.24", all...)
 	half := fakePrograms(t, filepath.Join(root, "half"), "17.1", "initdb", "pg_ctl")

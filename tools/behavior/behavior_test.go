@@ -26,7 +26,7 @@ func read(t *testing.T, dir tree, file string) string {
 	return string(text)
 }
 
-func TestJudge(t *testing.T) {
+func TestVerifyDifferences(t *testing.T) {
 	const page = "docs/page.md"
 	fix := difference{Kind: corrected, Reason: "it counted twice", File: page, Old: "a=2", New: "a=1"}
 	change := func(edit func(*difference)) []difference {
