@@ -19,7 +19,8 @@ begin
 		where not pgqueue._checked_by_claims(w)
 		group by w
 		order by case when pgqueue._is_wait(w, 'task') and p_status = 'READY' then 1 when pgqueue._is_wait(w, 'member') then 2
-			when pgqueue._is_wait(w, 'task') then 3 when w like '% open' then 4 when w like '% success' then 5
-			when pgqueue._is_wait(w, 'sequence') then 7 else 6 end);
+			when pgqueue._is_wait(w, 'task') then 3
+			when pgqueue._is_wait(w, 'sequence') then 7 -- before the LIKE tests, because a sequence key can end in any word
+			when w like '% open' then 4 when w like '% success' then 5 else 6 end);
 end
 $$;

@@ -1,0 +1,34 @@
+package integration_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/uuid"
+)
+
+// Z1: a task that waits for both its group and its turn in a sequence starts when both waits are over, in either order. Its sequence key is
+// stored in a wait reason, and must not be mistaken for the words that end the wait reasons of groups.
+func TestZ1_KeyResemblesAWaitReason(t *testing.T) {
+	t.Parallel()
+	database := newEnv(t)
+	for _, key := range []string{"s", "open", "ticket open", "success", "build success", "end"} {
+		for _, needsSuccess := range []bool{true, false} {
+			for _, order := range [][2]int{{0, 1}, {1, 0}} {
+				t.Run(fmt.Sprint(key, " ", needsSuccess, order), func(t *testing.T) {
+					e := database.newNamespace()
+					earlier := e.create(t, e.inSequence(key))
+					group := value[uuid.UUID](t, e.pool,
+						"select task_id from pgqueue.open_group(jsonb_build_object('task_name', 'last', 'sequence_key', $1::text), $2)", key, e.ns)
+					member := value[uuid.UUID](t, e.pool, "select task_id from pgqueue.enqueue('member', group_id => $1, namespace => $2)", group, e.ns)
+					exec(t, e.pool, "select pgqueue.seal_group($1, $2, $3)", group, needsSuccess, e.ns)
+					running := e.wantDue(t, earlier, member)
+					e.complete(t, e.pool, running[order[0]])
+					e.wantDue(t)
+					e.complete(t, e.pool, running[order[1]])
+					e.runInOrder(t, group)
+				})
+			}
+		}
+	}
+}
