@@ -130,7 +130,7 @@ func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
 	switch {
 	case err == nil:
 		for i := range all {
-			a.deliver(a.client.found(&all[i]))
+			a.deliver(a.client.awaitResult(&all[i]))
 		}
 	case !conn.Unavailable(err): // during an outage, keep polling until the callers' contexts end
 		for _, id := range ids {
@@ -139,7 +139,7 @@ func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
 	}
 }
 
-func (c *Client) found(t *SettledTask) (TaskID, awaited) {
+func (c *Client) awaitResult(t *SettledTask) (TaskID, awaited) {
 	if t.Status == "" {
 		return t.TaskID, awaited{err: &Error{Code: codeUnknownTask, err: ErrUnknownTask, Message: fmt.Sprintf(
 			"unknown task: there is no task %s in namespace %q; if it existed, its retention has passed (a retention of 0 deletes a task and its result on completion)",

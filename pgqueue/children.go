@@ -167,10 +167,10 @@ func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Ch
 	children := make([]Child[R], len(rows))
 	for i, row := range rows {
 		if children[i], err = decodeChild[R](row); err != nil {
-			return nil, c.steps.childWaitFailed(name, err)
+			return nil, c.steps.recordChildWaitError(name, err)
 		}
 	}
-	return children, c.steps.childWaitFailed(name, c.summary(rows, timedOut))
+	return children, c.steps.recordChildWaitError(name, c.summary(rows, timedOut))
 }
 
 // AwaitFirst waits until one child has finished and returns it, with its Err as the error. The others keep running. It returns
@@ -204,13 +204,13 @@ func (c *Children[R]) awaitOne(
 			if child, err = decodeChild[R](row); err == nil {
 				err = child.Err
 			}
-			return child, c.steps.childWaitFailed(name, err)
+			return child, c.steps.recordChildWaitError(name, err)
 		}
 	}
 	if err = c.summary(rows, timedOut); err == nil {
 		err = fmt.Errorf("pgqueue: %w: step %q has no children", ErrUnsuccessful, c.name)
 	}
-	return child, c.steps.childWaitFailed(name, err)
+	return child, c.steps.recordChildWaitError(name, err)
 }
 
 func (c *Children[R]) waitName(condition string, waits *childWaits) string {
@@ -303,10 +303,10 @@ type failedWait struct {
 	err  error
 }
 
-// childWaitFailed returns err, the result of the wait for children whose step name is name. If err is not nil, it first records err in
+// recordChildWaitError returns err, the result of the wait for children whose step name is name. If err is not nil, it first records err in
 // s.returned and s.failedWaits. If the handler then fails because of err, afterError resets the wait, so that the next attempt checks the
 // children again.
-func (s *runSteps) childWaitFailed(name string, err error) error {
+func (s *runSteps) recordChildWaitError(name string, err error) error {
 	if err != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()

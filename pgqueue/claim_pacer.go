@@ -33,7 +33,7 @@ type claimPacer struct {
 	timer    dueTimer
 
 	streaming       bool
-	found           time.Time // when a claim last returned tasks
+	lastTasksAt     time.Time // when a claim last returned tasks
 	registeredUntil time.Time // until this time, the worker is certainly registered for notifications
 	recheck         bool      // the last claim registered for notifications, so the next one must check for tasks enqueued before that
 	pause           time.Duration
@@ -80,9 +80,9 @@ func (p *claimPacer) waitFor() *time.Duration {
 // next waits until the next claim is due. start is when the last claim began, and tasks is how many it returned, which was too few to fill
 // the free slots.
 func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
-	gap := time.Since(p.found)
+	gap := time.Since(p.lastTasksAt)
 	if tasks > 0 {
-		p.found = time.Now()
+		p.lastTasksAt = time.Now()
 	}
 	p.countWake(tasks)
 	wasStreaming := p.streaming

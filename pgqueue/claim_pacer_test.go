@@ -11,10 +11,10 @@ func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := newSignal()
 		p := claimPacer{wake: wake, poll: 2 * time.Second, pause: 2 * time.Second}
-		woken := false // set to true to simulate a notification during the next call of look
-		// look simulates a claim that takes a millisecond and returns the given number of tasks. It returns how long the pacer paused
+		woken := false // set to true to simulate a notification during the next call of claim
+		// claim simulates a claim that takes a millisecond and returns the given number of tasks. It returns how long the pacer paused
 		// afterwards, and the claim's wait_for argument.
-		look := func(tasks int) (pause, waitFor time.Duration) {
+		claim := func(tasks int) (pause, waitFor time.Duration) {
 			waitFor = *p.waitFor()
 			begun := time.Now()
 			wake.reset()
@@ -26,33 +26,33 @@ func TestPace(t *testing.T) {
 			p.next(t.Context(), begun, tasks)
 			return time.Since(begun) - time.Millisecond, waitFor
 		}
-		expect := func(what string, tasks int, least, most, says time.Duration) {
+		expect := func(what string, tasks int, minPause, maxPause, wantWaitFor time.Duration) {
 			t.Helper()
-			if pause, waitFor := look(tasks); pause < least || pause > most || waitFor != says {
-				t.Errorf("%s: paused %v and said %v, want %v to %v and %v", what, pause, waitFor, least, most, says)
+			if pause, waitFor := claim(tasks); pause < minPause || pause > maxPause || waitFor != wantWaitFor {
+				t.Errorf("%s: paused %v with wait_for %v, want %v to %v and %v", what, pause, waitFor, minPause, maxPause, wantWaitFor)
 			}
 		}
-		const waits, poll = 6 * time.Second, 2 * time.Second
-		expect("the first look says that it waits", 0, 0, 0, waits)
-		expect("the second found nothing either", 0, poll*9/10, poll*11/10, waits)
-		expect("it is known to wait", 0, poll*9/10, poll*11/10, waits)
+		const registered, poll = 6 * time.Second, 2 * time.Second
+		expect("first claim registers for notifications", 0, 0, 0, registered)
+		expect("second empty claim", 0, poll*9/10, poll*11/10, registered)
+		expect("already registered", 0, poll*9/10, poll*11/10, registered)
 		woken = true
-		expect("woken in its pause", 0, 0, 0, waits)
-		expect("a lone task", 1, poll*9/10, poll*11/10, waits)
-		expect("nothing since", 0, poll*9/10, poll*11/10, waits)
+		expect("notified during the claim", 0, 0, 0, registered)
+		expect("single task", 1, poll*9/10, poll*11/10, registered)
+		expect("empty claim after a single task", 0, poll*9/10, poll*11/10, registered)
 		woken = true
-		expect("a task", 1, 0, 0, waits)
-		expect("and another at once: a flow", 1, streamPollInterval, streamPollInterval, waits)
+		expect("task with a notification", 1, 0, 0, registered)
+		expect("second task immediately starts a stream", 1, streamPollInterval, streamPollInterval, registered)
 		for range 10 {
-			expect("the flow goes on", 1, streamPollInterval, streamPollInterval, 0)
+			expect("stream continues", 1, streamPollInterval, streamPollInterval, 0)
 		}
-		expect("a gap", 0, streamPollInterval, streamPollInterval, 0)
-		expect("the flow has ended", 0, 0, 0, 0)
-		expect("it says that it waits", 0, 0, 0, waits)
+		expect("gap in the stream", 0, streamPollInterval, streamPollInterval, 0)
+		expect("stream ends", 0, 0, 0, 0)
+		expect("registers again", 0, 0, 0, registered)
 		for pause := streamPollInterval; pause < poll; pause *= 2 {
-			expect("ever longer pauses", 0, pause*9/10, pause*11/10, waits)
+			expect("exponential backoff", 0, pause*9/10, pause*11/10, registered)
 		}
-		expect("idle", 0, poll*9/10, poll*11/10, waits)
+		expect("idle", 0, poll*9/10, poll*11/10, registered)
 	})
 }
 
@@ -77,9 +77,9 @@ func TestPacePollsAfterFutileWakes(t *testing.T) {
 				for i := 0; i < 50 && !p.polling(); i++ {
 					p.wake.reset()
 					time.Sleep(c.claim)
-					ring := time.AfterFunc(c.idle, p.wake.notify)
+					notifyTimer := time.AfterFunc(c.idle, p.wake.notify)
 					p.next(t.Context(), time.Now(), c.tasks[i%len(c.tasks)])
-					ring.Stop()
+					notifyTimer.Stop()
 				}
 				if p.polling() != c.polls || (*p.waitFor() == 0) != c.polls {
 					t.Fatalf("polling is %t with wait_for %s, want %t", p.polling(), *p.waitFor(), c.polls)

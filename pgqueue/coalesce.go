@@ -38,16 +38,16 @@ const (
 type coalescer struct {
 	client *Client
 
-	mu        sync.Mutex
-	unbatched int // unbatched enqueues in flight
-	batches   int // batches in flight or about to be sent
-	sent      int // number of enqueues in the batches in flight
-	queue     []*coalesced
-	// returnedAt is when the latest batch received its reply. If the reply took longer than batchOverlapAfter, it is when that period
-	// ended. callers is how many enqueues were queued or in flight in a batch at returnedAt. shouldLinger uses both to decide whether the
+	mu              sync.Mutex
+	unbatched       int // unbatched enqueues in flight
+	batches         int // batches in flight or about to be sent
+	batchedInFlight int // number of enqueues in the batches in flight
+	queue           []*coalesced
+	// lastReplyAt is when the latest batch received its reply. If the reply took longer than batchOverlapAfter, it is when that period
+	// ended. callers is how many enqueues were queued or in flight in a batch at lastReplyAt. shouldLinger uses both to decide whether the
 	// next batch should wait for more enqueues.
-	returnedAt time.Time
-	callers    int
+	lastReplyAt time.Time
+	callers     int
 }
 
 // coalesced is an enqueue that is queued for a batch, or part of one.
@@ -131,8 +131,8 @@ func (q *coalescer) sendBatch() {
 	defer b.cancel()
 	next := sync.OnceFunc(func() {
 		q.mu.Lock()
-		q.returnedAt, q.callers = time.Now(), len(q.queue)+q.sent
-		q.sent -= len(b.enqueues)
+		q.lastReplyAt, q.callers = time.Now(), len(q.queue)+q.batchedInFlight
+		q.batchedInFlight -= len(b.enqueues)
 		q.mu.Unlock()
 		go q.sendBatch()
 	})
@@ -158,7 +158,7 @@ func batchSize(enqueues int) int {
 func (q *coalescer) shouldLinger() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.queue) < batchSize(q.callers) && time.Since(q.returnedAt) < batchLinger
+	return len(q.queue) < batchSize(q.callers) && time.Since(q.lastReplyAt) < batchLinger
 }
 
 // take removes the next batch from the queue and returns it, leaving out withdrawn enqueues. If the batch would be empty, it decrements
@@ -167,7 +167,7 @@ func (q *coalescer) take() *coalescedBatch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	b := &coalescedBatch{}
-	limit := min(batchSize(len(q.queue)+q.sent), maxCoalesced)
+	limit := min(batchSize(len(q.queue)+q.batchedInFlight), maxCoalesced)
 	taken, size := 0, 0
 	for _, e := range q.queue {
 		size += len(e.request.Payload) + len(e.request.Metadata)
@@ -189,7 +189,7 @@ func (q *coalescer) take() *coalescedBatch {
 		q.startBatch()
 	}
 	b.waiting = len(b.enqueues)
-	q.sent += b.waiting
+	q.batchedInFlight += b.waiting
 	// Keep the first caller's context values for tracing, but not its cancellation, which must not fail the other callers.
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(b.enqueues[0].ctx))
 	return b

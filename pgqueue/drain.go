@@ -24,11 +24,11 @@ const (
 // drainer decides when a worker with ExitWhenEmpty has no work left. An empty claim does not prove that, for example because claims skip
 // locked tasks; see pgqueue.drain_step.
 type drainer struct {
-	w         *Worker
-	idleSince time.Time // when the worker's claims began to be empty; zero after a claim that returned tasks or failed
-	slow      bool
-	failures  int // consecutive failed maintenance rounds
-	rejected  int // how many of the consecutive failures were not caused by a database outage
+	w                 *Worker
+	idleSince         time.Time // when the worker's claims began to be empty; zero after a claim that returned tasks or failed
+	slow              bool
+	failures          int // consecutive failed maintenance rounds
+	nonOutageFailures int // how many of the consecutive failures were not caused by a database outage
 }
 
 // start reclaims the tasks of expired leases and runs due schedules before the worker's first claim. The resulting tasks are then claimed
@@ -56,7 +56,7 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	switch {
 	case ctx.Err() != nil:
 	case err == nil:
-		d.failures, d.rejected = 0, 0
+		d.failures, d.nonOutageFailures = 0, 0
 		if !more {
 			return true, nil
 		}
@@ -65,9 +65,9 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 		d.pause(ctx)
 	default:
 		if d.failures++; !conn.Unavailable(err) {
-			d.rejected++
+			d.nonOutageFailures++
 		}
-		if d.rejected == maxDrainErrors {
+		if d.nonOutageFailures == maxDrainErrors {
 			return false, fmt.Errorf("pgqueue: maintenance at the end of the drain: %w", err)
 		}
 		w.warn("drain", err)

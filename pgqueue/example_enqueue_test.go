@@ -131,12 +131,12 @@ func ExampleError() {
 	request.Payload = json.RawMessage(`2`)
 	_, err = client.Enqueue(ctx, request)
 
-	var refused *pgqueue.Error
+	var rejected *pgqueue.Error
 	switch {
 	case errors.Is(err, pgqueue.ErrRace):
 		fmt.Println("run the transaction again")
-	case errors.As(err, &refused):
-		fmt.Println(refused.Code, *refused.TaskID == first.TaskID)
+	case errors.As(err, &rejected):
+		fmt.Println(rejected.Code, *rejected.TaskID == first.TaskID)
 	}
 	// Output: PQ001 true
 }

@@ -54,8 +54,9 @@ const (
 	phaseDetached
 )
 
-// keyed reports whether the task has resource keys. Other tasks may be blocked on those keys until this task's outcome is written.
-func (r *run) keyed() bool { return r.ResourceKeys != nil }
+// hasResourceKeys reports whether the task has resource keys. Other tasks may be blocked on those keys until this task's outcome is
+// written.
+func (r *run) hasResourceKeys() bool { return r.ResourceKeys != nil }
 
 // mayHaveCrashed reports whether the task may have been running in a worker that crashed. That is possible if this is not its first
 // attempt. A crash does not use up an attempt of a batched task, so for such a task it is also possible if this is not its first claim.

@@ -64,20 +64,20 @@ type batchMember struct {
 
 // executeBatch runs the tasks of a batch. Together they occupy one of the worker's concurrency slots, which the caller holds.
 func (w *Worker) executeBatch(runs []*run) {
-	kind := w.handlers[runs[0].Name].batch
-	defer kind.slots.Add(-1)
-	w.executeRounds(kind, runs)
+	typ := w.handlers[runs[0].Name].batch
+	defer typ.slots.Add(-1)
+	w.executeRounds(typ, runs)
 }
 
 // executeRounds runs the tasks as a batch, and repeats some of them until each has an outcome. If one task's cancellation or timeout
 // interrupts the batch handler, the other tasks that failed run again without that task. After a panic, the tasks run again in two halves.
 // Each repeat has fewer tasks, so the recursion ends.
-func (w *Worker) executeRounds(kind *batchType, runs []*run) {
+func (w *Worker) executeRounds(typ *batchType, runs []*run) {
 	if len(runs) == 0 {
 		return
 	}
 	b := &batchRound{
-		w: w, batchType: kind, start: time.Now(), stackMarker: &run{},
+		w: w, batchType: typ, start: time.Now(), stackMarker: &run{},
 		joined: make(chan *batchMember), left: make(chan *run), done: make(chan struct{}),
 	}
 	b.execute(runs)
@@ -94,8 +94,8 @@ func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	if b.panicked.Load() {
 		half = len(repeats) / 2
 	}
-	w.executeRounds(kind, repeats[:half])
-	w.executeRounds(kind, repeats[half:])
+	w.executeRounds(typ, repeats[:half])
+	w.executeRounds(typ, repeats[half:])
 }
 
 // execute starts a goroutine for each task, and returns when every task has finished or been detached as stuck (see Worker.detach). It
@@ -324,8 +324,8 @@ func (w *Worker) endedRuns(runs []*run) (map[*run]bool, error) {
 	if len(runs) == 0 {
 		return nil, nil
 	}
-	w.handlerConn.Lock()
-	defer w.handlerConn.Unlock()
+	w.handlerConnMu.Lock()
+	defer w.handlerConnMu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), w.callTimeout())
 	defer cancel()
 	return workerCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })

@@ -81,7 +81,7 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 		w.warn("claim", claimErr)
 		w.db.Backoff(ctx, f.failures)
 	case f.last.more:
-		f.pacer.found = time.Now()
+		f.pacer.lastTasksAt = time.Now()
 		f.pacer.countWake(f.last.tasks)
 		if f.last.prefetched {
 			// Completing the last prefetched tasks may unblock other tasks. If that happens before this worker has registered for

@@ -31,11 +31,11 @@ type Health struct {
 type healthState struct {
 	heartbeat atomic.Pointer[time.Time]
 	// claimingSince is the start time of the first claim after the last successful one. It is nil if no such claim has started.
-	claimingSince   atomic.Pointer[time.Time]
-	claimError      atomic.Pointer[string]
-	claimsReported  bool // recordClaim has logged that the worker cannot claim, and no claim has succeeded since
-	draining        atomic.Bool
-	stuck, detached atomic.Int64
+	claimingSince     atomic.Pointer[time.Time]
+	claimError        atomic.Pointer[string]
+	cannotClaimLogged bool // recordClaim has logged that the worker cannot claim, and no claim has succeeded since
+	draining          atomic.Bool
+	stuck, detached   atomic.Int64
 }
 
 // reset clears the state at the start of a Run. It keeps the count of detached handlers, which may still be running from the previous Run.
@@ -43,7 +43,7 @@ func (v *healthState) reset() {
 	v.heartbeat.Store(nil)
 	v.claimingSince.Store(nil)
 	v.claimError.Store(nil)
-	v.claimsReported = false
+	v.cannotClaimLogged = false
 	v.draining.Store(false)
 	v.stuck.Store(0)
 }
@@ -83,19 +83,19 @@ func (w *Worker) cannotClaim() bool {
 func (w *Worker) recordClaim(err error) {
 	v := &w.health
 	if err == nil {
-		if v.claimsReported {
+		if v.cannotClaimLogged {
 			w.log.Info("claims succeed again")
 		}
 		v.claimingSince.Store(nil)
 		v.claimError.Store(nil)
-		v.claimsReported = false
+		v.cannotClaimLogged = false
 		return
 	}
 	if server := serverError(err); server != nil { // report the SQLSTATE but not the message, because health endpoints are often public
 		v.claimError.Store(new(" (SQLSTATE " + server.Code + ")"))
 	}
-	if !v.claimsReported && w.cannotClaim() && !w.outages.outage.Load() {
-		v.claimsReported = true
+	if !v.cannotClaimLogged && w.cannotClaim() && !w.outages.outage.Load() {
+		v.cannotClaimLogged = true
 		w.log.Error("the worker is unhealthy: it cannot claim tasks", "error", err)
 	}
 }

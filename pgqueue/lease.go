@@ -287,10 +287,10 @@ func (l *leases) retire(held *lease) {
 func (l *leases) lose(held *lease, reason error) {
 	l.retire(held)
 	l.mu.Lock()
-	known := held.lost
+	alreadyLost := held.lost
 	held.lost = true
 	l.mu.Unlock()
-	if !known {
+	if !alreadyLost {
 		l.w.log.Error("lease lost", "lease", held.id, "error", reason)
 	}
 	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == held })

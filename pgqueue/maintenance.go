@@ -45,16 +45,16 @@ const (
 // The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
 // would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	least := min(max(c.interval, time.Second), maintenanceTimeout)
-	limit, pause := least, rand.N(c.interval)
+	baseTimeout := min(max(c.interval, time.Second), maintenanceTimeout)
+	limit, pause := baseTimeout, rand.N(c.interval)
 	for sleep(ctx, pause) {
 		var err error
 		w.maintaining.RLock()
-		doing, cancel := context.WithTimeout(ctx, limit)
-		pause, err = c.do(doing)
+		jobCtx, cancel := context.WithTimeout(ctx, limit)
+		pause, err = c.do(jobCtx)
 		w.maintaining.RUnlock()
-		if limit = min(2*limit, maintenanceTimeout); doing.Err() == nil {
-			limit = least
+		if limit = min(2*limit, maintenanceTimeout); jobCtx.Err() == nil {
+			limit = baseTimeout
 		}
 		cancel()
 		if err != nil {
@@ -130,7 +130,7 @@ func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 // unhandledTasksJob returns a job that warns about tasks that wait in this worker's queues, but for which this worker has no handler. It
 // warns once per task type and queue.
 func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, error) {
-	said := make(map[gen.UnhandledType]bool)
+	logged := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) (time.Duration, error) {
 		held := w.leases.forClaims()
 		if held == nil {
@@ -140,8 +140,8 @@ func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, e
 			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: held.id, Namespace: &w.client.namespace})
 		})
 		for _, t := range types {
-			if !said[t] {
-				said[t] = true
+			if !logged[t] {
+				logged[t] = true
 				w.log.Warn("tasks of this type wait for another worker: this one has no handler for them", "name", t.TaskName, "queue", t.Queue)
 			}
 		}

@@ -46,41 +46,41 @@ const repeatWindow = time.Minute
 
 // watch pings the server after each failed call, until ctx ends. If the ping fails, it logs an outage, waits for the server and drops the
 // failures queued meanwhile. Otherwise it logs the failed call.
-func (t *outageMonitor) watch(ctx context.Context) {
-	outage := &conn.Outage{Log: t.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
+func (m *outageMonitor) watch(ctx context.Context) {
+	outage := &conn.Outage{Log: m.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
 	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
 	for {
 		var call failedCall
 		select {
 		case <-ctx.Done():
 			return
-		case call = <-t.failed:
+		case call = <-m.failed:
 		}
-		if t.awaitServer(ctx, outage) {
+		if m.awaitServer(ctx, outage) {
 			clear(lastFailed)
-			for len(t.failed) > 0 {
-				<-t.failed
+			for len(m.failed) > 0 {
+				<-m.failed
 			}
 			continue
 		}
 		// Warn only about a repeated failure, because the worker retries its calls, and the first retry usually succeeds.
 		if time.Since(lastFailed[call.what]) < repeatWindow && time.Since(lastLogged[call.what]) > repeatWindow {
-			t.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
+			m.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
 			lastLogged[call.what] = time.Now()
 		} else {
-			t.w.log.Debug("a call failed", "call", call.what, "error", call.err)
+			m.w.log.Debug("a call failed", "call", call.what, "error", call.err)
 		}
 		lastFailed[call.what] = time.Now()
 	}
 }
 
-// awaitServer pings the server until it replies or ctx ends. From the first failed ping until it returns, t.outage is true. It logs the
+// awaitServer pings the server until it replies or ctx ends. From the first failed ping until it returns, m.outage is true. It logs the
 // start and end of an outage, and returns false only if the first ping succeeded.
-func (t *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
-	defer t.outage.Store(false)
+func (m *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
+	defer m.outage.Store(false)
 	for failures := 1; ; failures++ {
 		start := time.Now()
-		err := t.w.db.Ping(ctx)
+		err := m.w.db.Ping(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return true
@@ -88,8 +88,8 @@ func (t *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (f
 			outage.Succeed(start)
 			return failures > 1
 		}
-		t.outage.Store(true)
+		m.outage.Store(true)
 		outage.Fail(start, err)
-		t.w.db.Backoff(ctx, min(failures, 4))
+		m.w.db.Backoff(ctx, min(failures, 4))
 	}
 }

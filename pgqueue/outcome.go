@@ -24,23 +24,23 @@ type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err err
 // Failures and snoozes whose handler also asked to close a resource key get batches of their own, so that a lock on the key's row does not
 // delay the other outcomes.
 func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
-	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
+	const handedBack, done, failed, snoozed, closesKeyOffset = 0, 1, 2, 3, 2
 	batches := []outcomeBatch{
-		returned: {write: o.handBack}, done: {write: o.complete}, failed: {write: o.fail}, snoozed: {write: o.snooze},
-		failed + closing: {write: o.fail}, snoozed + closing: {write: o.snooze},
+		handedBack: {write: o.handBack}, done: {write: o.complete}, failed: {write: o.fail}, snoozed: {write: o.snooze},
+		failed + closesKeyOffset: {write: o.fail}, snoozed + closesKeyOffset: {write: o.snooze},
 	}
 	for _, r := range runs {
 		kind := failed
 		switch {
 		case r.handedBack:
-			kind = returned
+			kind = handedBack
 		case r.err == nil:
 			kind = done
 		case IsSnooze(r.err):
 			kind = snoozed
 		}
 		if kind >= failed && errors.As(r.err, new(closes)) {
-			kind += closing
+			kind += closesKeyOffset
 		}
 		batches[kind].runs = append(batches[kind].runs, r)
 	}

@@ -24,14 +24,14 @@ const (
 type prefetcher struct {
 	size       int
 	claimStart time.Time // when the last claim began
-	returned   time.Time // when the last claim returned
+	claimEnd   time.Time // when the last claim returned
 	slotFreed  time.Time // when a slot was first found free after the last claim; zero until then
 	taskBytes  int       // average size of the payload and metadata of the last claim's tasks
 }
 
 // recordClaim is called when a claim returns. It stores the current time and the average size of the claimed tasks, for nextSize.
 func (a *prefetcher) recordClaim(result claimResult) {
-	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
+	a.claimEnd, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
 }
 
 // sawFreeSlot records that a slot is free again, which means that all tasks of the last claim have started. nextSize uses the recorded time
@@ -49,7 +49,7 @@ func (a *prefetcher) nextSize(more bool) int {
 	// The new size depends on how long the last claim query ran (claiming), and on how long its tasks then took to start (took). The limit
 	// for claiming is higher than the target for took, because prefetching saves the most time when claim queries are slow.
 	a.sawFreeSlot()
-	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
+	claiming, took := a.claimEnd.Sub(a.claimStart), a.slotFreed.Sub(a.claimEnd)
 	a.claimStart = time.Now()
 	switch {
 	case !more || took >= prefetchTimeout:
@@ -66,4 +66,4 @@ func (a *prefetcher) nextSize(more bool) int {
 
 // startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database never lets a worker prefetch such a
 // task (see pgqueue._unsafe_to_prefetch), so trying to prefetch from a queue of such tasks is wasted work.
-func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }
+func (r *run) startsWhenClaimed() bool { return r.hasResourceKeys() || r.Attempt >= r.MaxAttempts }

@@ -13,7 +13,7 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 			claim, handlers time.Duration
 			want            int
 		}{{ms, ms, 200}, {30 * ms, ms, 200}, {70 * ms, ms, 100}, {200 * ms, ms, 50}, {ms, 15 * ms, 100}, {ms, 30 * ms, 50}, {ms, 100 * ms, 0}} {
-			a := prefetcher{size: 100, claimStart: time.Now().Add(-c.claim - c.handlers), returned: time.Now().Add(-c.handlers)}
+			a := prefetcher{size: 100, claimStart: time.Now().Add(-c.claim - c.handlers), claimEnd: time.Now().Add(-c.handlers)}
 			if got := a.nextSize(true); got != c.want {
 				t.Errorf("after a claim of %s and handlers of %s, it prefetches %d tasks, want %d", c.claim, c.handlers, got, c.want)
 			}
@@ -45,7 +45,7 @@ func TestPrefetchIgnoresTimeSpentOnBatches(t *testing.T) {
 func TestPrefetchFollowsTaskSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for size, want := range map[int]int{100: 1600, 10_000: 209, 500_000: 4} {
-			a := prefetcher{size: 1600, claimStart: time.Now(), returned: time.Now(), taskBytes: size}
+			a := prefetcher{size: 1600, claimStart: time.Now(), claimEnd: time.Now(), taskBytes: size}
 			if got := a.nextSize(true); got != want {
 				t.Errorf("after tasks of %d bytes, it prefetches %d, want %d", size, got, want)
 			}

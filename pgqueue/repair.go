@@ -124,9 +124,12 @@ type CopyOptions struct {
 // CopyTask enqueues a copy of a task and links the two; see pgqueue.copy_task. The copy is deduplicated like any other enqueue, and
 // repeating a call returns the first call's copy as Reused. The copy has none of the original's saved steps, so it repeats their work.
 //
-// CopyTask returns the errors of [Client.Enqueue], and [ErrUnknownTask] if the task does not exist. It returns [ErrInvalidState] if the
-// task is RUNNING, or if DiscardOriginal is set and another task has the copy's key. [ErrRace] means that an uncommitted enqueue has held
-// one of the copy's keys for over two seconds.
+// CopyTask returns the errors of [Client.Enqueue], and [ErrUnknownTask] if the task does not exist. [ErrRace] means that an uncommitted
+// enqueue has held one of the copy's keys for over two seconds. CopyTask returns [ErrInvalidState] in these cases:
+//   - The task is RUNNING, or waits for the members of its group.
+//   - The copy would already have expired.
+//   - DiscardOriginal is set, and another task has the copy's key.
+//   - DiscardOriginal is set, but an earlier call made the same copy without it, and the original is still READY, FAILED or LOST.
 func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receipt, error) {
 	if err := errors.Join(checkJSON("Payload", o.Payload), checkJSON("Patch", o.Patch), checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err

@@ -33,7 +33,7 @@ func SQLTx(tx SQLConn) DB { return sqlTx{tx} }
 type sqlTx struct{ tx SQLConn }
 
 func (s sqlTx) Query(ctx context.Context, query string, args ...any) (pgx.Rows, error) {
-	rows, err := s.tx.QueryContext(ctx, query, intervalArgs(args)...) //nolint:sqlclosecheck,rowserrcheck // who reads the rows closes them
+	rows, err := s.tx.QueryContext(ctx, query, intervalArgs(args)...) //nolint:sqlclosecheck,rowserrcheck // the caller closes the rows and checks their error
 	return sqlRows{rows: rows, err: err}, err
 }
 

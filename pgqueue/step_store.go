@@ -163,7 +163,7 @@ func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, 
 			return result, err
 		}
 	}
-	w.handlerConn.Lock()
-	defer w.handlerConn.Unlock()
+	w.handlerConnMu.Lock()
+	defer w.handlerConnMu.Unlock()
 	return workerCall(ctx, w, call)
 }

@@ -54,9 +54,9 @@ func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
 
 // overdue is the watchdog's state for a handler whose context has ended.
 type overdue struct {
-	since            time.Time
-	stack            string
-	logged, deferred bool
+	since              time.Time
+	stack              string
+	logged, lockLogged bool
 }
 
 // watchdog finds stuck handlers by polling, so tasks need no timer of their own. It calls the database only while a handler is stuck.
@@ -115,13 +115,13 @@ func (l *leases) overdue() (runs []*run) {
 // scan returns, by lease, the runs whose handler is still running although its context ended at least limit ago. It logs each handler once,
 // calls the Stuck middleware for it, and updates the count that Health reports.
 func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*run {
-	known, stuck := d.overdue, make(map[*lease][]*run)
+	previous, stuck := d.overdue, make(map[*lease][]*run)
 	d.overdue = make(map[*run]*overdue)
 	var dump stacks
 	var count int64
 	rounds := make(map[*batchRound]bool) // the tasks of a batch share one handler
 	for _, r := range d.w.leases.overdue() {
-		o := known[r]
+		o := previous[r]
 		if o == nil {
 			o = &overdue{since: time.Now()}
 		}
@@ -210,10 +210,10 @@ func (d *watchdog) force(ctx context.Context, r *run) error {
 		})
 	})
 	if isLockTimeout(err) {
-		if !o.deferred {
+		if !o.lockLogged {
 			w.log.Warn("cannot end the stuck attempt while an open transaction locks its task", "task", r.ID, "name", r.Name)
 		}
-		o.deferred = true
+		o.lockLogged = true
 		return nil
 	} else if err != nil {
 		return err

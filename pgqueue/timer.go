@@ -91,10 +91,10 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	if held == nil {
 		return w.config.PollInterval
 	}
-	asking, cancel := context.WithTimeout(ctx, w.callTimeout())
+	queryCtx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p.LeaseID, p.Namespace = held.id, &w.client.namespace
-	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(asking, db, p) })
+	left, err := callFor(queryCtx, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(queryCtx, db, p) })
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease (ErrInvalidState)
 			w.warn("find the next due task", err)
@@ -108,5 +108,5 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 // keys or may return the task to the queue. It also should if the task may have been running in a worker that crashed: only a limited
 // number of such tasks run together, so others may be waiting for this one to end.
 func (r *run) affectsClaims() bool {
-	return r.keyed() || r.err != nil || r.handedBack || r.mayHaveCrashed()
+	return r.hasResourceKeys() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

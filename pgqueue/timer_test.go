@@ -12,14 +12,14 @@ func TestL19_DueTimer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const poll = 2 * time.Second
-		wake, due, asked := newSignal(), time.Now().Add(poll+200*time.Millisecond), 0
-		timer := dueTimer{query: func(context.Context, time.Duration) time.Duration { asked++; return time.Until(due) }}
-		expect := func(what string, pause time.Duration, questions int) {
+		wake, due, queries := newSignal(), time.Now().Add(poll+200*time.Millisecond), 0
+		timer := dueTimer{query: func(context.Context, time.Duration) time.Duration { queries++; return time.Until(due) }}
+		expect := func(what string, pause time.Duration, wantQueries int) {
 			t.Helper()
 			begun := time.Now()
 			timer.wait(t.Context(), wake, begun, poll)
-			if got := time.Since(begun); got != pause || asked != questions {
-				t.Errorf("%s: paused %s after %d questions, want %s and %d", what, got, asked, pause, questions)
+			if got := time.Since(begun); got != pause || queries != wantQueries {
+				t.Errorf("%s: paused %s after %d queries, want %s and %d", what, got, queries, pause, wantQueries)
 			}
 		}
 		expect("due after the next poll", poll, 1)

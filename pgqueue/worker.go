@@ -121,9 +121,9 @@ type Worker struct {
 	health               healthState
 	observer             observe.Observer // lets package pgqueuetest watch the worker; otherwise nil
 
-	// handlerConn serializes the database calls that handlers make through the worker's own pool, such as saving a step. Handlers thus use
-	// at most one of that pool's connections.
-	handlerConn sync.Mutex
+	// handlerConnMu serializes the database calls that handlers make through the worker's own pool, such as saving a step. Handlers thus
+	// use at most one of that pool's connections.
+	handlerConnMu sync.Mutex
 	// maintaining is read-locked while a periodic maintenance job runs. With ExitWhenEmpty, the check for remaining work (drainer.step)
 	// write-locks it, so that the check does not miss work that such a job is about to commit.
 	maintaining sync.RWMutex

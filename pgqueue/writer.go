@@ -91,9 +91,9 @@ func (o *outcomeWriter) flush(draining context.Context) {
 	o.notFull.Broadcast()
 	o.signal.notify()
 	o.mu.Unlock()
-	least, cancel := context.WithTimeout(context.Background(), flushTimeout)
+	flushCtx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
-	for _, ctx := range []context.Context{least, draining} {
+	for _, ctx := range []context.Context{flushCtx, draining} {
 		select {
 		case <-o.written:
 		case <-ctx.Done():
@@ -142,7 +142,7 @@ func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 func (o *outcomeWriter) urgent() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.pending, (*run).keyed)
+	return slices.ContainsFunc(o.pending, (*run).hasResourceKeys)
 }
 
 // persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write for up to WorkerConfig.Lease, and then

@@ -176,10 +176,10 @@ func (h *telemetry) inject(ctx context.Context, r *pgqueue.Request) {
 
 func (h *telemetry) count(ctx context.Context, name string, receipt pgqueue.Receipt, err error) {
 	outcome := string(receipt.Disposition)
-	var refused *pgqueue.Error
+	var rejected *pgqueue.Error
 	switch {
-	case errors.As(err, &refused):
-		outcome = refused.Code
+	case errors.As(err, &rejected):
+		outcome = rejected.Code
 	case err != nil:
 		outcome = "error"
 	}

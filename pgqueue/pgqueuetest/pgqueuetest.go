@@ -58,10 +58,10 @@ func Main(m *testing.M, options Options) int { return run(m.Run, options) }
 func run(tests func() int, options Options) int {
 	s := &server{options: options}
 	current = s
-	interrupted, forget := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer forget()
-	goOn := context.AfterFunc(interrupted, func() {
-		forget() // restore the default signal handling, so that a second interrupt kills the process
+	interrupted, stopSignals := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stopSignals()
+	cancelCleanup := context.AfterFunc(interrupted, func() {
+		stopSignals() // restore the default signal handling, so that a second interrupt kills the process
 		report(s.stop())
 		os.Exit(1)
 	})
@@ -69,7 +69,7 @@ func run(tests func() int, options Options) int {
 	if !report(s.export()) {
 		code = tests()
 	}
-	if !goOn() {
+	if !cancelCleanup() {
 		select {} // a signal has started the AfterFunc above, which cleans up and then exits the process
 	}
 	if report(s.stop()) && code == 0 {

@@ -46,7 +46,7 @@ func newTask[T any](t testing.TB, taskType *pgqueue.TaskType[T], handler func(co
 	t.Helper()
 	first := pgqueue.Task[T]{
 		ID: uuid.Must(uuid.NewV7()), Name: r.TaskName, Queue: cmp.Or(r.Queue, "default"), Payload: r.Payload, Metadata: r.Metadata, ResourceKeys: r.ResourceKeys,
-		Attempt: 1, MaxAttempts: cmp.Or(r.MaxAttempts, 10), LeaseNumber: 1, CreatedAt: time.Now(), //nolint:mnd // the queue's default
+		Attempt: 1, MaxAttempts: cmp.Or(r.MaxAttempts, 10), LeaseNumber: 1, CreatedAt: time.Now(), //nolint:mnd // 10 is pgqueue's default for max_attempts
 	}
 	if r.Priority != nil {
 		first.Priority = *r.Priority

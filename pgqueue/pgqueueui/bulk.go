@@ -161,7 +161,7 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 		})
 		return back, nil
 	}
-	built, err := s.confirmed(r, state.action)
+	built, err := s.buildFromForm(r, state.action)
 	if err != nil {
 		return view{}, err
 	}

@@ -38,7 +38,7 @@ func (b *background) close() {
 // recently (see refreshPauseFactor).
 type cache[T any] struct {
 	background *background
-	count      func(context.Context) (*T, error)
+	load       func(context.Context) (*T, error)
 
 	mu      sync.Mutex
 	last    *T
@@ -49,8 +49,8 @@ type cache[T any] struct {
 	running chan struct{} // closed when the current refresh ends; nil if none is running
 }
 
-func newCache[T any](b *background, count func(context.Context) (*T, error)) *cache[T] {
-	return &cache[T]{background: b, count: count}
+func newCache[T any](b *background, load func(context.Context) (*T, error)) *cache[T] {
+	return &cache[T]{background: b, load: load}
 }
 
 // freshness describes the age of a cached value, and whether its latest refresh failed. Every page that shows a cached value also shows its
@@ -98,7 +98,7 @@ func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 
 func (c *cache[T]) refresh() {
 	start := time.Now()
-	counted, err := c.count(c.background.ctx)
+	counted, err := c.load(c.background.ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err = err; err == nil {

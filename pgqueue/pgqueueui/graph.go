@@ -35,13 +35,13 @@ type graphNode struct {
 	column  int
 }
 
-// place sets and returns n's column. That is one more than the highest column of the tasks that n waits for (n.members), or 0 if there are
-// none. If the graph has a cycle, one edge of the cycle ends up pointing from right to left.
-func (n *graphNode) place() int {
+// assignColumn sets and returns n's column. That is one more than the highest column of the tasks that n waits for (n.members), or 0 if
+// there are none. If the graph has a cycle, one edge of the cycle ends up pointing from right to left.
+func (n *graphNode) assignColumn() int {
 	if !n.visited {
 		n.visited = true
 		for _, m := range n.members {
-			n.column = max(n.column, m.place()+1)
+			n.column = max(n.column, m.assignColumn()+1)
 		}
 	}
 	return n.column
@@ -71,7 +71,7 @@ func layOut(tasks []pgqueue.Dependency) (g graph) {
 	var columns [][]*graphNode
 	for _, task := range tasks {
 		n := byID[task.TaskID]
-		for len(columns) <= n.place() {
+		for len(columns) <= n.assignColumn() {
 			columns = append(columns, nil)
 		}
 		columns[n.column] = append(columns[n.column], n)

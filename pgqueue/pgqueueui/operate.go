@@ -141,8 +141,8 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	return view{template: "confirm", title: what.For(len(d.Eligible)) + "?", data: d}, nil
 }
 
-// confirmed builds the action from the arguments in the submitted confirmation form, and validates those arguments.
-func (s *Handler) confirmed(r *http.Request, what action) (bulk.Action, error) {
+// buildFromForm builds the action from the arguments in the submitted confirmation form, and validates those arguments.
+func (s *Handler) buildFromForm(r *http.Request, what action) (bulk.Action, error) {
 	built, err := what.build(r.PostForm)
 	if err != nil {
 		return built, err
@@ -166,7 +166,7 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	built, err := s.confirmed(r, what)
+	built, err := s.buildFromForm(r, what)
 	if err != nil {
 		return view{}, err
 	}

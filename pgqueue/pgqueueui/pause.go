@@ -82,8 +82,8 @@ func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err e
 	return t, false, userError{http.StatusBadRequest, "The form does not name a " + strings.Join(kinds, " or ") + " to " + do + "."}
 }
 
-// question is the data of a page that confirms an action on something other than tasks.
-type question struct {
+// promptData is the data of a page that confirms an action on something other than tasks.
+type promptData struct {
 	Description, Warning string
 	// Path is the URL that the confirmation form posts to, and Fields are the values that it posts. Path is empty if the action would have
 	// no effect.
@@ -103,7 +103,7 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	q := question{Back: "./" + t.page(), Button: "Resume " + t.String(), Description: "Its tasks can start again."}
+	q := promptData{Back: "./" + t.page(), Button: "Resume " + t.String(), Description: "Its tasks can start again."}
 	state := "not paused"
 	if pause {
 		state, q.Button = "already paused", "Pause "+t.String()

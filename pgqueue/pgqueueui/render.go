@@ -77,7 +77,7 @@ func parseTemplates() map[string]*template.Template {
 		"tasks64":                func(n int64) string { return tasksText(int(n)) },
 		"unchanged":              unchangedText,
 		"target":                 func(kind, name string) target { return target{kind, name} },
-		"outlook":                outlook,
+		"outlook":                projectedStatus,
 		"isClass":                isClass,
 		"tasksOf":                func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
 	}

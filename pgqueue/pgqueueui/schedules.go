@@ -22,7 +22,7 @@ func (s *Handler) schedules(r *http.Request) (view, error) {
 }
 
 // scheduleActions has the confirmation page's button label and description for each action on a schedule.
-var scheduleActions = map[string]question{
+var scheduleActions = map[string]promptData{
 	"run":    {Button: "Run", Description: "Its task is enqueued immediately. The next scheduled run does not change."},
 	"pause":  {Button: "Pause", Description: "It enqueues no task until it is resumed."},
 	"resume": {Button: "Resume", Description: "It enqueues its task again at the scheduled times."},

@@ -232,9 +232,9 @@ func (s *Handler) loadKeyHolder(ctx context.Context, data *taskData) error {
 	return nil
 }
 
-// outlook returns the status that determines the color of a group's progress bar: FAILED once any member has ended without success, and
-// otherwise SUCCESSFUL.
-func outlook(g group.Group) pgqueue.TaskStatus {
+// projectedStatus returns the status that determines the color of a group's progress bar: FAILED once any member has ended without success,
+// and otherwise SUCCESSFUL.
+func projectedStatus(g group.Group) pgqueue.TaskStatus {
 	if first := g.Unsuccessful(1); len(first) > 0 && first[0].Status != pgqueue.Ready && first[0].Status != pgqueue.Running {
 		return pgqueue.Failed
 	}
@@ -284,7 +284,7 @@ func (s *Handler) document(w http.ResponseWriter, r *http.Request) {
 	for _, d := range documents(info) {
 		if d.name == r.PathValue("document") && d.text != nil {
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = w.Write(reveal(d.text)) // a write error means that the browser has disconnected
+			_, _ = w.Write(escapeControls(d.text)) // a write error means that the browser has disconnected
 			return
 		}
 	}

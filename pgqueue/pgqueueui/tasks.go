@@ -112,7 +112,7 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 // automatic requests so far ("looks").
 func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
-	looks, _ := strconv.Atoi(query.Get("looks"))
+	autoContinues, _ := strconv.Atoi(query.Get("looks"))
 	shown, _ := strconv.Atoi(query.Get("shown"))
 	d.Found, d.Shown = found+len(d.Tasks), shown+len(d.Tasks)
 	if next == nil {
@@ -120,14 +120,14 @@ func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	}
 	seconds, nanoseconds := next.Time().UnixTime()
 	d.SearchedTo = time.Unix(seconds, nanoseconds)
-	d.AutoContinue = d.Found < perPage && looks < maxAutoContinues
+	d.AutoContinue = d.Found < perPage && autoContinues < maxAutoContinues
 	query.Set("before", next.String())
 	query.Set("shown", strconv.Itoa(d.Shown))
 	query.Del("found")
 	query.Del("looks")
 	if d.AutoContinue {
 		query.Set("found", strconv.Itoa(d.Found))
-		query.Set("looks", strconv.Itoa(looks+1))
+		query.Set("looks", strconv.Itoa(autoContinues+1))
 	}
 	d.NextURL = "tasks?" + query.Encode()
 }

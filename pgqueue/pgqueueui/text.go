@@ -20,17 +20,18 @@ func neutralize(page []byte) []byte {
 	var safe []byte
 	end := 0
 	for _, at := range formValueOrColor.FindAllIndex(page, -1) {
-		safe = append(safe, reveal(page[end:at[0]])...)
+		safe = append(safe, escapeControls(page[end:at[0]])...)
 		if page[at[0]] == ' ' {
 			safe = append(safe, page[at[0]:at[1]]...)
 		}
 		end = at[1]
 	}
-	return append(safe, reveal(page[end:])...)
+	return append(safe, escapeControls(page[end:])...)
 }
 
-// reveal replaces control characters with visible \uXXXX escapes. These are valid in JSON strings, so a JSON text keeps its meaning.
-func reveal(text []byte) []byte {
+// escapeControls replaces control characters with visible \uXXXX escapes. These are valid in JSON strings, so a JSON text keeps its
+// meaning.
+func escapeControls(text []byte) []byte {
 	safe := make([]byte, 0, len(text))
 	for _, c := range string(text) {
 		if isControl(c) {

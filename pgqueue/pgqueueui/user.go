@@ -29,9 +29,9 @@ type User struct {
 
 type userKey struct{}
 
-// identified is a middleware that adds the user to the request's context. If Options.Identify returns an error, it responds with status 403
+// withUser is a middleware that adds the user to the request's context. If Options.Identify returns an error, it responds with status 403
 // instead.
-func (s *Handler) identified(next http.Handler) http.Handler {
+func (s *Handler) withUser(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user := User{AllowWrite: s.options.AllowWrite}
 		if s.options.Identify != nil {
@@ -45,15 +45,15 @@ func (s *Handler) identified(next http.Handler) http.Handler {
 	})
 }
 
-// userOf returns the user that the identified middleware has stored in the request. Without one, it returns an anonymous, read-only user.
+// userOf returns the user that the withUser middleware has stored in the request. Without one, it returns an anonymous, read-only user.
 func userOf(r *http.Request) User {
 	user, _ := r.Context().Value(userKey{}).(User)
 	return user
 }
 
-// writing is like Handler.page, but for a page that makes or previews a change. It requires write access, parses the form, and attributes
+// writePage is like Handler.page, but for a page that makes or previews a change. It requires write access, parses the form, and attributes
 // the page's database calls to the user in the audit log. After a POST, it expires the cached counts.
-func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
+func (s *Handler) writePage(page func(*http.Request) (view, error)) http.Handler {
 	return s.page(func(r *http.Request) (view, error) {
 		switch {
 		case userOf(r).AllowWrite:

@@ -59,15 +59,15 @@ func (k Key) Class() bool { return k.Running == nil }
 
 // Places formats the concurrency limit. It is empty if the key has only a rate limit.
 func (k Key) Places() string {
-	if k.Rate != nil && k.Capacity == unlimited {
+	if k.Rate != nil && k.Capacity == maxCapacity {
 		return ""
 	}
 	return strconv.Itoa(k.Capacity)
 }
 
-// unlimited is the highest capacity (concurrency limit) that a key can have. It is also the default for a key that is declared with only a
-// rate limit.
-const unlimited = 1000
+// maxCapacity is the highest capacity (concurrency limit) that a key can have. It is also the default for a key that is declared with only
+// a rate limit.
+const maxCapacity = 1000
 
 // Starts formats the rate limit, such as "5 in 1m". It is empty if there is none.
 func (k Key) Starts() string {
