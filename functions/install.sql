@@ -51,7 +51,7 @@
 {{ template "role/_grant_covers.sql" . }}
 {{ template "role/_grants.sql" . }}
 {{ template "role/_authorized.sql" . }}
-{{ template "role/_may_enqueue.sql" . }}
+{{ template "role/_require_producer.sql" . }}
 {{ template "role/list_namespaces.sql" . }}
 {{ template "role/_revoke_public.sql" . }}
 {{ template "role/_apply_grants.sql" . }}
@@ -294,7 +294,7 @@
 {{ template "batch/_take_batch_keys.sql" . }}
 {{ template "batch/_batch_duplicates.sql" . }}
 {{ template "batch/_batch_replacements.sql" . }}
-{{ template "batch/_strings_error.sql" . }}
+{{ template "batch/_resource_keys_error.sql" . }}
 {{ template "batch/_to_text_array.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
 {{ template "batch/_batch.sql" . }}

@@ -258,7 +258,7 @@ const differentialTypes = `
 
 // B1, B2, B3: each public enqueue function behaves like calling _enqueue once per item. The test runs the two in separate databases with
 // the same clock and initial state. The receipts and the stored rows must be equal, except for their IDs.
-func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
+func TestB1_B3_SameReceiptsAsSingleCalls(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for name, path := range map[string]enqueuePath{

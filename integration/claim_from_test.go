@@ -14,7 +14,7 @@ import (
 
 // L13: a claim leaves tasks untouched if its worker does not handle their type. Claims do not read those tasks over and over, however many
 // of them are at the front of the queue and whatever their priority.
-func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
+func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)

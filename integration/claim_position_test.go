@@ -125,7 +125,7 @@ func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 
 // L32: a task that stays locked at the front of a backlog does not make claims reread the index entries of the tasks that were claimed
 // after it.
-func TestL32_PositionPassesALockedTask(t *testing.T) {
+func TestL32_PositionSkipsALockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)

@@ -46,7 +46,7 @@ func TestR1_OneNamespace(t *testing.T) {
 }
 
 // R1: a duplicate enqueue in a namespace that the producer was not granted reveals nothing.
-func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
+func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	other := e.newNamespace()

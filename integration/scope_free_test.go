@@ -84,7 +84,7 @@ func TestS3_S5_DeletedManually(t *testing.T) {
 
 // S5: a call that ends a task does not block if another transaction has locked the next waiting task or the resource key's row. It skips
 // the locked task, and wake_step wakes that task later.
-func TestS5_EndsWaitForNobody(t *testing.T) {
+func TestS5_OutcomesNeverWaitForLocks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(2)})

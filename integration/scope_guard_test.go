@@ -18,7 +18,7 @@ func (e *env) guard(t testing.TB, db gen.DB, task gen.ClaimedTask) error {
 
 // S13: after a transaction has called guard, the task keeps its slot until the transaction ends, even if the lease expires. Once the task
 // has been reclaimed, further calls of guard fail.
-func TestS13_GuardKeepsThePlace(t *testing.T) {
+func TestS13_GuardKeepsTheSlot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first, next := e.keyed(t, "k"), e.keyed(t, "k")

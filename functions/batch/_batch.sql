@@ -34,12 +34,12 @@ declare
 	v_lock_keys uuid[];
 	v_windows uuid[];
 	v_sequenced boolean;
-	v_reasons text[];
+	v_sequence_waits text[];
 	v_error_receipts pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
 	v_policies bytea[];
 	v_grouped boolean;
-	v_create boolean := true;
+	v_may_create boolean := true;
 	v_creates boolean[];
 	v_busy uuid[];
 	v_all_new boolean;
@@ -72,7 +72,7 @@ begin
 		-- If any request has a window key or on_duplicate = 'LATEST', create no tasks in bulk, and pass every request to _enqueue (step 4
 		-- in the header). If tasks were created in bulk first, _enqueue could see the task of a later request while it checks an earlier
 		-- one, or could miss a change made since the snapshot.
-		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
+		v_may_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
 	-- v_all_new selects a fast path, which assumes that all active keys are new and inserts them without looking them up first. That is
@@ -106,7 +106,7 @@ begin
 				select d.* into v_receipts, v_policies
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_error_receipts, null) d;
 				select k.creates, k.busy into v_creates, v_busy
-				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy,
+				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_may_create, v_skip_busy,
 					v_sequenced) k;
 				if v_fixed_snapshot then
 					v_receipts := v_error_receipts;
@@ -126,11 +126,11 @@ begin
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
-					v_reasons := pgqueue._append_to_sequences(p_namespace, array(
+					v_sequence_waits := pgqueue._append_to_sequences(p_namespace, array(
 						select case when i.creates then (i.r).sequence_key end
 						from (select unnest(p_requests), unnest(v_creates)) i (r, creates)), v_ids);
 				end if;
-				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now, v_reasons);
+				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now, v_sequence_waits);
 			end if;
 			exit;
 		exception when sqlstate 'PQP01' then

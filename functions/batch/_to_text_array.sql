@@ -6,7 +6,7 @@ stable strict
 parallel safe
 as $$
 begin
-	if jsonb_typeof(p_value) = 'array' and pgqueue._strings_error(p_value) is null then
+	if jsonb_typeof(p_value) = 'array' and pgqueue._resource_keys_error(p_value) is null then
 		return array(select jsonb_array_elements_text(p_value));
 	end if;
 	return null;

@@ -69,7 +69,7 @@ begin
 			i.scheduled_at, i.on_duplicate, i.delay_at_most, p_fairness_key => i.fairness_key, p_unique => i.is_unique,
 			p_ordinal => i.ordinal, p_sequence_key => i.sequence_key, p_continue_sequence => i.continue_sequence,
 			p_expires_at => i.expires_at, p_expires_after => i.expires_after, p_window_key_only => i.window_key_only,
-			p_grouped => enqueue_arrays.group_id is not null, p_error_receipt => pgqueue._strings_error(i.resource_keys))
+			p_grouped => enqueue_arrays.group_id is not null, p_error_receipt => pgqueue._resource_keys_error(i.resource_keys))
 		from (
 			select generate_series(1, cardinality(enqueue_arrays.task_names)) as ordinal, unnest(enqueue_arrays.task_names) as task_name,
 				jsonb_array_elements(enqueue_arrays.payloads) as payload, unnest(enqueue_arrays.queues) as queue,

@@ -33,7 +33,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	perform pgqueue._may_enqueue(v_namespace);
+	perform pgqueue._require_producer(v_namespace);
 	perform from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = spawn_children.task_id and t.lease_number = spawn_children.lease_number
 		and t.status = 'RUNNING';

@@ -13,7 +13,7 @@ declare
 	v_tasks bigint[];
 	v_since timestamptz[];
 	v_closed text[] := array(select s.key from pgqueue.scope s where s.namespace = p_namespace and s.closed_until > p_now order by s.key);
-	v_woken boolean := exists (
+	v_wake_step_running boolean := exists (
 		select from pgqueue.chore o where o.namespace = p_namespace and o.name like 'wake%' and o.due_at > p_now - interval '1 minute');
 begin
 	select array_agg(b.key), array_agg(b.tasks), array_agg(b.since) into v_keys, v_tasks, v_since
@@ -78,6 +78,6 @@ begin
 		from jsonb_array_elements(pgqueue._running_json(p_namespace, l.holders)) t
 		limit 1
 	) h on true
-	where c.kind <> 'room' or not v_woken;
+	where c.kind <> 'room' or not v_wake_step_running;
 end
 $$;

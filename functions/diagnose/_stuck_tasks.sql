@@ -11,7 +11,7 @@ as $$
 declare
 	v_recently constant timestamptz := p_now - interval '1 minute';
 	v_maintained_at timestamptz := (select c.due_at from pgqueue.chore c where c.namespace = p_namespace and c.name = 'wake');
-	v_idle boolean := (v_maintained_at > p_now - interval '2 minutes') is not true;
+	v_maintenance_stalled boolean := (v_maintained_at > p_now - interval '2 minutes') is not true;
 	v_ids uuid[];
 	v_predecessors uuid[];
 begin
@@ -38,14 +38,15 @@ begin
 		limit 1
 	) p on true
 	where i.predecessor is null and g.status = 'READY' and g.waits_for is not null and p.pending is null
-		and (not s.known or v_idle and g.run_after < v_recently);
+		and (not s.known or v_maintenance_stalled and g.run_after < v_recently);
 	return query
-	select i.id, format('its predecessor %s has ended', i.predecessor), v_idle
+	select i.id, format('its predecessor %s has ended', i.predecessor), v_maintenance_stalled
 	from unnest(v_ids, v_predecessors) i (id, predecessor)
 	left join lateral (
 		select t.id, t.finished_at from pgqueue.task t where t.namespace = p_namespace and t.id = i.predecessor limit 1
 	) p on true
 	where i.predecessor is not null
-		and case when v_idle then p.id is null or p.finished_at < v_recently else p.finished_at < v_maintained_at - interval '1 minute' end;
+		and case when v_maintenance_stalled then p.id is null or p.finished_at < v_recently
+			else p.finished_at < v_maintained_at - interval '1 minute' end;
 end
 $$;

@@ -21,8 +21,8 @@ declare
 	v_beside uuid[];
 	v_id uuid;
 	v_task record;
-	v_live uuid[];
-	v_started uuid[];
+	v_unexpired uuid[];
+	v_maybe_running uuid[];
 begin
 	taken := false;
 	select l.beside into v_beside
@@ -40,10 +40,10 @@ begin
 		continue when not found;
 		-- The caller saw the holder as expired, but a concurrent enqueue may have extended its expiry since (see _supersede).
 		if not pgqueue._past_expiry(v_task.expires_at, v_now) then
-			v_live := v_live || v_id;
+			v_unexpired := v_unexpired || v_id;
 			continue;
 		elsif v_task.status = 'RUNNING' then
-			v_started := v_id || v_started;
+			v_maybe_running := v_id || v_maybe_running;
 			continue;
 		end if;
 		perform from pgqueue.task_live t
@@ -54,13 +54,13 @@ begin
 			set run_after = greatest(t.run_after, t.expires_at), requeued_at = v_now
 			where t.namespace = p_namespace and t.id = v_id;
 		else
-			v_started := v_started || v_id;
+			v_maybe_running := v_maybe_running || v_id;
 		end if;
 	end loop;
-	taken := v_live is null;
-	running := case when taken then v_started[1] end;
-	v_id := coalesce(v_live[1], p_task_id);
-	v_beside := nullif(v_live[2:] || v_started, '{}');
+	taken := v_unexpired is null;
+	running := case when taken then v_maybe_running[1] end;
+	v_id := coalesce(v_unexpired[1], p_task_id);
+	v_beside := nullif(v_unexpired[2:] || v_maybe_running, '{}');
 	update pgqueue.unique_lock l set task_id = v_id, beside = v_beside where l.namespace = p_namespace and l.key = p_key;
 end
 $$;

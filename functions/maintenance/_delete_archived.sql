@@ -10,12 +10,12 @@ strict
 as $$
 declare
 	-- Whether the namespace has any group members. The tasks are locked, so none of them can join a group after this check.
-	v_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
+	v_has_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
 	v_deleted pgqueue.member_result[];
 	v_ids uuid[];
 	v_failure_tasks uuid[];
 begin
-	if v_groups then
+	if v_has_groups then
 		with needed as materialized (
 			select t.ctid as row_id, g.id
 			from pgqueue.task_history t
@@ -48,7 +48,7 @@ begin
 		delete from pgqueue.task_history t
 		where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		returning t.failure_task_id,
-			t.id, t.name, t.status, case when v_groups then t.result end as result,
+			t.id, t.name, t.status, case when v_has_groups then t.result end as result,
 			pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by, t.expired) as reason
 	)
 	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id),

@@ -21,7 +21,7 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	v_lock uuid;
+	v_lock_key uuid;
 	v_sequence_key text;
 	v_expires_at timestamptz;
 	v_waits text[];
@@ -30,12 +30,12 @@ declare
 	v_due timestamptz;
 	v_retried pgqueue.retried;
 begin
-	select t.lock_key, t.sequence_key, t.expires_at into v_lock, v_sequence_key, v_expires_at
+	select t.lock_key, t.sequence_key, t.expires_at into v_lock_key, v_sequence_key, v_expires_at
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
 		-- Return now, although _reopen below checks the status too. If the task became FAILED between the two checks, _reopen would accept
-		-- it. The task would then be revived without its active key, because the query above found no row and left v_lock null.
+		-- it. The task would then be revived without its active key, because the query above found no row and left v_lock_key null.
 		return null;
 	elsif v_expires_at <= v_now and p_cause <> 'RETRIED' then
 		return null;
@@ -44,8 +44,8 @@ begin
 			message = format('invalid state: cannot retry task %s, it expired at %s', p_task_id, date_trunc('second', v_expires_at)),
 			detail = jsonb_build_object('task_id', p_task_id, 'expires_at', v_expires_at)::text,
 			hint = 'Enqueue a new task, or retry this one with ignore_expiry to run it anyway.';
-	elsif v_lock is not null then
-		v_retried.key_holder_id := pgqueue._reacquire_key(p_namespace, v_lock, p_task_id);
+	elsif v_lock_key is not null then
+		v_retried.key_holder_id := pgqueue._reacquire_key(p_namespace, v_lock_key, p_task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
 	if v_sequence_key is not null then
@@ -70,7 +70,7 @@ begin
 	elsif not v_retried.holds_key then
 		update pgqueue.unique_lock l
 		set beside = array_remove(l.beside, p_task_id) || p_task_id
-		where l.namespace = p_namespace and l.key = v_lock and l.task_id = v_retried.key_holder_id;
+		where l.namespace = p_namespace and l.key = v_lock_key and l.task_id = v_retried.key_holder_id;
 	end if;
 
 	if v_member is not null then

@@ -2,10 +2,11 @@
 -- task fails permanently, and may undo that task's work, so the two must not both run. To withdraw it, this function marks its row in
 -- failure_record as outdated, and discards it if it is READY. Returns true if the failure task was withdrawn, or if there is none.
 --
--- This function changes nothing if the failure task is running, or if it may have run (_may_have_run) and p_even_started is not set. It
--- then raises an error if p_by_operator is true, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn
+-- This function changes nothing if the failure task is running, or if it may have run (_may_have_run) and p_ignore_failure_task is not set.
+-- It then raises an error if p_by_operator is true, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn
 -- failure task.
-create or replace function pgqueue._withdraw_failure_task(p_namespace text, p_task_id uuid, p_by_operator boolean, p_even_started boolean)
+create or replace function pgqueue._withdraw_failure_task(
+	p_namespace text, p_task_id uuid, p_by_operator boolean, p_ignore_failure_task boolean)
 returns boolean
 language plpgsql
 volatile
@@ -42,7 +43,7 @@ begin
 			select t.status, pgqueue._may_have_run(t.status, t.lease_number) into v_status, v_started
 			from pgqueue.task t
 			where t.namespace = p_namespace and t.id = v_id;
-			if v_status = 'RUNNING' or v_started is not false and p_even_started is not true then
+			if v_status = 'RUNNING' or v_started is not false and p_ignore_failure_task is not true then
 				raise sqlstate 'PQP00'; -- rolls back this block, which releases the lock
 			end if;
 			exit when v_locked or v_status is null;
@@ -53,7 +54,7 @@ begin
 	end;
 	if v_detail is null then
 		-- The failure task may have a failure task of its own, which must be withdrawn too.
-		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started);
+		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_ignore_failure_task);
 		update pgqueue.failure_record r set outdated = true where r.namespace = p_namespace and r.task_id = v_id;
 		if v_status = 'READY' then
 			perform pgqueue._notify(p_namespace, q)

@@ -10,7 +10,7 @@ declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	v_key text;
 	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
-	v_key_rules boolean;
+	v_resolve_keys boolean;
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]'
@@ -78,10 +78,10 @@ begin
 					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
 			end loop;
 		end if;
-		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
+		v_resolve_keys := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
 			or v_given_on_duplicate is not null and (r.active_key is null or v_given_on_duplicate = 'BY_PAYLOAD');
 	end if;
-	if v_valid and v_key_rules is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
+	if v_valid and v_resolve_keys is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
 		exit {{ . }};
 	elsif v_valid is not true then

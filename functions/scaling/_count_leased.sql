@@ -19,17 +19,17 @@ set jit = off
 as $$
 declare
 	v_ids uuid[];
-	v_serving bigint;
+	v_lease_count bigint;
 	v_queues text[];
 	v_read bigint;
 	v_unpaused text[];
 begin
 	select array_agg(l.id order by l.id), count(*) filter (where p_queues is null or (l.queues && (p_queues || text '*')) is not false)
-	into v_ids, v_serving
+	into v_ids, v_lease_count
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.closed_at is null and ((l.expires_at > p_now) is not true) = p_expired;
 	if v_ids is null or pgqueue._cleanup_deferred(p_namespace) then
-		return v_serving;
+		return v_lease_count;
 	end if;
 	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false
 			and not (p_expired and pgqueue._is_paused(s.name, s.fairness_key, p_pauses))), count(*)
@@ -48,6 +48,6 @@ begin
 		v_unpaused := pgqueue._unpaused_queues(p_namespace, v_queues);
 		v_queues := array(select q from unnest(v_queues) q where q = any (v_unpaused));
 	end if;
-	return greatest(cardinality(v_queues), case when v_read = p_limit then v_serving else 0 end);
+	return greatest(cardinality(v_queues), case when v_read = p_limit then v_lease_count else 0 end);
 end
 $$;

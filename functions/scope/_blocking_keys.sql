@@ -14,7 +14,7 @@ declare
 	v_first_id uuid[];
 	v_first_priority integer[];
 	v_first_due timestamptz[];
-	v_full text[] := array[]::text[];
+	v_blockers text[] := array[]::text[];
 	v_task pgqueue.claimed_task;
 	v_key text;
 	v_blocker text;
@@ -61,13 +61,13 @@ begin
 				v_taken := v_taken || v_index;
 			end if;
 		end loop;
-		v_full := array_append(v_full, v_blocker);
+		v_blockers := array_append(v_blockers, v_blocker);
 		continue when v_blocker is not null;
 		foreach v_index in array v_taken loop
 			v_free[v_index] := v_free[v_index] - 1;
 			v_first_id[v_index] := nullif(v_first_id[v_index], v_task.id);
 		end loop;
 	end loop;
-	return v_full;
+	return v_blockers;
 end
 $$;

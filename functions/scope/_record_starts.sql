@@ -13,11 +13,11 @@ declare
 	v_keys text[];
 	v_times timestamptz[];
 	v_starts integer[];
-	v_old timestamptz[];
+	v_delete_before timestamptz[];
 begin
 	select array_agg(r.key), array_agg(date_bin(p.length / 100, p_now, timestamptz 'epoch') + p.length / 100),
 		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
-	into v_keys, v_times, v_starts, v_old
+	into v_keys, v_times, v_starts, v_delete_before
 	from unnest(p_capacities) r
 	-- Convert the period to seconds, because the length of a day would depend on the session's time zone.
 	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length)
@@ -31,7 +31,7 @@ begin
 	delete from pgqueue.resource_start s
 	where s.namespace = p_namespace and s.ctid = any (array(
 		select k.row_id
-		from unnest(v_keys, v_old) i (key, started_at)
+		from unnest(v_keys, v_delete_before) i (key, started_at)
 		cross join lateral (
 			select o.ctid as row_id
 			from pgqueue.resource_start o

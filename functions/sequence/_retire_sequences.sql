@@ -11,10 +11,10 @@ language plpgsql
 volatile
 as $$
 declare
-	v_expires_at constant timestamptz := p_now + interval '1 hour';
+	v_delete_at constant timestamptz := p_now + interval '1 hour';
 	v_locks tid[];
 	v_emptied tid[];
-	v_expired tid[];
+	v_to_delete tid[];
 begin
 	with last as materialized (
 		select h.key, h.number
@@ -39,7 +39,7 @@ begin
 	-- producers that committed before the locks were acquired.
 	select array_agg(h.key), array_agg(e.row_id) filter (where not e.idle), array_agg(e.row_id) filter (where e.idle),
 		array_agg(h.lock_row_id) filter (where e.idle)
-	into p_keys, v_emptied, v_expired, v_locks
+	into p_keys, v_emptied, v_to_delete, v_locks
 	from unnest(p_keys, p_numbers, v_locks) h (key, number, lock_row_id)
 	cross join lateral (
 		select o.ctid as row_id, o.idle from pgqueue.sequence_entry o
@@ -50,10 +50,10 @@ begin
 	-- shows a task in entry n. That producer would append a blocked task that is never unblocked, because the task ahead of it has already
 	-- ended. Its insert of entry n + 1 conflicts with this row instead, and raises a serialization failure.
 	update pgqueue.sequence_entry e
-	set number = e.number + 1, idle = true, check_at = v_expires_at
+	set number = e.number + 1, idle = true, check_at = v_delete_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);
-	if v_expired is not null then
-		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_expired);
+	if v_to_delete is not null then
+		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_to_delete);
 		delete from pgqueue.sequence_lock l where l.namespace = p_namespace and l.ctid = any (v_locks);
 	end if;
 	return p_keys;

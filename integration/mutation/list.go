@@ -112,7 +112,7 @@ var All = append([]Mutation{
 	{
 		Name:  "worker that claims what it can't run",
 		Edits: []Edit{{"_claim_queue", "t.name = any (p_task_names) and ", ""}},
-		Tests: "TestL13_ClaimPassesOverOtherTypes",
+		Tests: "TestL13_ClaimSkipsOtherTypes",
 	},
 	{
 		Name:  "position that forgets transactions in progress",
@@ -260,7 +260,7 @@ var All = append([]Mutation{
 	{
 		Name:  "no look at the caller's namespaces",
 		Edits: []Edit{{"_authorized", "when has_type_privilege('public', 'pgqueue._namespaced_grants'::regtype::oid, 'usage')", "when false"}},
-		Tests: "TestR1_NoWordOfAnotherNamespace",
+		Tests: "TestR1_NothingLeaksFromAnotherNamespace",
 	},
 	{
 		Name:  "producer that may look",
@@ -310,7 +310,7 @@ var All = append([]Mutation{
 	{
 		Name:  "outcome that waits for who has locked a waiting task",
 		Edits: []Edit{{"_wake_first", "for no key update skip locked", "for no key update"}},
-		Tests: "TestS5_EndsWaitForNobody",
+		Tests: "TestS5_OutcomesNeverWaitForLocks",
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
@@ -340,7 +340,7 @@ var All = append([]Mutation{
 	{
 		Name:  "guard that holds nothing",
 		Edits: []Edit{{"guard", "\n\tfor share", ""}},
-		Tests: "TestS13_GuardKeepsThePlace",
+		Tests: "TestS13_GuardKeepsTheSlot",
 	},
 	{
 		Name:  "later time that an earlier one replaces",

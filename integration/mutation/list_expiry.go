@@ -19,7 +19,7 @@ var expiry = []Mutation{
 	},
 	{
 		Name:  "new task beside an expired one that is running",
-		Edits: []Edit{{"_take_expired_key", "case when taken then v_started[1] end", "null"}},
+		Edits: []Edit{{"_take_expired_key", "case when taken then v_maybe_running[1] end", "null"}},
 		Tests: "TestX3_",
 	},
 	{

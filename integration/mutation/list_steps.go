@@ -44,7 +44,7 @@ var steps = []Mutation{
 	},
 	{
 		Name:  "children spawned by a worker that may not enqueue",
-		Edits: []Edit{{"spawn_children", "perform pgqueue._may_enqueue(v_namespace);", ""}},
+		Edits: []Edit{{"spawn_children", "perform pgqueue._require_producer(v_namespace);", ""}},
 		Tests: "TestE12_E16_",
 	},
 }

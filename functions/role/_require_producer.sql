@@ -1,7 +1,7 @@
 -- Raises an error unless the caller may call enqueue_many in p_namespace. spawn_children needs this check because it enqueues tasks and
 -- every worker role may call it. Without the check, a role could enqueue tasks without being a producer. The caller is identified as in
 -- _authorized_caller.
-create or replace function pgqueue._may_enqueue(p_namespace text)
+create or replace function pgqueue._require_producer(p_namespace text)
 returns void
 language plpgsql
 stable

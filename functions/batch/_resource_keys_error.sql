@@ -1,6 +1,6 @@
 -- Validates one request's resource keys, given as an element of the argument resource_keys of enqueue_arrays. Returns null if p_value is
 -- null (SQL or JSON) or an array of strings and nulls, and otherwise an error receipt.
-create or replace function pgqueue._strings_error(p_value jsonb)
+create or replace function pgqueue._resource_keys_error(p_value jsonb)
 returns pgqueue.receipt
 language plpgsql
 stable strict
