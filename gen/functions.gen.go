@@ -63,8 +63,8 @@ const (
 
 // RepairOutcome is the enum pgqueue.repair_outcome.
 //
-// What a bulk repair did to a task. CHANGED: it was changed. UNCHANGED: it was as requested already. SKIPPED: the repair does
-// not apply to it now.
+// What a bulk repair (change_tasks or time_out_signals) did to a task. CHANGED: the task was changed. UNCHANGED: the task
+// already had the requested values. SKIPPED: the task could not be changed; see repair_result.reason.
 type RepairOutcome string
 
 // Values of RepairOutcome.
@@ -104,8 +104,9 @@ const (
 
 // SignalDisposition is the enum pgqueue.signal_disposition.
 //
-// SENT: the signal is stored. DUPLICATE: an earlier one with this name won. TOO_LATE: the wait has timed out or the task has
-// succeeded. NOT_FOUND: no task has the ID or holds the key.
+// The outcome of send_signal. SENT: the signal was stored. DUPLICATE: the task already has a signal with this name, which is
+// kept. TOO_LATE: the wait has timed out or the task has succeeded. NOT_FOUND: no task has the given ID or holds the given
+// active key.
 type SignalDisposition string
 
 // Values of SignalDisposition.
@@ -133,9 +134,10 @@ const (
 
 // StepState is the enum pgqueue.step_state.
 //
-// DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline
-// came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from
-// save_step_error; returned only on request.
+// The state of a step. DONE: the result is saved, the sleep is over or the signal was received. WAITING: the sleep or wait has
+// not ended. TIMED_OUT: the wait reached its deadline. UNREAD: a signal was sent, but the handler has not received it yet.
+// FAILED: the result is an error from save_step_error. list_steps and get_checkpoint return FAILED steps only if their argument
+// errors is true.
 type StepState string
 
 // Values of StepState.
@@ -282,15 +284,15 @@ func attemptTargets(r *Attempt) []any {
 type AuditEntry struct {
 	// The entry's ID.
 	ID uuid.UUID
-	// When its first call was made.
+	// When the action's first function call was made. A bulk action can consist of many calls.
 	StartedAt time.Time
-	// When its latest call was made.
+	// When the action's latest function call was made.
 	EndedAt time.Time
 	// The caller's database role: that of SET ROLE, or else the login role.
 	RoleName string
 	// The login role.
 	LoginName string
-	// The person or program, as the caller named it.
+	// The person or program that acted, as reported by the caller; see set_audit_context.
 	Actor *string
 	// The function that was called, such as cancel.
 	Action string
@@ -300,9 +302,9 @@ type AuditEntry struct {
 	Selection *string
 	// The arguments of the first call, without task IDs, payloads and signal values.
 	Arguments json.RawMessage
-	// How many tasks it has changed or deleted so far. 0 if the action is not about tasks.
+	// How many tasks the action has changed or deleted so far. 0 if the action does not apply to tasks.
 	Count int64
-	// The first of these tasks, if the entry lists them; see list_audit_tasks.
+	// The first task that the action changed; null if the entry does not list its tasks. See list_audit_tasks.
 	TaskID *uuid.UUID
 }
 
@@ -338,19 +340,23 @@ func auditedTaskTargets(r *AuditedTask) []any {
 
 // ChildTask is a row of pgqueue.child_task.
 //
-// A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
+// A child task; see list_children. name and status are null if the child was deleted without its outcome being recorded, for
+// example by a manual DELETE.
 type ChildTask struct {
 	// The name that was passed to spawn_children.
 	Step string
-	// The 1-based position of its item. Items with the same key have the same task.
+	// The 1-based position of the child's request among the items passed to spawn_children. Items that are deduplicated by a key
+	// share one task.
 	Ordinal int
 	TaskID  uuid.UUID
 	Name    *string
 	Status  TaskStatus
-	// With as_of, true for the child that ended a wait for FIRST or FIRST_SUCCESS.
+	// True for the child that ended a wait for FIRST or FIRST_SUCCESS. Always false unless the as_of argument of list_children
+	// names that wait.
 	First  bool
 	Result json.RawMessage
-	// It succeeded, but its result is unknown, as when a window key returned a task that had been deleted.
+	// True if the child succeeded but its result is no longer available, for example because its window key matched a task that had
+	// already been deleted.
 	ResultLost bool
 	// The last error of a child that has not succeeded.
 	Error *string
@@ -448,17 +454,17 @@ type Counters struct {
 	TaskName *string
 	// Tasks that finished as SUCCESSFUL.
 	SuccessfulTotal *int64
-	// Tasks that finished as FAILED, or were superseded after a failed attempt.
+	// Tasks that finished as FAILED, or were discarded after a failed attempt in favor of a newer task (on_duplicate LATEST).
 	FailedTotal *int64
 	// Tasks that finished as LOST.
 	LostTotal *int64
 	// Pending tasks that were discarded or cancelled, except those in failed_total.
 	DiscardedTotal *int64
-	// Finished tasks that had started. Divide the next two columns by it for means.
+	// Finished tasks that had started. Divide waited_seconds_total or ran_seconds_total by this count to get a mean.
 	TimedTotal *int64
-	// Their time from being due to the start of the last attempt.
+	// The total time from the due time to the start of the last attempt, over the tasks in timed_total.
 	WaitedSecondsTotal *float64
-	// Their time from the start of the last attempt to the end.
+	// The total run time of the last attempt, over the tasks in timed_total.
 	RanSecondsTotal *float64
 }
 
@@ -484,7 +490,8 @@ type ErrorCause struct {
 	Example string
 	// The number of tasks that wait for another attempt.
 	Retrying int64
-	// The number of FAILED and LOST tasks, and of those that were superseded after a failed attempt.
+	// The number of FAILED and LOST tasks, plus the tasks that were discarded after a failed attempt in favor of a newer task
+	// (on_duplicate LATEST).
 	Failed int64
 	// The earliest of the tasks' last failures.
 	FirstAt time.Time
@@ -602,19 +609,20 @@ func failureTargets(r *Failure) []any {
 
 // FailureLink is a row of pgqueue.failure_link.
 //
-// The failure task of a task, and the task that it is the failure task of.
+// A task's links to its failure task and, if it is a failure task itself, to the task that failed; see list_failure_links. A
+// failure task is enqueued automatically when a task whose type declares on_failure fails.
 type FailureLink struct {
 	// The task ID.
 	TaskID uuid.UUID
 	// The failure task that was enqueued when this task ended; null if none.
 	FailureTaskID *uuid.UUID
-	// That task's state; null if it was pruned.
+	// The failure task's state; null if there is none or it was pruned.
 	FailureTaskStatus TaskStatus
-	// True if that task has started or ended, so that retry needs ignore_failure_task.
+	// True if the failure task has started or ended. Retrying this task then requires the argument ignore_failure_task.
 	FailureTaskStarted bool
 	// If this is a failure task, the task that it was enqueued for.
 	FailedTaskID *uuid.UUID
-	// True if that task has been retried, so that this one cannot run again.
+	// True if this is a failure task and the failed task has since been retried. This task then cannot run again.
 	Outdated bool
 }
 
@@ -629,7 +637,8 @@ func failureLinkTargets(r *FailureLink) []any {
 
 // FailureType is a row of pgqueue.failure_type.
 //
-// A task type and the type of its failure tasks.
+// A task type and its on_failure type, of which a task (the failure task) is enqueued when a task of the first type fails; see
+// list_failure_types.
 type FailureType struct {
 	// The task type.
 	TaskName string
@@ -656,7 +665,7 @@ type FairnessStat struct {
 	Weight int
 	// The backlog: READY tasks that are due.
 	Ready int64
-	// Those of the ready tasks that wait for something other than a worker, such as a resource key.
+	// How many of the tasks counted in ready wait for something other than a worker, such as a resource key.
 	Blocked   int64
 	Scheduled int64
 	Running   int64
@@ -702,13 +711,13 @@ func findingTargets(r *Finding) []any {
 type GraphNode struct {
 	// The task's ID.
 	TaskID uuid.UUID
-	// The task type; null if the task was deleted without a record.
+	// The task type; null if the task was deleted without its outcome being recorded, for example by a manual DELETE.
 	Name *string
-	// The task's status; null if the task was deleted without a record.
+	// The task's status; null if the task was deleted without its outcome being recorded, for example by a manual DELETE.
 	Status TaskStatus
-	// The returned tasks that this one depends on.
+	// The tasks that this task depends on, limited to those that group_graph returned.
 	Members []uuid.UUID
-	// True if it has members or dependents that were not returned.
+	// True if group_graph omitted some of this task's dependencies or dependents.
 	Truncated bool
 }
 
@@ -824,8 +833,8 @@ func maintainedTargets(r *Maintained) []any {
 
 // MemberResult is a row of pgqueue.member_result.
 //
-// The outcome of a group member; see group_results. name and status are null if the task was deleted without a record, for
-// example manually.
+// The outcome of a group member; see group_results. name and status are null if the task was deleted without its outcome being
+// recorded, for example by a manual DELETE.
 type MemberResult struct {
 	// The task ID.
 	TaskID uuid.UUID
@@ -975,7 +984,7 @@ type Reaped struct {
 	Requeued int64
 	// Tasks that became LOST.
 	Lost int64
-	// Tasks that became DISCARDED because they were cancelled or superseded.
+	// Tasks that became DISCARDED, for example because they were cancelled or a newer task replaces them (on_duplicate LATEST).
 	Discarded int64
 }
 
@@ -1021,9 +1030,9 @@ type Receipt struct {
 	ErrorMessage *string
 	// Machine-readable details, as an object whose fields depend on error_code.
 	ErrorDetail json.RawMessage
-	// For PQ001 and PQ002, the task that the window key refers to.
+	// If error_code is PQ001 or PQ002, the task that the request's window key refers to.
 	ConflictingTaskID *uuid.UUID
-	// For PQ002, the pending task that holds the active key.
+	// If error_code is PQ002, the pending task that holds the request's active key.
 	ConflictingHolderID *uuid.UUID
 }
 
@@ -1047,10 +1056,12 @@ type RepairResult struct {
 	TaskID uuid.UUID
 	// Whether it was changed.
 	Outcome RepairOutcome
-	// Why it was skipped: unknown, running, finished, locked (by another transaction; try again), suspended, expiry, attempts or
-	// not waiting.
+	// Why the task was skipped. unknown: it does not exist. running, finished: its status does not allow the change. locked:
+	// another transaction has locked it, so try again. suspended: it sleeps or waits for a signal or children. expiry: it would
+	// expire before the new start time. attempts: the new attempt limit does not exceed the attempts used. not waiting: it is not
+	// waiting for the signal.
 	Reason *string
-	// Its status, or null if it is unknown.
+	// The task's status; null if the task does not exist.
 	Status TaskStatus
 }
 
@@ -1136,7 +1147,7 @@ func runNowResultTargets(r *RunNowResult) []any {
 type SavedStep struct {
 	// False if the step was already saved.
 	Created bool
-	// The stored result, which is the first one.
+	// The stored result. If the step was already saved, this is the earlier result.
 	Result json.RawMessage
 }
 
@@ -1194,7 +1205,8 @@ func scheduleStateTargets(r *ScheduleState) []any {
 
 // ScopeDeclaration is a row of pgqueue.scope_declaration.
 //
-// The limits set on a resource key or class itself; see get_scope.
+// The limits declared directly on a resource key or on a class of keys such as tenant:*, without inherited limits; see
+// get_scope.
 type ScopeDeclaration struct {
 	// The maximum number of concurrent tasks.
 	Capacity *int
@@ -1246,15 +1258,15 @@ func scopeStateTargets(r *ScopeState) []any {
 
 // SequenceExplanation is a row of pgqueue.sequence_explanation.
 //
-// A task's place in its sequence; see explain_sequence.
+// A task's position in its sequence; see explain_sequence.
 type SequenceExplanation struct {
 	// The task's sequence key.
 	SequenceKey string
 	// Whether the sequence continues if this task ends unsuccessfully.
 	ContinueSequence bool
-	// How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.
+	// How many tasks precede this task in the sequence, counted up to 10,000. Null if the task has left the sequence.
 	TasksAhead *int64
-	// The same for the tasks after it.
+	// How many tasks follow this task in the sequence, counted up to 10,000. Null if the task has left the sequence.
 	TasksBehind *int64
 	// The first task of the sequence, which may be this one. Null if the sequence is empty.
 	FirstTaskID *uuid.UUID
@@ -1324,9 +1336,9 @@ func settledTaskTargets(r *SettledTask) []any {
 //
 // Why a signal may not have had the intended effect; see explain_signal.
 type SignalExplanation struct {
-	// Whether the task has a signal of this name with another value.
+	// Whether the task already has a signal with this name but a different value.
 	Differs bool
-	// The signals that the task is still suspended for.
+	// The names of the signals that the task is still waiting for.
 	Awaited []string
 	// Whether await_signal reached its deadline without this signal.
 	TimedOut bool
@@ -1418,7 +1430,7 @@ type TaskAction struct {
 	RoleName string
 	// The login role.
 	LoginName string
-	// The person or program, as the caller named it.
+	// The person or program that acted, as reported by the caller; see set_audit_context.
 	Actor *string
 	// The function that was called, such as cancel.
 	Action string
@@ -1443,9 +1455,10 @@ func taskActionTargets(r *TaskAction) []any {
 //
 // What earlier attempts have stored, see get_checkpoint.
 type TaskCheckpoint struct {
-	// Constant until the task starts over. A step's idempotency key is the version 5 UUID of this UUID and the step's name.
+	// A UUID that changes only when the task restarts without its saved steps. A step's idempotency key is the version 5 UUID of
+	// this UUID and the step's name.
 	Generation uuid.UUID
-	// An object that maps each name to its kind, state and result.
+	// An object that maps the name of each step to its kind, state and result.
 	Steps json.RawMessage
 	// The last value given to set_progress.
 	Progress json.RawMessage
@@ -1485,9 +1498,10 @@ func taskExpiryTargets(r *TaskExpiry) []any {
 type TaskExplanation struct {
 	// The task ID.
 	TaskID uuid.UUID
-	// All reasons, in the format of task_view.waits_for, which shows the first.
+	// Everything that blocks the task, in the format of task_view.waits_for, which shows only the first reason.
 	WaitsFor []string
-	// The LATEST follower for which the task was discarded. Retrying the task runs an outdated payload.
+	// The newer task, enqueued with on_duplicate LATEST, in favor of which this task was discarded. Retrying this task would run an
+	// outdated payload.
 	SupersededBy *uuid.UUID
 	// The task's fairness key; null if it has none.
 	FairnessKey *string
@@ -1503,7 +1517,8 @@ func taskExplanationTargets(r *TaskExplanation) []any {
 
 // TaskFailure is a row of pgqueue.task_failure.
 //
-// How the task ended that a failure task was enqueued for.
+// The details of a failed task, for the handler of the failure task that was enqueued for it (see on_failure in declare_task).
+// get_failure returns it.
 type TaskFailure struct {
 	// The failed task. It may have been pruned.
 	FailedTaskID uuid.UUID
@@ -1527,7 +1542,7 @@ type TaskFailure struct {
 	Progress json.RawMessage
 	// An object that maps the name of each step, sleep and wait to its kind, state and result.
 	Steps json.RawMessage
-	// The basis of its steps' idempotency keys; see get_checkpoint.
+	// The UUID from which the idempotency keys of the failed task's steps are derived; see get_checkpoint.
 	Generation uuid.UUID
 }
 
@@ -1571,7 +1586,8 @@ type TaskPause struct {
 	FairnessKey *string
 	// When it was paused.
 	PausedAt time.Time
-	// How many tasks have this pause as their reason to wait, counted up to 10,000. 0 for a queue.
+	// How many tasks are marked as blocked by this pause (see task_view.waits_for), counted up to 10,000. Always 0 for a paused
+	// queue.
 	Waiting int64
 }
 
@@ -1665,8 +1681,10 @@ type TaskSummary struct {
 	Queue string
 	// The task's state.
 	Status TaskStatus
-	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
-	// end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
+	// The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active
+	// key. "member ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID
+	// success", "group ID end": the group's members must succeed, or finish. "sequence K": an earlier task with sequence key K.
+	// "key K": the limits of resource key K. "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	WaitsFor *string
 	// From -100 to 100; higher runs first.
 	Priority int
@@ -1719,8 +1737,10 @@ type TaskView struct {
 	Queue string
 	// The task's state.
 	Status TaskStatus
-	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
-	// end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
+	// The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active
+	// key. "member ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID
+	// success", "group ID end": the group's members must succeed, or finish. "sequence K": an earlier task with sequence key K.
+	// "key K": the limits of resource key K. "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	WaitsFor *string
 	// From -100 to 100; higher runs first.
 	Priority int
@@ -1746,7 +1766,7 @@ type TaskView struct {
 	LeaseNumber int
 	// The worker that is running the task, or last ran it.
 	Worker *string
-	// When that session expires; null if it is closed.
+	// When the lease in lease_id expires; null if it is closed.
 	LeaseExpiresAt *time.Time
 	// The explicit or derived active key.
 	ActiveKey *string
@@ -1847,8 +1867,8 @@ type WaitingCount struct {
 	Retrying int64
 	// Tasks whose first attempt is not due yet.
 	Scheduled int64
-	// Tasks that wait for a resource key, a group or an older task, which can also be retrying or scheduled; and tasks that sleep
-	// or wait for a signal, which are neither.
+	// Tasks that wait for something other than a worker, such as a resource key, a group or an older task. These can also count as
+	// retrying or scheduled. Tasks that sleep or wait for a signal count only as blocked.
 	Blocked int64
 }
 
@@ -1902,7 +1922,7 @@ type WorkerSession struct {
 	Details json.RawMessage
 	// The id, name and started_at of up to five longest-running tasks; null for none.
 	Tasks json.RawMessage
-	// When a reaped session's lease expired; null for an open session.
+	// When the lease expired, if reap_lost has closed the session; null for an open session.
 	LostAt *time.Time
 }
 

@@ -28,8 +28,8 @@ create type pgqueue.disposition as enum ('CREATED', 'REUSED', 'REPLACED');
 -- Which key matched the existing task: the active key, the window key or both.
 create type pgqueue.duplicate_match as enum ('ACTIVE', 'WINDOW', 'BOTH');
 
--- What a bulk repair did to a task. CHANGED: it was changed. UNCHANGED: it was as requested already. SKIPPED: the repair does not apply to
--- it now.
+-- What a bulk repair (change_tasks or time_out_signals) did to a task. CHANGED: the task was changed. UNCHANGED: the task already had the
+-- requested values. SKIPPED: the task could not be changed; see repair_result.reason.
 create type pgqueue.repair_outcome as enum ('CHANGED', 'UNCHANGED', 'SKIPPED');
 
 -- A set of privileges. PRODUCER: enqueue tasks. WORKER: run tasks and maintenance. READER: inspect the queue. ADMIN: all of these, plus the
@@ -40,17 +40,17 @@ create type pgqueue.role_kind as enum ('PRODUCER', 'WORKER', 'READER', 'ADMIN');
 -- be. CRITICAL: tasks are not running, or data is inconsistent.
 create type pgqueue.severity as enum ('OK', 'UNKNOWN', 'WARNING', 'CRITICAL');
 
--- SENT: the signal is stored. DUPLICATE: an earlier one with this name won. TOO_LATE: the wait has timed out or the task has succeeded.
--- NOT_FOUND: no task has the ID or holds the key.
+-- The outcome of send_signal. SENT: the signal was stored. DUPLICATE: the task already has a signal with this name, which is kept.
+-- TOO_LATE: the wait has timed out or the task has succeeded. NOT_FOUND: no task has the given ID or holds the given active key.
 create type pgqueue.signal_disposition as enum ('SENT', 'DUPLICATE', 'TOO_LATE', 'NOT_FOUND');
 
 -- The function that made a step: save_step (STEP), sleep (SLEEP), await_signal or await_any_signal (SIGNAL), spawn_children (CHILDREN) or
 -- await_children (CHILD_WAIT).
 create type pgqueue.step_kind as enum ('STEP', 'SLEEP', 'SIGNAL', 'CHILDREN', 'CHILD_WAIT');
 
--- DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline came before
--- the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from save_step_error;
--- returned only on request.
+-- The state of a step. DONE: the result is saved, the sleep is over or the signal was received. WAITING: the sleep or wait has not ended.
+-- TIMED_OUT: the wait reached its deadline. UNREAD: a signal was sent, but the handler has not received it yet. FAILED: the result is an
+-- error from save_step_error. list_steps and get_checkpoint return FAILED steps only if their argument errors is true.
 create type pgqueue.step_state as enum ('DONE', 'WAITING', 'TIMED_OUT', 'UNREAD', 'FAILED');
 
 -- The state of a task. READY: waiting, scheduled or in retry backoff. RUNNING: claimed under a lease. SUCCESSFUL, FAILED, LOST and
@@ -110,15 +110,15 @@ create table pgqueue.adoption ( -- type
 create table pgqueue.audit_entry ( -- type
 	-- The entry's ID.
 	id uuid not null,
-	-- When its first call was made.
+	-- When the action's first function call was made. A bulk action can consist of many calls.
 	started_at timestamptz not null,
-	-- When its latest call was made.
+	-- When the action's latest function call was made.
 	ended_at timestamptz not null,
 	-- The caller's database role: that of SET ROLE, or else the login role.
 	role_name text not null,
 	-- The login role.
 	login_name text not null,
-	-- The person or program, as the caller named it.
+	-- The person or program that acted, as reported by the caller; see set_audit_context.
 	actor text,
 	-- The function that was called, such as cancel.
 	action text not null,
@@ -128,9 +128,9 @@ create table pgqueue.audit_entry ( -- type
 	selection text,
 	-- The arguments of the first call, without task IDs, payloads and signal values.
 	arguments jsonb not null,
-	-- How many tasks it has changed or deleted so far. 0 if the action is not about tasks.
+	-- How many tasks the action has changed or deleted so far. 0 if the action does not apply to tasks.
 	count bigint not null,
-	-- The first of these tasks, if the entry lists them; see list_audit_tasks.
+	-- The first task that the action changed; null if the entry does not list its tasks. See list_audit_tasks.
 	task_id uuid
 );
 
@@ -144,19 +144,23 @@ create table pgqueue.audited_task ( -- type
 	arguments jsonb not null
 );
 
--- A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
+-- A child task; see list_children. name and status are null if the child was deleted without its outcome being recorded, for example by a
+-- manual DELETE.
 create table pgqueue.child_task ( -- type
 	-- The name that was passed to spawn_children.
 	step text not null,
-	-- The 1-based position of its item. Items with the same key have the same task.
+	-- The 1-based position of the child's request among the items passed to spawn_children. Items that are deduplicated by a key share one
+	-- task.
 	ordinal integer not null,
 	task_id uuid not null,
 	name text,
 	status pgqueue.task_status,
-	-- With as_of, true for the child that ended a wait for FIRST or FIRST_SUCCESS.
+	-- True for the child that ended a wait for FIRST or FIRST_SUCCESS. Always false unless the as_of argument of list_children names that
+	-- wait.
 	first boolean not null,
 	result jsonb,
-	-- It succeeded, but its result is unknown, as when a window key returned a task that had been deleted.
+	-- True if the child succeeded but its result is no longer available, for example because its window key matched a task that had already
+	-- been deleted.
 	result_lost boolean not null,
 	-- The last error of a child that has not succeeded.
 	error text
@@ -219,7 +223,8 @@ create table pgqueue.error_cause ( -- type
 	example text not null,
 	-- The number of tasks that wait for another attempt.
 	retrying bigint not null,
-	-- The number of FAILED and LOST tasks, and of those that were superseded after a failed attempt.
+	-- The number of FAILED and LOST tasks, plus the tasks that were discarded after a failed attempt in favor of a newer task (on_duplicate
+	-- LATEST).
 	failed bigint not null,
 	-- The earliest of the tasks' last failures.
 	first_at timestamptz not null,
@@ -285,23 +290,25 @@ create table pgqueue.failure ( -- type
 	run_after timestamptz
 );
 
--- The failure task of a task, and the task that it is the failure task of.
+-- A task's links to its failure task and, if it is a failure task itself, to the task that failed; see list_failure_links. A failure task
+-- is enqueued automatically when a task whose type declares on_failure fails.
 create table pgqueue.failure_link ( -- type
 	-- The task ID.
 	task_id uuid not null,
 	-- The failure task that was enqueued when this task ended; null if none.
 	failure_task_id uuid,
-	-- That task's state; null if it was pruned.
+	-- The failure task's state; null if there is none or it was pruned.
 	failure_task_status pgqueue.task_status,
-	-- True if that task has started or ended, so that retry needs ignore_failure_task.
+	-- True if the failure task has started or ended. Retrying this task then requires the argument ignore_failure_task.
 	failure_task_started boolean not null,
 	-- If this is a failure task, the task that it was enqueued for.
 	failed_task_id uuid,
-	-- True if that task has been retried, so that this one cannot run again.
+	-- True if this is a failure task and the failed task has since been retried. This task then cannot run again.
 	outdated boolean not null
 );
 
--- A task type and the type of its failure tasks.
+-- A task type and its on_failure type, of which a task (the failure task) is enqueued when a task of the first type fails; see
+-- list_failure_types.
 create table pgqueue.failure_type ( -- type
 	-- The task type.
 	task_name text not null,
@@ -318,7 +325,7 @@ create table pgqueue.fairness_stat ( -- type
 	weight integer not null,
 	-- The backlog: READY tasks that are due.
 	ready bigint not null,
-	-- Those of the ready tasks that wait for something other than a worker, such as a resource key.
+	-- How many of the tasks counted in ready wait for something other than a worker, such as a resource key.
 	blocked bigint not null,
 	scheduled bigint not null,
 	running bigint not null,
@@ -344,13 +351,13 @@ create table pgqueue.finding ( -- type
 create table pgqueue.graph_node ( -- type
 	-- The task's ID.
 	task_id uuid not null,
-	-- The task type; null if the task was deleted without a record.
+	-- The task type; null if the task was deleted without its outcome being recorded, for example by a manual DELETE.
 	name text,
-	-- The task's status; null if the task was deleted without a record.
+	-- The task's status; null if the task was deleted without its outcome being recorded, for example by a manual DELETE.
 	status pgqueue.task_status,
-	-- The returned tasks that this one depends on.
+	-- The tasks that this task depends on, limited to those that group_graph returned.
 	members uuid[] not null,
-	-- True if it has members or dependents that were not returned.
+	-- True if group_graph omitted some of this task's dependencies or dependents.
 	truncated boolean not null
 );
 
@@ -416,8 +423,8 @@ create table pgqueue.maintained ( -- type
 	locks bigint not null
 );
 
--- The outcome of a group member; see group_results. name and status are null if the task was deleted without a record, for example
--- manually.
+-- The outcome of a group member; see group_results. name and status are null if the task was deleted without its outcome being recorded,
+-- for example by a manual DELETE.
 create table pgqueue.member_result ( -- type
 	-- The task ID.
 	task_id uuid not null,
@@ -505,7 +512,7 @@ create table pgqueue.reaped ( -- type
 	requeued bigint not null,
 	-- Tasks that became LOST.
 	lost bigint not null,
-	-- Tasks that became DISCARDED because they were cancelled or superseded.
+	-- Tasks that became DISCARDED, for example because they were cancelled or a newer task replaces them (on_duplicate LATEST).
 	discarded bigint not null
 );
 
@@ -540,9 +547,9 @@ create table pgqueue.receipt ( -- type
 	error_message text,
 	-- Machine-readable details, as an object whose fields depend on error_code.
 	error_detail jsonb,
-	-- For PQ001 and PQ002, the task that the window key refers to.
+	-- If error_code is PQ001 or PQ002, the task that the request's window key refers to.
 	conflicting_task_id uuid,
-	-- For PQ002, the pending task that holds the active key.
+	-- If error_code is PQ002, the pending task that holds the request's active key.
 	conflicting_holder_id uuid
 );
 
@@ -552,9 +559,11 @@ create table pgqueue.repair_result ( -- type
 	task_id uuid not null,
 	-- Whether it was changed.
 	outcome pgqueue.repair_outcome not null,
-	-- Why it was skipped: unknown, running, finished, locked (by another transaction; try again), suspended, expiry, attempts or not waiting.
+	-- Why the task was skipped. unknown: it does not exist. running, finished: its status does not allow the change. locked: another
+	-- transaction has locked it, so try again. suspended: it sleeps or waits for a signal or children. expiry: it would expire before the new
+	-- start time. attempts: the new attempt limit does not exceed the attempts used. not waiting: it is not waiting for the signal.
 	reason text,
-	-- Its status, or null if it is unknown.
+	-- The task's status; null if the task does not exist.
 	status pgqueue.task_status
 );
 
@@ -600,7 +609,7 @@ create table pgqueue.run_now_result ( -- type
 create table pgqueue.saved_step ( -- type
 	-- False if the step was already saved.
 	created boolean not null,
-	-- The stored result, which is the first one.
+	-- The stored result. If the step was already saved, this is the earlier result.
 	result jsonb not null
 );
 
@@ -636,7 +645,7 @@ create table pgqueue.schedule_state ( -- type
 	errors integer not null
 );
 
--- The limits set on a resource key or class itself; see get_scope.
+-- The limits declared directly on a resource key or on a class of keys such as tenant:*, without inherited limits; see get_scope.
 create table pgqueue.scope_declaration ( -- type
 	-- The maximum number of concurrent tasks.
 	capacity integer,
@@ -668,15 +677,15 @@ create table pgqueue.scope_state ( -- type
 	holders jsonb not null
 );
 
--- A task's place in its sequence; see explain_sequence.
+-- A task's position in its sequence; see explain_sequence.
 create table pgqueue.sequence_explanation ( -- type
 	-- The task's sequence key.
 	sequence_key text not null,
 	-- Whether the sequence continues if this task ends unsuccessfully.
 	continue_sequence boolean not null,
-	-- How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.
+	-- How many tasks precede this task in the sequence, counted up to 10,000. Null if the task has left the sequence.
 	tasks_ahead bigint,
-	-- The same for the tasks after it.
+	-- How many tasks follow this task in the sequence, counted up to 10,000. Null if the task has left the sequence.
 	tasks_behind bigint,
 	-- The first task of the sequence, which may be this one. Null if the sequence is empty.
 	first_task_id uuid,
@@ -714,9 +723,9 @@ create table pgqueue.settled_task ( -- type
 
 -- Why a signal may not have had the intended effect; see explain_signal.
 create table pgqueue.signal_explanation ( -- type
-	-- Whether the task has a signal of this name with another value.
+	-- Whether the task already has a signal with this name but a different value.
 	differs boolean not null,
-	-- The signals that the task is still suspended for.
+	-- The names of the signals that the task is still waiting for.
 	awaited text[] not null,
 	-- Whether await_signal reached its deadline without this signal.
 	timed_out boolean not null
@@ -768,7 +777,7 @@ create table pgqueue.task_action ( -- type
 	role_name text not null,
 	-- The login role.
 	login_name text not null,
-	-- The person or program, as the caller named it.
+	-- The person or program that acted, as reported by the caller; see set_audit_context.
 	actor text,
 	-- The function that was called, such as cancel.
 	action text not null,
@@ -782,9 +791,10 @@ create table pgqueue.task_action ( -- type
 
 -- What earlier attempts have stored, see get_checkpoint.
 create table pgqueue.task_checkpoint ( -- type
-	-- Constant until the task starts over. A step's idempotency key is the version 5 UUID of this UUID and the step's name.
+	-- A UUID that changes only when the task restarts without its saved steps. A step's idempotency key is the version 5 UUID of this UUID and
+	-- the step's name.
 	generation uuid not null,
-	-- An object that maps each name to its kind, state and result.
+	-- An object that maps the name of each step to its kind, state and result.
 	steps jsonb not null,
 	-- The last value given to set_progress.
 	progress jsonb
@@ -804,15 +814,17 @@ create table pgqueue.task_expiry ( -- type
 create table pgqueue.task_explanation ( -- type
 	-- The task ID.
 	task_id uuid not null,
-	-- All reasons, in the format of task_view.waits_for, which shows the first.
+	-- Everything that blocks the task, in the format of task_view.waits_for, which shows only the first reason.
 	waits_for text[] not null,
-	-- The LATEST follower for which the task was discarded. Retrying the task runs an outdated payload.
+	-- The newer task, enqueued with on_duplicate LATEST, in favor of which this task was discarded. Retrying this task would run an outdated
+	-- payload.
 	superseded_by uuid,
 	-- The task's fairness key; null if it has none.
 	fairness_key text
 );
 
--- How the task ended that a failure task was enqueued for.
+-- The details of a failed task, for the handler of the failure task that was enqueued for it (see on_failure in declare_task). get_failure
+-- returns it.
 create table pgqueue.task_failure ( -- type
 	-- The failed task. It may have been pruned.
 	failed_task_id uuid not null,
@@ -836,7 +848,7 @@ create table pgqueue.task_failure ( -- type
 	progress jsonb,
 	-- An object that maps the name of each step, sleep and wait to its kind, state and result.
 	steps jsonb not null,
-	-- The basis of its steps' idempotency keys; see get_checkpoint.
+	-- The UUID from which the idempotency keys of the failed task's steps are derived; see get_checkpoint.
 	generation uuid not null
 );
 
@@ -858,7 +870,7 @@ create table pgqueue.task_pause ( -- type
 	fairness_key text,
 	-- When it was paused.
 	paused_at timestamptz not null,
-	-- How many tasks have this pause as their reason to wait, counted up to 10,000. 0 for a queue.
+	-- How many tasks are marked as blocked by this pause (see task_view.waits_for), counted up to 10,000. Always 0 for a paused queue.
 	waiting bigint not null
 );
 
@@ -919,8 +931,10 @@ create table pgqueue.task_summary ( -- type
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end,
-	-- sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
+	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key. "member
+	-- ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group ID end": the
+	-- group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of resource key K.
+	-- "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority integer not null,
@@ -985,8 +999,8 @@ create table pgqueue.waiting_count ( -- type
 	retrying bigint not null,
 	-- Tasks whose first attempt is not due yet.
 	scheduled bigint not null,
-	-- Tasks that wait for a resource key, a group or an older task, which can also be retrying or scheduled; and tasks that sleep or wait for
-	-- a signal, which are neither.
+	-- Tasks that wait for something other than a worker, such as a resource key, a group or an older task. These can also count as retrying or
+	-- scheduled. Tasks that sleep or wait for a signal count only as blocked.
 	blocked bigint not null
 );
 
@@ -1020,7 +1034,7 @@ create table pgqueue.worker_session ( -- type
 	details jsonb,
 	-- The id, name and started_at of up to five longest-running tasks; null for none.
 	tasks jsonb,
-	-- When a reaped session's lease expired; null for an open session.
+	-- When the lease expired, if reap_lost has closed the session; null for an open session.
 	lost_at timestamptz
 );
 
@@ -1039,17 +1053,17 @@ create table pgqueue.counters ( -- view
 	task_name text,
 	-- Tasks that finished as SUCCESSFUL.
 	successful_total bigint,
-	-- Tasks that finished as FAILED, or were superseded after a failed attempt.
+	-- Tasks that finished as FAILED, or were discarded after a failed attempt in favor of a newer task (on_duplicate LATEST).
 	failed_total bigint,
 	-- Tasks that finished as LOST.
 	lost_total bigint,
 	-- Pending tasks that were discarded or cancelled, except those in failed_total.
 	discarded_total bigint,
-	-- Finished tasks that had started. Divide the next two columns by it for means.
+	-- Finished tasks that had started. Divide waited_seconds_total or ran_seconds_total by this count to get a mean.
 	timed_total bigint,
-	-- Their time from being due to the start of the last attempt.
+	-- The total time from the due time to the start of the last attempt, over the tasks in timed_total.
 	waited_seconds_total double precision,
-	-- Their time from the start of the last attempt to the end.
+	-- The total run time of the last attempt, over the tasks in timed_total.
 	ran_seconds_total double precision
 );
 
@@ -1078,7 +1092,8 @@ create table pgqueue.metrics ( -- view
 	discarded_tasks bigint,
 	-- Tasks that finished in the last minute.
 	settled_last_minute bigint,
-	-- Tasks that became FAILED or LOST, or were superseded after a failed attempt, in the last minute.
+	-- Tasks that, in the last minute, became FAILED or LOST, or were discarded after a failed attempt in favor of a newer task (on_duplicate
+	-- LATEST).
 	failed_last_minute bigint,
 	-- How long the oldest claimable task has been due, or 0. Blocked tasks are excluded, because more workers would not help them.
 	oldest_ready_seconds double precision,
@@ -1102,8 +1117,10 @@ create table pgqueue.task_view ( -- view
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end,
-	-- sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
+	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key. "member
+	-- ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group ID end": the
+	-- group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of resource key K.
+	-- "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority smallint not null,
@@ -1129,7 +1146,7 @@ create table pgqueue.task_view ( -- view
 	lease_number integer not null,
 	-- The worker that is running the task, or last ran it.
 	worker text,
-	-- When that session expires; null if it is closed.
+	-- When the lease in lease_id expires; null if it is closed.
 	lease_expires_at timestamptz,
 	-- The explicit or derived active key.
 	active_key text,
@@ -2325,7 +2342,8 @@ create function pgqueue.wake_step(namespace text default null, max_steps integer
 -- Internal types that tables use
 -- =========================================================================================================================================
 
--- The part of a lane of task_claim_idx from run_after and id to the due time last_due. Without last_due it is a single task.
+-- A range of task_claim_idx within one queue, priority and lane (see task.lane). It starts at (run_after, id) and ends at the due time
+-- last_due. If last_due is null, the range is the single task id.
 create table pgqueue._claim_range ( -- type
 	queue text,
 	priority integer,
@@ -2343,15 +2361,15 @@ create table pgqueue._expiry_tally ( -- type
 	tasks bigint
 );
 
--- The type of rotation.heads.
+-- The element type of the unused column rotation.heads.
 create table pgqueue._lane_head ( -- type
 	lane text,
 	run_after timestamptz,
 	id uuid
 );
 
--- An entry to count. kept: the change in the number of archived tasks. It counts a creation if created_at is set, and an outcome if
--- finished_at is.
+-- A change to add to task_count and statistic. kept is the change in the number of archived tasks. The entry counts a task's creation if
+-- created_at is set, and its outcome if finished_at is set.
 create table pgqueue._tally ( -- type
 	queue text,
 	name text,
@@ -2363,8 +2381,8 @@ create table pgqueue._tally ( -- type
 	started_at timestamptz
 );
 
--- Where to start reading the tasks of one queue and priority that wait for a resource key. next_due: the next value of due. See
--- _move_floors.
+-- The due time (due) at which to start scanning task_wait_idx for the tasks of one queue and priority that wait for a resource key.
+-- Starting there skips dead index entries. next_due is the value that due will be raised to; see _move_floors.
 create table pgqueue._wait_floor ( -- type
 	queue text,
 	priority smallint,
@@ -2402,16 +2420,17 @@ create table pgqueue.attempt ( -- table
 	error_trace text
 );
 
--- The entries of the audit log; read them with list_audit. An entry that concurrent transactions wrote has a part for each of them.
+-- The audit log; read it with list_audit. An entry of the log consists of all rows (parts) with the same key. Concurrent transactions write
+-- separate parts of an entry, so that they do not wait for each other.
 create table pgqueue.audit_part ( -- table
 	-- Empty for an action on the whole database.
 	namespace text not null,
-	-- Sorts by started_at. The lowest ID among the parts of an entry is the ID of the entry.
+	-- A version 7 UUID that sorts in the order of started_at. The lowest ID among the parts of an entry is the ID of the entry.
 	id uuid not null,
-	-- The same for all parts of an entry.
+	-- Identifies the entry that this part belongs to.
 	key uuid,
 	started_at timestamptz not null,
-	-- What the call counted without listing it in audit_task.
+	-- The number of affected tasks, for a call that does not list its tasks in audit_task; otherwise 0.
 	count bigint not null,
 	action text,
 	role_name text not null,
@@ -2423,7 +2442,7 @@ create table pgqueue.audit_part ( -- table
 	arguments jsonb not null
 );
 
--- How long audit entries are kept, where that is not the default; see set_audit_retention.
+-- How long audit entries are kept, for namespaces that override the default; see set_audit_retention.
 create table pgqueue.audit_retention ( -- table
 	namespace text not null,
 	retention interval not null
@@ -2433,11 +2452,11 @@ create table pgqueue.audit_retention ( -- table
 create table pgqueue.audit_task ( -- table
 	namespace text not null,
 	part_id uuid not null,
-	-- Counts from 1 without gaps, so the highest number is the part's running count.
+	-- Numbers the tasks of a part from 1 without gaps, so the highest number is the part's task count.
 	number bigint not null,
 	task_id uuid,
 	acted_at timestamptz not null,
-	-- Null if they are those of the part.
+	-- The arguments of the call that changed the task; null if they equal audit_part.arguments.
 	arguments jsonb
 );
 
@@ -2453,54 +2472,55 @@ create table pgqueue.chore ( -- table
 	"position" text,
 	-- Where wake_step resumes its search for manually deleted group members.
 	group_position text,
-	-- With expiry_id, where the last step stopped in task_cancel_expiry_idx.
+	-- With expiry_id, the position in task_cancel_expiry_idx at which the last call of _discard_expired stopped.
 	expiry_time timestamptz,
-	-- Null if that step reached the last expired task.
+	-- The task ID at which the last call of _discard_expired stopped; null if that call reached the last expired task.
 	expiry_id uuid,
-	-- The last task that the current pass has compared with the pauses; null if there is no pass.
+	-- The ID of the last task that _sweep_pauses has checked in its current scan of task_live; null if no scan is in progress.
 	pause_position uuid,
-	-- A hash of the pauses when that pass began.
+	-- A hash of the namespace's rows in pause when _sweep_pauses began its current scan. A different hash triggers another scan.
 	pause_hash bigint,
-	-- When the pass begins again although the pauses are the same.
+	-- When _sweep_pauses starts another scan even if the pauses have not changed, to find tasks that it missed.
 	pause_rescan_at timestamptz
 );
 
--- Where the claimable tasks are, for claims that found task_claim_idx expensive to scan. Rows are appended and read newest first. Deleting
--- them is safe.
+-- Caches the ranges of task_claim_idx that contain claimable tasks, so that claims can skip the rest of the index. A claim writes a row
+-- when it finds the index expensive to scan. Rows are never updated, and claims read the newest one. Deleting rows is safe.
 create table pgqueue.claim_position ( -- table
 	namespace text not null,
 	-- A hash of the claim's queues and task types.
 	key bigint not null,
 	version bigint not null,
-	-- Random, so that claims which write the same version do not wait for each other.
+	-- A random value that makes the primary key unique, so that claims which insert the same version do not wait for each other.
 	writer uuid not null,
-	-- They cover every task that was claimable and committed at valid_at. Null if too many are needed.
+	-- Index ranges that cover every task that was claimable and committed at valid_at. Null if too many ranges would be needed.
 	ranges pgqueue._claim_range[],
 	valid_at timestamptz not null,
-	-- How far back the claim that wrote the row searched for arrivals.
+	-- The time from which the claim that wrote this row searched for new and requeued tasks; see _add_arrivals.
 	searched_from timestamptz,
 	-- The transactions that were in progress at valid_at.
 	open_xids bigint[],
-	-- For each of open_xids, a time at which it had not written yet.
+	-- For each transaction in open_xids, the earliest time at which it may have written a task.
 	open_since timestamptz[],
 	-- The transaction that last found the ranges by a full scan.
 	scan_xid bigint not null,
-	-- What that scan cost (see _claim_reads), doubled for each scan that was skipped since.
+	-- The cost of the last full scan, in index entries (see _claim_reads). It is doubled each time the next full scan is postponed.
 	scan_cost bigint not null,
 	expires_at timestamptz not null
 );
 
--- Entries that maintenance has yet to add to task_count and statistic. Calls only append here, so they never wait for each other.
+-- Changes that maintenance has yet to add to task_count and statistic. Other functions only insert rows here, so they never wait for each
+-- other to update a counter.
 create table pgqueue.count_log ( -- table
 	namespace text not null,
 	id uuid not null,
 	tallies pgqueue._tally[] not null,
-	-- Entries for statistic.expired. Their tasks are counted as usual too, by other entries.
+	-- Counts to add to statistic.expired. The outcomes of these tasks are also counted separately, like those of other tasks.
 	expired pgqueue._expiry_tally[]
 );
 
--- One row per failure task (task_id), deleted with it. It has a copy of what get_failure returns, because the failed task may be pruned
--- first.
+-- One row per failure task (see task_type.on_failure), deleted together with that task. It stores a copy of what get_failure returns,
+-- because the failed task may be pruned first.
 create table pgqueue.failure_record ( -- table
 	namespace text not null,
 	task_id uuid not null,
@@ -2509,7 +2529,7 @@ create table pgqueue.failure_record ( -- table
 	failed_at timestamptz not null,
 	status pgqueue.task_status not null,
 	attempt integer not null,
-	-- The failed task was retried, so the failure task must not run again. Written under the lock on the failure task.
+	-- True if the failed task has been retried, so that the failure task must not run again. A writer must hold the failure task's row lock.
 	outdated boolean not null,
 	task_name text not null,
 	queue text not null,
@@ -2527,34 +2547,36 @@ create table pgqueue.fairness_weight ( -- table
 	weight integer not null
 );
 
--- Work on groups that a call left to maintenance. A task can have many rows, so writers never wait for each other.
+-- Group updates that were deferred to maintenance. A task can have many rows, so writers never wait for each other.
 create table pgqueue.group_check ( -- table
 	namespace text not null,
 	task_id uuid not null,
 	id uuid not null,
-	-- True: record the task's outcome in its groups. False: decide whether its own group is done.
+	-- If true, maintenance records the task's outcome in the groups that it is a member of. If false, maintenance checks whether the group
+	-- that the task waits for has finished.
 	as_member boolean not null
 );
 
--- Which task waits for which others. A group has the id of the task that waits for it, and goes with it.
+-- The members (task_id) of each group. group_id is the ID of the task that waits for the group, except for child tasks (see parent_id). The
+-- rows are deleted together with the waiting task.
 create table pgqueue.group_member ( -- table
 	namespace text not null,
 	group_id uuid not null,
 	task_id uuid not null,
 	joined_at timestamptz not null,
-	-- PENDING, SUCCEEDED or FAILED (any other end). UNTRACKED: the task existed before it joined, and maintenance has not yet set its grouped
-	-- flag.
+	-- PENDING, SUCCEEDED, FAILED (finished with any status but SUCCESSFUL) or UNTRACKED. UNTRACKED means that the task existed before it
+	-- joined the group, and that maintenance has not set task.grouped yet.
 	state text not null,
 	name text,
-	-- Copied from the task when that is deleted, as are name, result and error.
+	-- The member's final status. It is copied from the task when the task is deleted, as are name, result and error.
 	status pgqueue.task_status,
 	result jsonb,
 	error text,
-	-- For a child, the task that spawned it. Null if group_id is the waiting task.
+	-- For a child task, the task that spawned it. Null for other members, whose waiting task is identified by group_id.
 	parent_id uuid,
-	-- For a child, the items of spawn_children that it stands for.
+	-- For a child task, the 1-based positions of the items of spawn_children that resulted in this task.
 	ordinals integer[],
-	-- When the state was last recorded. It orders children that have been deleted.
+	-- When state was last written. It determines the order in which children finished, once their tasks have been deleted.
 	changed_at timestamptz
 );
 
@@ -2571,18 +2593,18 @@ create table pgqueue.lease ( -- table
 	task_names text[],
 	opened_at timestamptz not null,
 	renewed_at timestamptz not null,
-	-- Until then the worker may be silent; null when the session is closed.
+	-- When the lease expires unless a heartbeat renews it; null if the session is closed.
 	expires_at timestamptz,
 	closed_at timestamptz,
-	-- When the lease of a closed session had run out; null when the worker closed it in time.
+	-- When the lease expired, for a session that was closed after its expiry. Null if the worker closed the session in time.
 	lost_at timestamptz,
-	-- What the worker says of itself, for people.
+	-- The worker's description of itself, as passed to open_lease, for display.
 	details jsonb,
-	-- The tasks with a crash_limit that were started under this lease. Those that are still RUNNING count.
+	-- The tasks with a task.crash_limit that were started under this lease. Only those that are still RUNNING count toward that limit.
 	suspects uuid[],
-	-- The tasks of the last report_stuck. They may have ended since.
+	-- The tasks that the worker passed to its last call of report_stuck. They may have ended since.
 	stuck_task_ids uuid[],
-	-- Those of task_names that the worker runs in batches; null if there are none.
+	-- The task types in task_names that the worker runs with a batch handler; null if there are none.
 	batch_names text[]
 );
 
@@ -2590,42 +2612,44 @@ create table pgqueue.lease ( -- table
 create table pgqueue.pause ( -- table
 	namespace text not null,
 	key text not null,
-	-- type or fairness.
+	-- What the column key holds: 'type' for a task type, or 'fairness' for a fairness key.
 	kind text not null,
 	paused_at timestamptz not null
 );
 
--- State of queues that are paused or waited for. A queue needs no row to exist. The row * is for workers that wait for every queue.
+-- The state of queues that are paused or that idle workers wait for. Other queues need no row. The row named * is for workers that wait for
+-- tasks in any queue.
 create table pgqueue.queue ( -- table
 	namespace text not null,
 	name text not null,
 	paused_at timestamptz,
-	-- Until then some worker may be waiting for this queue.
+	-- The time until which an idle worker may be waiting for tasks in this queue.
 	idle_until timestamptz,
-	-- Until then an enqueue notifies the queue: the same as idle_until, or null while another worker looks for tasks every few milliseconds.
+	-- The time until which an enqueue sends a notification for this queue. It equals idle_until, but is null while a worker polls the queue
+	-- every few milliseconds, which makes notifications unnecessary.
 	waiting_until timestamptz
 );
 
--- What claims know of the resource keys of tasks. A claim makes the rows that are missing. Whoever has locked a key's row decides which
--- tasks with the key start.
+-- The usage of each resource key. Claims insert missing rows. A transaction must lock a key's row before it starts tasks with that key.
 create table pgqueue.resource_key ( -- table
 	namespace text not null,
 	key text not null,
-	-- Tasks that were started, and some that were not. One takes up a place while it is RUNNING, so its place is free as soon as it is not,
-	-- for whatever reason.
+	-- The tasks that may be using the key's capacity. Only those that are currently RUNNING count, so a task frees its slot as soon as its
+	-- status changes, without an update of this row.
 	holders uuid[] not null,
-	-- A task with several keys that has been due for long: while it waits, younger tasks leave it one place, but no longer than until
-	-- first_until.
+	-- A long-waiting task with several resource keys, for which one slot of this key is reserved so that other tasks cannot starve it. The
+	-- reservation ends at first_until; see _reserve_slots.
 	first_id uuid,
 	first_until timestamptz,
-	-- The number that the last task to start got.
+	-- The fencing token of the task that last started with this key; see claimed_task.fence.
 	fence bigint not null,
-	-- How many claims have updated the row. The eighth moves the key's state to resource_state, and the row then serves only as its lock.
+	-- How many claims have updated the row. The eighth update moves the key's state to resource_state. From then on, this row is only locked,
+	-- not updated.
 	writes bigint not null
 );
 
--- How many tasks started at resource keys that have a rate. A row counts those of a hundredth of the time that the rate is for, and is
--- dated at its end.
+-- Counts task starts for resource keys that have a rate limit. Each row covers one hundredth of the rate's period (scope.per), and
+-- started_at is the end of that interval.
 create table pgqueue.resource_start ( -- table
 	namespace text not null,
 	key text not null,
@@ -2635,70 +2659,76 @@ create table pgqueue.resource_start ( -- table
 	last_at timestamptz
 );
 
--- The changing columns of resource_key for keys in frequent use, one row per key. Written only under the lock on the key's row in
--- resource_key.
+-- The state of frequently used resource keys, one row per key, which replaces the columns of the same names in resource_key. A writer must
+-- lock the key's row in resource_key.
 create table pgqueue.resource_state ( -- table
 	namespace text not null,
 	key text not null,
-	-- writes / 8. It is in the primary key so that a lookup or a uniqueness check reads only the last few row versions under an old snapshot.
+	-- writes / 8. An old snapshot prevents the removal of dead row versions. Because this column is in the primary key, a lookup or uniqueness
+	-- check still reads only the last few versions.
 	epoch bigint not null,
 	writes bigint not null,
 	holders uuid[] not null,
 	first_id uuid,
 	first_until timestamptz,
 	fence bigint not null,
-	-- The transaction that last checked for an old snapshot.
+	-- The transaction that last checked whether an old snapshot prevents vacuuming; see _check_floors.
 	checked_xid bigint,
-	-- Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.
+	-- Where to start scanning task_wait_idx for the tasks that wait for this key; see _move_floors. Null unless an old snapshot keeps dead
+	-- entries in that index.
 	floors pgqueue._wait_floor[]
 );
 
--- How long tasks are kept after their end, where it is not as built in. Write it with set_retention. Whoever sets a type and a queue sets
--- two rows: one of task_name and queue is always empty, and both are in the row of the whole namespace.
+-- Overrides of how long finished tasks are kept. Write it with set_retention. A row applies to a task type (queue is empty), to a queue
+-- (task_name is empty) or to the whole namespace (both are empty).
 create table pgqueue.retention ( -- table
 	namespace text not null,
 	task_name text not null,
 	queue text not null,
-	-- For SUCCESSFUL tasks; null where this row says nothing.
+	-- How long SUCCESSFUL tasks are kept; null if this row does not override it.
 	retention interval,
-	-- For FAILED, LOST and DISCARDED tasks; null where this row says nothing.
+	-- How long FAILED, LOST and DISCARDED tasks are kept; null if this row does not override it.
 	failed_retention interval
 );
 
--- What roles were granted by grant_producer, grant_worker, grant_reader and grant_admin. EXECUTE says which functions a role may call; this
--- says where.
+-- The grants made by grant_producer, grant_worker, grant_reader and grant_admin. EXECUTE privileges determine which functions a role may
+-- call, and this table determines in which namespaces.
 create table pgqueue.role_grant ( -- table
 	-- Empty for all namespaces.
 	namespace text not null,
-	-- The name and not the oid, because roles have other oids in the server where a dump is restored.
+	-- The role's name. Its OID is not used, because OIDs differ on a server where a dump is restored.
 	role_name text not null,
 	kind pgqueue.role_kind not null
 );
 
--- Cursors of the round robin over lanes. Concurrent claims use different slots. Deleting a row only restarts its round.
+-- Cursors with which claims rotate among the lanes (see task.lane) of a queue and priority, so that fairness keys take turns. Concurrent
+-- claims use rows with different values of slot. Deleting a row only restarts its rotation.
 create table pgqueue.rotation ( -- table
 	namespace text not null,
-	-- The cursor of queue * takes turns among queues instead of lanes.
+	-- The queue name. A cursor with the name * rotates among queues instead of lanes.
 	queue text not null,
 	priority integer not null,
-	-- Leases with different task types see different lanes. With a shared cursor they could skip each other's lanes forever.
+	-- A hash of the lease's task types. Leases with different types find tasks in different lanes, so they need separate cursors: with a
+	-- shared one, each could keep moving it past the other's lanes.
 	task_names_hash bigint not null,
 	slot integer not null,
-	-- Rounded to 50 ms. It is in the key so that a lookup passes few row versions under an old snapshot.
+	-- When the cursor was last used, rounded to 50 ms. It is in the primary key so that a lookup reads few dead row versions while an old
+	-- snapshot prevents their removal.
 	used_at timestamptz not null,
 	lane text not null,
-	-- How many tasks the lane has had in its current turn.
+	-- How many tasks have been claimed from the lane in its current turn.
 	served integer not null,
-	-- The last task claimed, if it has resource keys. If they blocked it, the turn is over.
+	-- The last task claimed, if it has resource keys. If that task turns out to be blocked by one of its keys, the lane's turn ends.
 	limited_task_id uuid,
-	-- Unused, as are heads_at, first_timer and first_timer_at. A subscriber needs them for changes made at schema 13.
+	-- Unused, as are heads_at, first_timer and first_timer_at. These columns remain so that a logical replication subscriber can apply changes
+	-- that were made at schema version 13.
 	heads pgqueue._lane_head[],
 	heads_at timestamptz,
 	first_timer timestamptz,
 	first_timer_at timestamptz
 );
 
--- What is enqueued again and again, see declare_schedule. The columns are those of schedule_state.
+-- Schedules, which enqueue a task repeatedly; see declare_schedule. The type schedule_state describes the columns.
 create table pgqueue.schedule ( -- table
 	namespace text not null,
 	name text not null,
@@ -2709,7 +2739,7 @@ create table pgqueue.schedule ( -- table
 	every interval,
 	catch_up interval,
 	next_at timestamptz not null,
-	-- When run_schedules looks at it: at next_at, or later after an error; null while it is paused.
+	-- When run_schedules next processes the schedule: at next_at, or later after an error. Null while the schedule is paused.
 	due_at timestamptz,
 	last_at timestamptz,
 	last_task_id uuid,
@@ -2718,56 +2748,61 @@ create table pgqueue.schedule ( -- table
 	errors integer not null
 );
 
--- The default of breaking_version is the number of the newest migration that older programs cannot work with. The row repeats it.
+-- The default value of the column breaking_version is the number of the newest migration that older programs cannot work with. The default
+-- is authoritative, and the table's row holds a copy for older programs.
 create table pgqueue.schema_compatibility ( -- table
 	one boolean not null,
 	breaking_version integer not null
 );
 
--- The default of version is the number of the newest migration that this database has. The row repeats it for tern.
+-- The default value of the column version is the number of the newest migration applied to this database. The default is authoritative, and
+-- the table's row holds a copy for the migration tool tern.
 create table pgqueue.schema_migration ( -- table
 	version integer not null
 );
 
--- Declared limits of resource keys, and of classes of them such as tenant:*. Where the row of a key says nothing, that of its class counts.
--- Write it with declare_scope and close_scope.
+-- The declared limits of resource keys, and of classes of keys such as tenant:*. A limit that a key's row does not set is inherited from
+-- its class. Write it with declare_scope and close_scope.
 create table pgqueue.scope ( -- table
 	namespace text not null,
 	key text not null,
-	-- How many tasks with the key may run at once.
+	-- How many tasks with the key may run concurrently.
 	capacity integer,
-	-- How many tasks may start within any time as long as per.
+	-- How many tasks with the key may start in any period of length per.
 	rate integer,
 	per interval,
-	-- No task with the key starts before.
+	-- No task with the key starts before this time; see close_scope.
 	closed_until timestamptz
 );
 
--- The places in each sequence, numbered without gaps. Entries are added at the end and deleted from the front.
+-- The order of the tasks in each sequence, one entry per task, numbered without gaps. Entries are appended at the end and deleted from the
+-- front.
 create table pgqueue.sequence_entry ( -- table
 	namespace text not null,
 	key uuid not null,
 	number bigint not null,
-	-- Null once the task has given up its place.
+	-- The entry's task; null once the task has left the sequence, for example because it succeeded.
 	task_id uuid,
 	-- True for the first entry of a sequence.
 	has_turn boolean not null,
-	-- The task has ended unsuccessfully, and keeps its place until it is retried or discarded.
+	-- True if the task ended unsuccessfully and blocks the later tasks until it is retried or discarded.
 	halts boolean not null,
-	-- Maintenance has found the sequence empty, and deletes it at check_at.
+	-- True if maintenance has found the sequence empty. It deletes the sequence at check_at if it is still empty then.
 	idle boolean not null,
-	-- For an entry with the turn but no task: when maintenance looks for the next task.
+	-- For a first entry that has no task: when maintenance checks whether a later task can be unblocked.
 	check_at timestamptz
 );
 
--- One row per sequence, which a producer locks until it commits. It is never updated, and exists as long as the sequence has entries.
+-- One row per sequence. A producer locks the row until it commits, which orders the enqueues. The row is never updated, and exists as long
+-- as the sequence has rows in sequence_entry.
 create table pgqueue.sequence_lock ( -- table
 	namespace text not null,
 	-- A hash of the sequence key.
 	key uuid not null
 );
 
--- Signals and timeouts. Both insert the same primary key, which decides between them at any isolation level. Rows are never updated.
+-- The signals sent to tasks, and the timeouts of waits for signals. A signal and its timeout have the same primary key, so only the first
+-- to be inserted takes effect, at any isolation level. Rows are never updated.
 create table pgqueue.signal ( -- table
 	namespace text not null,
 	task_id uuid not null,
@@ -2775,12 +2810,13 @@ create table pgqueue.signal ( -- table
 	name text not null,
 	bytes integer not null,
 	sent_at timestamptz not null,
-	-- SQL null for a timeout.
+	-- The signal's value. SQL null, as opposed to JSON null, marks the row as a timeout.
 	value jsonb
 );
 
--- Counts and latency histograms per period of the given seconds. Minutes, hours and days are kept for 30 days, seconds for two minutes.
--- failed includes LOST. A histogram element is 1000 * count + bucket, see _bucket.
+-- Task counts and latency histograms per period. The column seconds is the period's length: a second, minute, hour or day. One-second
+-- periods are kept for two minutes, and the others for 30 days. failed includes LOST tasks. Each element of the histograms waited and ran
+-- is 1000 * count + bucket number; see _bucket.
 create table pgqueue.statistic ( -- table
 	namespace text not null,
 	seconds integer not null,
@@ -2793,11 +2829,12 @@ create table pgqueue.statistic ( -- table
 	discarded bigint not null,
 	waited bigint[],
 	ran bigint[],
-	-- The tasks that were discarded because they expired. Always 0 in periods of a second.
+	-- The number of tasks that were discarded because they expired. Always 0 in rows for one-second periods.
 	expired bigint not null
 );
 
--- The saved steps, sleeps and waits of each task's current generation. Writers hold a lock on the task.
+-- The saved steps, sleeps and waits of each task, since the task last restarted (see task.generation). A writer must hold a lock on the
+-- task.
 create table pgqueue.step ( -- table
 	namespace text not null,
 	task_id uuid not null,
@@ -2805,23 +2842,25 @@ create table pgqueue.step ( -- table
 	number integer not null,
 	kind pgqueue.step_kind not null,
 	state pgqueue.step_state not null,
-	-- The run that saved the step or last waited at it.
+	-- The lease number of the run that saved the step or last waited in it.
 	lease_number integer not null,
 	bytes integer not null,
 	created_at timestamptz not null,
 	saved_at timestamptz,
 	deadline timestamptz,
 	result jsonb,
-	-- The signals of await_any_signal, and once it is DONE only the one that it received. Null for await_signal, whose signal has the name of
-	-- the step.
+	-- The signal names passed to await_any_signal. Once the step is DONE, only the name of the received signal remains. Null for await_signal,
+	-- whose signal has the same name as the step.
 	signals text[],
 	-- The group of the children that this step spawned or waits for. No task has this ID.
 	group_id uuid,
-	-- Set for a wait for children. Its result is outside the size limit of steps, so only list_children reads it; see _child_outcomes.
+	-- The condition of an await_children step; null for other steps. The result of such a step (see _child_outcomes) is exempt from the size
+	-- limit of steps, so only list_children reads it.
 	until pgqueue.child_condition
 );
 
--- Tasks with a signal or step that a concurrent snooze or deletion may have missed. Maintenance checks each once it is not running.
+-- Tasks that maintenance must check, because a signal or step was written concurrently with the task's snooze or deletion, which may not
+-- have seen it. A task is checked when it is no longer RUNNING.
 create table pgqueue.step_check ( -- table
 	namespace text not null,
 	id uuid not null,
@@ -2838,74 +2877,83 @@ create table pgqueue.task ( -- table
 	priority smallint not null,
 	max_attempts integer not null,
 	run_after timestamptz not null,
-	-- The time that the task is for: as given, or else the start that was asked for; null when it was to start at once. A retry changes
-	-- run_after and not this.
+	-- The task's logical time: the scheduled_at passed to enqueue, or else the requested start time. Null if the task was to start
+	-- immediately. Unlike run_after, it is not changed by retries.
 	scheduled_at timestamptz,
 	created_at timestamptz not null,
 	status pgqueue.task_status not null,
 	-- Whether the task is READY and waits for nothing. Null in task_history.
 	claimable boolean,
-	-- Attempts begun so far. Snoozed and released ones are not counted.
+	-- The number of attempts started, excluding runs that ended with snooze or hand_back.
 	attempt integer not null,
-	-- Raised by every claim and by every reap that makes the task READY; a worker's write must carry the current one.
+	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass the
+	-- current value.
 	lease_number integer not null,
-	-- The worker session that runs the task or ran its last attempt. In task_live, the nil UUID marks a finished task without one, so that
-	-- task_lease_idx finds every task to archive.
+	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so that
+	-- archiving can find every finished task through task_lease_idx.
 	lease_id uuid,
 	started_at timestamptz,
 	finished_at timestamptz,
 	cancel_requested_at timestamptz,
 	result jsonb,
 	progress jsonb,
-	-- The first reason why a READY task cannot be claimed, apart from its start time: task ID, member ID, group ID open, group ID success,
-	-- group ID end or key K. A settled task keeps its reasons for a retry, except key K. Null for a RUNNING task.
+	-- The first reason why a READY task cannot be claimed, apart from its due time; see task_view.waits_for for the format. A settled task
+	-- keeps its dependencies here, in case it is retried. Null for a RUNNING task.
 	waits_for text,
-	-- The active key as the unique_lock table has it; null when the task was enqueued without one.
+	-- The hash of the active key, as in unique_lock.key; null if the task was enqueued without an active key.
 	lock_key uuid,
-	-- The active key as the caller or the payload gave it; null when there is none or it was derived.
+	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash of
+	-- the payload (see _derived_key).
 	active_key text,
 	payload jsonb not null,
 	metadata jsonb,
 	resource_keys text[],
-	-- True if its outcome must be recorded in group_member.
+	-- True if the task's outcome must be recorded in group_member.
 	grouped boolean,
-	-- backoff, max_backoff, timeout and lease in milliseconds, without those that have their default; null when all have.
+	-- The task's backoff, max_backoff, timeout and lease in milliseconds, and other policy settings. Settings with their default value are
+	-- omitted; null if that leaves none.
 	policy jsonb,
-	-- The reasons after waits_for; null if there are none.
+	-- Further reasons why the task cannot be claimed, after the first one in waits_for; null if there are none.
 	also_waits_for text[],
-	-- The LATEST follower for which this task was discarded.
+	-- The newer task, enqueued with on_duplicate LATEST, in favor of which this task was discarded.
 	superseded_by uuid,
-	-- True if its group has so many members that maintenance releases it, not an outcome.
+	-- True if the task waits for a group of more than 10,000 members. Maintenance then checks whether the group has finished, so that
+	-- recording a member's outcome stays cheap.
 	large_group boolean,
-	-- Set on a suspect: a task whose last attempt ended with its worker's death. It runs only under a lease with at most this many suspects,
-	-- itself included.
+	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs at
+	-- most this many suspects, including the task itself.
 	crash_limit integer,
 	-- The worker of the last attempt, copied from the lease when the task is archived.
 	worker text,
-	-- What the statistics include of a task in task_live. Null: nothing. False: its creation. True: its current outcome too.
+	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its current
+	-- outcome.
 	counted boolean,
-	-- Set in task_history when the task is past its retention, but this pending group may still read its result.
+	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still read
+	-- this task's result, or this task's own ID if it halts a sequence.
 	kept_for uuid,
-	-- Within a queue and priority, the keys that have due tasks take turns.
+	-- The task's fairness key, or null. Within a queue and priority, claims rotate among the keys that have due tasks.
 	fairness_key text,
-	-- The task's range of task_claim_idx. u: it has no fairness key. k followed by the key: it is due. t (timers): it has a key, and may not
-	-- be due yet.
+	-- Divides task_claim_idx into ranges (lanes) within a queue and priority. 'u': the task has no fairness key. 'k' followed by the fairness
+	-- key: the task has that key and is due. 't' (timer): the task has a fairness key and may not be due yet.
 	lane text not null,
-	-- Changes when the task starts over or LATEST replaces its payload. Null stands for the task's ID.
+	-- The UUID under which the task's signals are stored, and from which its steps' idempotency keys are derived. It changes when the task
+	-- restarts without its saved steps, or an enqueue with on_duplicate LATEST replaces its payload. Null means the task's ID.
 	generation uuid,
-	-- The lease number under which the handler last had to wait. A READY task that still has this number is suspended: it sleeps or waits for
-	-- a signal until run_after.
+	-- The lease number of the run in which the handler last began to sleep or wait. If it equals lease_number and the task is READY, the task
+	-- is suspended: it sleeps, or waits for a signal or children, until run_after at the latest.
 	suspended_in integer,
-	-- When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position.
-	-- Also set on a new task whose ID is older than its insert. Null in task_history.
+	-- When an update last made the task claimable or moved its entry in task_claim_idx. Claims use it to find tasks outside the ranges cached
+	-- in claim_position. It is also set on a new task whose ID was generated before its insert. Null in task_history.
 	requeued_at timestamptz,
-	-- The failure task that was enqueued when this task ended. A retry clears it.
+	-- The task that was enqueued because this task failed (see task_type.on_failure). A retry clears it.
 	failure_task_id uuid,
-	-- The consecutive failed attempts of the tasks that this LATEST follower took over from.
+	-- For a task enqueued with on_duplicate LATEST, the number of consecutive failed attempts of the older tasks with its active key; see
+	-- _inherit_backoff.
 	earlier_failures integer,
-	-- Set if the last run failed or was lost: when the next one may start. A LATEST follower inherits it, and a replacement respects it.
+	-- If the last attempt failed or was lost, the earliest time at which the next one may start. An enqueue with on_duplicate LATEST observes
+	-- this time, whether it replaces this task's payload or creates a newer task.
 	backoff_until timestamptz,
-	-- The sequence that the task belongs to. Its place is in sequence_entry.
+	-- The sequence that the task belongs to. sequence_entry stores the task's position in it.
 	sequence_key text,
 	-- No attempt starts at or after this time. Null if the task does not expire.
 	expires_at timestamptz,
@@ -2917,14 +2965,14 @@ create table pgqueue.task ( -- table
 create table pgqueue.task_copy ( -- table
 	namespace text not null,
 	original_id uuid not null,
-	-- A hash of the requested edit, which makes a repeated call return the same copy.
+	-- A hash of the changes requested from copy_task, so that a repeated call returns the same copy.
 	request_hash bytea not null,
 	copy_id uuid not null,
 	copied_at timestamptz not null
 );
 
--- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed
--- in waited and ran.
+-- Running totals per queue, task type and status. kept is the number of rows in task_history. finished is the number of outcomes so far,
+-- and timed the number of those whose task had started. waited and ran are the total wait and run times of those tasks, in seconds.
 create table pgqueue.task_count ( -- table
 	namespace text not null,
 	queue text not null,
@@ -2938,7 +2986,7 @@ create table pgqueue.task_count ( -- table
 	changed_at timestamptz not null
 );
 
--- Archived tasks, until they are pruned or retried. task_count has their number.
+-- Archived tasks, which stay here until they are pruned or retried. task_count.kept counts them.
 create table pgqueue.task_history ( -- table
 	namespace text not null,
 	id uuid not null,
@@ -2997,53 +3045,59 @@ create table pgqueue.task_live ( -- table
 	priority smallint not null,
 	max_attempts integer not null,
 	run_after timestamptz not null,
-	-- The time that the task is for: as given, or else the start that was asked for; null when it was to start at once. A retry changes
-	-- run_after and not this.
+	-- The task's logical time: the scheduled_at passed to enqueue, or else the requested start time. Null if the task was to start
+	-- immediately. Unlike run_after, it is not changed by retries.
 	scheduled_at timestamptz,
 	created_at timestamptz not null,
 	status pgqueue.task_status not null,
 	-- Whether the task is READY and waits for nothing. Null in task_history.
 	claimable boolean not null,
-	-- Attempts begun so far. Snoozed and released ones are not counted.
+	-- The number of attempts started, excluding runs that ended with snooze or hand_back.
 	attempt integer not null,
-	-- Raised by every claim and by every reap that makes the task READY; a worker's write must carry the current one.
+	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass the
+	-- current value.
 	lease_number integer not null,
-	-- The worker session that runs the task or ran its last attempt. In task_live, the nil UUID marks a finished task without one, so that
-	-- task_lease_idx finds every task to archive.
+	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so that
+	-- archiving can find every finished task through task_lease_idx.
 	lease_id uuid,
 	started_at timestamptz,
 	finished_at timestamptz,
 	cancel_requested_at timestamptz,
 	result jsonb,
 	progress jsonb,
-	-- The first reason why a READY task cannot be claimed, apart from its start time: task ID, member ID, group ID open, group ID success,
-	-- group ID end or key K. A settled task keeps its reasons for a retry, except key K. Null for a RUNNING task.
+	-- The first reason why a READY task cannot be claimed, apart from its due time; see task_view.waits_for for the format. A settled task
+	-- keeps its dependencies here, in case it is retried. Null for a RUNNING task.
 	waits_for text,
-	-- The active key as the unique_lock table has it; null when the task was enqueued without one.
+	-- The hash of the active key, as in unique_lock.key; null if the task was enqueued without an active key.
 	lock_key uuid,
-	-- The active key as the caller or the payload gave it; null when there is none or it was derived.
+	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash of
+	-- the payload (see _derived_key).
 	active_key text,
 	payload jsonb not null,
 	metadata jsonb,
 	resource_keys text[],
-	-- True if its outcome must be recorded in group_member.
+	-- True if the task's outcome must be recorded in group_member.
 	grouped boolean,
-	-- backoff, max_backoff, timeout and lease in milliseconds, without those that have their default; null when all have.
+	-- The task's backoff, max_backoff, timeout and lease in milliseconds, and other policy settings. Settings with their default value are
+	-- omitted; null if that leaves none.
 	policy jsonb,
-	-- The reasons after waits_for; null if there are none.
+	-- Further reasons why the task cannot be claimed, after the first one in waits_for; null if there are none.
 	also_waits_for text[],
-	-- The LATEST follower for which this task was discarded.
+	-- The newer task, enqueued with on_duplicate LATEST, in favor of which this task was discarded.
 	superseded_by uuid,
-	-- True if its group has so many members that maintenance releases it, not an outcome.
+	-- True if the task waits for a group of more than 10,000 members. Maintenance then checks whether the group has finished, so that
+	-- recording a member's outcome stays cheap.
 	large_group boolean,
-	-- Set on a suspect: a task whose last attempt ended with its worker's death. It runs only under a lease with at most this many suspects,
-	-- itself included.
+	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs at
+	-- most this many suspects, including the task itself.
 	crash_limit integer,
 	-- The worker of the last attempt, copied from the lease when the task is archived.
 	worker text,
-	-- What the statistics include of a task in task_live. Null: nothing. False: its creation. True: its current outcome too.
+	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its current
+	-- outcome.
 	counted boolean,
-	-- Set in task_history when the task is past its retention, but this pending group may still read its result.
+	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still read
+	-- this task's result, or this task's own ID if it halts a sequence.
 	kept_for uuid,
 	fairness_key text,
 	lane text not null,
@@ -3096,16 +3150,16 @@ create table pgqueue.task_type ( -- table
 	on_duplicate text,
 	-- When the type was declared.
 	declared_at timestamptz not null,
-	-- A literal key, or a template such as tenant:{$.tenant_id}.
+	-- The default fairness key: a literal key, or a template such as tenant:{$.tenant_id}.
 	fairness_key text,
-	-- backoff, max_backoff, timeout and lease as tasks store them. Null if all have their default, or if the type was declared before schema
-	-- 14.
+	-- The type's backoff, max_backoff, timeout and lease, in the format of task.policy. Null if all have their default values, or if the type
+	-- was declared before schema version 14.
 	policy jsonb,
 	-- The type of the task to enqueue when a task of this type becomes FAILED or LOST.
 	on_failure text,
 	-- Whether on_failure also applies to DISCARDED tasks.
 	on_failure_discarded boolean,
-	-- The sequence key of tasks that are enqueued without one, as a template.
+	-- A template for the sequence key of tasks that are enqueued without one, such as customer:{$.customer_id}.
 	sequence_key text,
 	-- The default of enqueue's continue_sequence.
 	continue_sequence boolean,
@@ -3113,14 +3167,13 @@ create table pgqueue.task_type ( -- table
 	window_key_only boolean
 );
 
--- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next
--- enqueue with that key takes the row over.
+-- Active keys. The primary key guarantees that each key has at most one holder. A row whose task is settled or deleted is stale: the key is
+-- free, and the next enqueue with that key reuses the row.
 create table pgqueue.unique_lock ( -- table
 	namespace text not null,
 	-- The first 128 bits of the SHA-256 of task name, U+0001 and active key.
 	key uuid not null,
-	-- The task that holds the key. There is no foreign key, so that tasks can be pruned without looking here; a task that is gone counts as
-	-- settled.
+	-- The task that holds the key. There is no foreign key, so that pruning tasks need not check this table. A deleted task counts as settled.
 	task_id uuid not null,
 	-- Older tasks with this key that an operator has retried while the holder was pending. When the holder ends, the first of them that is
 	-- still pending gets the key.
@@ -3140,7 +3193,7 @@ create table pgqueue.unique_window ( -- table
 	window_key text not null,
 	accepted_at timestamptz not null,
 	expires_at timestamptz not null,
-	-- The final status of the task, set when it is deleted.
+	-- The task's final status, copied here when the task is deleted.
 	task_status pgqueue.task_status
 );
 

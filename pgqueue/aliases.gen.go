@@ -88,7 +88,7 @@ type Severity = gen.Severity
 //		LeaseNumber int
 //		// The worker that is running the task, or last ran it.
 //		Worker *string
-//		// When that session expires; nil if it is closed.
+//		// When the lease in LeaseID expires; nil if it is closed.
 //		LeaseExpiresAt *time.Time
 //		// The explicit or derived active key.
 //		ActiveKey *string
@@ -370,13 +370,14 @@ type ChildInfo = gen.ChildTask
 //		TaskID uuid.UUID
 //		// The failure task that was enqueued when this task ended; nil if none.
 //		FailureTaskID *uuid.UUID
-//		// That task's state; empty if it was pruned.
+//		// The failure task's state; empty if there is none or it was pruned.
 //		FailureTaskStatus TaskStatus
 //		// Whether that task has started or ended, so that a retry needs RetryOptions.IgnoreFailureTask.
 //		FailureTaskStarted bool
 //		// If this is a failure task, the task that it was enqueued for.
 //		FailedTaskID *uuid.UUID
-//		// True if that task has been retried, so that this one cannot run again.
+//		// True if this is a failure task and the failed task has since been retried. This task then
+//		// cannot run again.
 //		Outdated bool
 //	}
 type FailureLink = gen.FailureLink
@@ -558,7 +559,8 @@ type FairnessFilter = gen.ListFairnessKeysParams
 //		Weight int
 //		// The backlog: READY tasks that are due.
 //		Ready int64
-//		// Those of the ready tasks that wait for something other than a worker, such as a resource key.
+//		// How many of the tasks counted in ready wait for something other than a worker, such as a
+//		// resource key.
 //		Blocked int64
 //		// READY tasks that are not yet due.
 //		Scheduled int64
@@ -592,9 +594,11 @@ type WeightRule = gen.WeightRule
 //		SequenceKey string
 //		// Whether the sequence continues if this task ends unsuccessfully.
 //		ContinueSequence bool
-//		// How many tasks come before it, counted up to 10,000. Nil if the task has left the sequence.
+//		// How many tasks precede this task in the sequence, counted up to 10,000. Nil if the task has
+//		// left the sequence.
 //		TasksAhead *int64
-//		// The same for the tasks after it.
+//		// How many tasks follow this task in the sequence, counted up to 10,000. Nil if the task has
+//		// left the sequence.
 //		TasksBehind *int64
 //		// The first task of the sequence, which may be this one. Nil if the sequence is empty.
 //		FirstTaskID *uuid.UUID
@@ -697,7 +701,7 @@ type QueueStat = gen.QueueStat
 //		Details json.RawMessage
 //		// The id, name and started_at of up to five longest-running tasks; nil for none.
 //		Tasks json.RawMessage
-//		// When a reaped session's lease expired; nil for an open session.
+//		// When the lease expired, if reap_lost has closed the session; nil for an open session.
 //		LostAt *time.Time
 //	}
 type WorkerSession = gen.WorkerSession
@@ -855,7 +859,8 @@ type Retried = gen.Retried
 //		Requeued int64
 //		// Tasks that became LOST.
 //		Lost int64
-//		// Tasks that became DISCARDED because they were cancelled or superseded.
+//		// Tasks that became DISCARDED, for example because they were cancelled or a newer task replaces
+//		// them (on_duplicate LATEST).
 //		Discarded int64
 //	}
 type Reaped = gen.Reaped
@@ -959,9 +964,9 @@ type Prunable = gen.Prunable
 //	struct {
 //		// The entry's ID.
 //		ID uuid.UUID
-//		// When its first call was made.
+//		// When the action's first function call was made. A bulk action can consist of many calls.
 //		StartedAt time.Time
-//		// When its latest call was made.
+//		// When the action's latest function call was made.
 //		EndedAt time.Time
 //		// The caller's database role: that of SET ROLE, or else the login role.
 //		RoleName string
@@ -977,7 +982,8 @@ type Prunable = gen.Prunable
 //		Selection *string
 //		// The arguments of the first call, without task IDs, payloads and signal values.
 //		Arguments json.RawMessage
-//		// How many tasks it has changed or deleted so far. 0 if the action is not about tasks.
+//		// How many tasks the action has changed or deleted so far. 0 if the action does not apply to
+//		// tasks.
 //		Count int64
 //		// The first of these tasks, if the entry lists them; see Client.AuditedTasks.
 //		TaskID *uuid.UUID

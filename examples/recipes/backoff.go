@@ -18,11 +18,11 @@ func setUpMail(ctx context.Context, worker *pgqueue.Worker) error {
 	pgqueue.Handle(worker, sendMail, func(ctx context.Context, task *pgqueue.Task[string]) error {
 		err := messenger.SendMail(ctx, task.ID.String(), task.Args) // the ID is the idempotency key
 		if limited, ok := errors.AsType[TooManyRequests](err); ok {
-			return pgqueue.Snooze(limited.RetryAfter, mailAPI) // also holds back the other tasks with this key
+			return pgqueue.Snooze(limited.RetryAfter, mailAPI) // also delays all other tasks with this resource key
 		}
 		return err
 	})
-	// Without a declaration, the key would let one task run at a time.
+	// Declare the limits of the resource key. An undeclared key allows only one running task at a time.
 	return client.DeclareScope(ctx, pgqueue.ScopeOptions{Key: mailAPI, Capacity: new(2), Rate: new(100), Per: new(time.Minute)})
 }
 

@@ -29,7 +29,7 @@ func report(ctx context.Context, task *pgqueue.Task[Report]) error {
 	if errors.Is(err, pgqueue.ErrUnsuccessful) || errors.Is(err, pgqueue.ErrChildTimeout) {
 		return pgqueue.Discard(err) // retrying the parent would not run the child again
 	} else if err != nil {
-		return err // this is also how the task starts waiting
+		return err // if the wait is not over, this error suspends the task
 	}
 	total := 0
 	for _, month := range months {

@@ -33,7 +33,7 @@ func setUpImports(ctx context.Context, worker *pgqueue.Worker) error {
 	return client.DeclareScope(ctx, pgqueue.ScopeOptions{Key: "tenant:*", Capacity: new(3)}) // for each tenant
 }
 
-// startImports puts one file of tenant 2 behind 30 of tenant 1.
+// startImports enqueues 30 imports for tenant 1, followed by one for tenant 2.
 func startImports(ctx context.Context) error {
 	var imports []Import
 	for file := range 30 {

@@ -53,7 +53,7 @@ func setUpWebhook(_ context.Context, worker *pgqueue.Worker) error {
 	return nil
 }
 
-// deliverWebhooks plays a sender that delivers one event twice.
+// deliverWebhooks simulates a sender that delivers one event twice.
 func deliverWebhooks(ctx context.Context) error {
 	for range 2 {
 		body := strings.NewReader(`{"id": "evt_1", "order": 42, "amount": 990}`)

@@ -167,9 +167,10 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then
-			-- Look for duplicates again, because a request may duplicate a task that this batch has just created. Skip this if the tasks
-			-- join a group (v_grouped). Such duplicates are passed to _enqueue, which locks the existing tasks so that they cannot be
-			-- deleted.
+			-- Look for duplicates again, because a request may duplicate a task that this batch has just created. Skip this if any request
+			-- adds its task to a group (v_grouped). An existing task that joins a group must be locked so that it cannot be deleted, and
+			-- _batch_duplicates takes no locks. The remaining requests then go through _batch_sequential to _enqueue, which takes that
+			-- lock.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;

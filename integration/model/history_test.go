@@ -139,9 +139,9 @@ func (h *history) describe(message string) string {
 	return strings.NewReplacer(names...).Replace(message + "\n" + strings.Join(h.log, "\n"))
 }
 
-// claimAll alternates maintenance and claims until no more tasks start. It calls the function between after each claim.
-// A task that must let another task acquire a resource key first (S9) can be woken and blocked again in every round, so the state may never
-// stop changing. claimAll therefore also stops after three rounds in which no task starts.
+// claimAll runs rounds of one maintenance step followed by claims, until the first claim of a round changes nothing. It calls between()
+// after each claim. A task that must let another task acquire a resource key first (S9) can be woken and blocked again in every round, so
+// the state may never stop changing. claimAll therefore also stops after three consecutive rounds in which no task starts.
 func (h *history) claimAll(v variant, between func()) {
 	lease := decode[string](v.do(newCall("open_lease", args{"worker": "w", "length": 30 * time.Second})))[0]
 	for idleRounds := 0; idleRounds < 3; idleRounds++ {
