@@ -112,8 +112,8 @@ func (e *env) insertTasks(t *testing.T, tasks int, status string) {
 	exec(t, e.pool, "select pgqueue.recount_tasks($1)", e.ns)
 }
 
-// Q3: searches for failed tasks, pending tasks and active keys do not read more pages as the history grows. The test also checks that
-// several kinds of filter find the same tasks as a plain query on pgqueue.task.
+// Q3: searches for failed tasks, pending tasks and active keys do not scan the history, so the number of database pages that they read
+// stays about the same as it grows. The test also checks that several kinds of filter find the same tasks as a plain query on pgqueue.task.
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")

@@ -91,9 +91,9 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- This block runs as a subtransaction, and rolling it back must unblock the sessions that wait for its keys. So do not lock the
-		-- keys in a further, nested subtransaction. Once that had ended, PostgreSQL would make the sessions that wait for its rows wait for
-		-- the top-level transaction, even if this block is then rolled back.
+		-- This block runs as a subtransaction, and rolling it back must unblock the sessions that wait for the keys it locked. So do not
+		-- lock the keys in a nested subtransaction. After a nested subtransaction ends, PostgreSQL makes sessions that need its rows wait
+		-- for the top-level transaction, and rolling back this block would not unblock them.
 		begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');

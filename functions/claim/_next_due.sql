@@ -1,5 +1,5 @@
--- Returns the earliest due time after p_after among the claimable tasks of these queues and types, or null if there is none. It skips
--- paused queues, and reads at most 1000 tasks per lane (see _lane).
+-- Returns the earliest due time after p_after among the claimable tasks of these queues and types, or null if it finds none. It skips
+-- paused queues. It reads at most 1000 tasks per queue, priority and lane (see _lane), so it can miss a task behind 1000 of other types.
 --
 -- p_task_names: the types, or null for all.
 -- p_ranges: the index ranges of a position that covers these queues (see "Positions" in README.md), or null to scan task_claim_idx from the

@@ -42,8 +42,8 @@ begin
 	end if;
 	if v_part_id is null and (v_bulk_id is not null or v_previous is not null) then
 		v_key := pgqueue._open_audit_key(v_namespace, v_key, v_now);
-		-- Reuse an existing part only at READ COMMITTED. At stricter levels, the snapshot might miss tasks that other transactions have
-		-- appended to the part.
+		-- Reuse an existing part only at READ COMMITTED. At stricter levels, the snapshot might miss audit_task rows that other
+		-- transactions have appended to the part, and this call would then use an audit_task.number that is already taken.
 		if current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
 			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_ctid
 			from pgqueue.audit_part p

@@ -1,5 +1,5 @@
 -- Converts a window length, timeout or similar setting to milliseconds, or to 0 if it is invalid (see _duration_error). The function is
--- STRICT and not inlined, so that PostgreSQL returns null for a null argument without calling it.
+-- STRICT, so for a null argument PostgreSQL returns null without spending time on the body.
 create or replace function pgqueue._duration_ms(p_value interval)
 returns bigint
 language plpgsql

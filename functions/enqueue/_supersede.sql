@@ -36,7 +36,8 @@ begin
 		begin
 			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 			for no key update;
-			-- Roll back to release the lock. The holder may have been unblocked and claimed during the wait, and must not stay locked.
+			-- The lock was taken only to wait for the other transaction, so roll back this block to release it. The holder may have been
+			-- unblocked and claimed during the wait. PostgreSQL locks its row even then, which would block the worker that runs it.
 			raise no_data_found;
 		exception when no_data_found then
 			return null;

@@ -1,5 +1,6 @@
 -- Locks the closed leases with IDs from p_first to p_last whose tasks are all archived, and returns their ctids for the caller to delete.
--- It skips the first p_offset such leases, and returns at most p_max. A lost lease is kept for a day, so that list_workers still shows it.
+-- It skips the first p_offset such leases, and returns at most p_max. A lease that expired before it was closed (lost_at is set) is kept
+-- for a day after its expiry, so that list_workers still shows it.
 create or replace function pgqueue._unused_leases(p_namespace text, p_first uuid, p_last uuid, p_offset bigint, p_max bigint)
 returns tid[]
 language plpgsql

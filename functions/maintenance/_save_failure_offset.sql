@@ -1,8 +1,9 @@
--- Saves the OFFSET for the next batch of the work named p_pass (see _failure_offset) in the table chore.
--- p_offset: the OFFSET of the batch that was just processed. p_full: whether that batch reached its LIMIT. p_failed: how many of its rows
--- caused an error.
+-- Saves, in the table chore, the OFFSET at which a maintenance job selects its next batch (see _failure_offset). A pass is one run through
+-- all of the job's rows, batch by batch.
+-- p_pass: the kind of work, such as 'archive'. p_offset: the OFFSET of the batch that was just processed. p_full: whether that batch
+-- reached its LIMIT. p_failed: how many of its rows caused an error.
 -- Returns whether the caller should process another batch. The result is p_full, except that it is false if the offset cannot be saved
--- because another session has locked its row.
+-- because another session has locked the row in chore.
 --
 -- Rows that cause an error stay unchanged, so the next query would select them first again, and they could fill every batch. So a full
 -- batch adds its failures to the offset. A batch that is not full ends the pass and resets the offset, so the next pass tries those rows

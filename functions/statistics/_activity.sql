@@ -65,7 +65,8 @@ begin
 				and o.finished_at >= p_since and o.finished_at < v_covered
 			order by o.finished_at
 		) t
-		-- The subquery keeps the planner from folding the comparison to a constant false, which would make Citus read all shards.
+		-- The comparison is in a subquery so that the planner cannot evaluate it in advance. If it were false, the planner would reduce the
+		-- whole WHERE clause to "false". That drops the namespace condition, without which Citus reads all shards.
 		where a.namespace = p_namespace and (select p_since < v_covered)
 		union all
 		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, t.started_at

@@ -2,9 +2,9 @@
 -- then discarded instead of retried (see _unretried_failure). p_since, p_task_name and p_queue are optional filters. The output "truncated"
 -- is true if more tasks match.
 --
--- When reading task_history, the function divides what remains of p_limit equally among the combinations of queue, type and status. This
--- prevents a type with many failures from hiding the other types. If a combination does not use its whole share, the rest is divided among
--- the combinations with more tasks.
+-- The function first reads the FAILED and LOST tasks in task_live, and the archived ones that are kept for a group. It divides what remains
+-- of p_limit equally among the combinations of queue, type and status in task_history, so that a type with many failures cannot hide the
+-- others. It reads the smallest combinations first, and any share that they leave unused goes to the larger ones.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],
 	out truncated boolean)

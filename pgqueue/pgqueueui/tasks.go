@@ -107,9 +107,9 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
-// setContinuation sets the match counts and, unless next is nil, the URL that continues the search from that ID. Each FindTasks call scans
-// a bounded number of tasks, so the browser keeps requesting more until it has a full page. The URL carries Found, Shown and the number of
-// automatic requests so far ("looks").
+// setContinuation sets d.Found and d.Shown and, unless next is nil, the URL that continues the search from that ID. Each FindTasks call
+// scans a bounded number of tasks, so the browser requests that URL automatically until it has a full page, at most maxAutoContinues times.
+// The URL always carries Shown. For an automatic request, it also carries Found and the number of such requests ("looks").
 func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	autoContinues, _ := strconv.Atoi(query.Get("looks"))

@@ -46,8 +46,8 @@ var packageLogs = []packageLog{
 	{"/var/log/dnf.rpm.log", parseDnf},
 }
 
-// choose reads the requested file. Without one, it uses the first package log that exists and is long enough, or else the embedded webhook
-// deliveries.
+// choose returns the demo's input. It reads o.File if that is set. Otherwise it uses the first package manager log that is readable and has
+// at least minLogEvents events, or else the sample webhook deliveries embedded from webhooks.ndjson.
 func choose(o Options, logs []packageLog) (input, error) {
 	fields := keyFields{active: o.ActiveKeyField, window: o.WindowKeyField}
 	if o.File != "" {
