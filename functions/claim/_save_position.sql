@@ -18,8 +18,8 @@
 --   - If using ranges would cost more than it saves, null is saved instead. The position is then suspended: until it expires, claims scan
 --     the index from the front.
 --
--- The function writes nothing if the isolation level is above READ COMMITTED, if the position is suspended, or if an upgrade is still
--- building task_requeued_idx.
+-- The function writes nothing if the isolation level is above READ COMMITTED, or if the position is already suspended. It also writes
+-- nothing if the ranges must be rebuilt while an upgrade is still building task_requeued_idx.
 create or replace function pgqueue._save_position(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
 returns void
@@ -39,7 +39,9 @@ begin
 		-- committed in between.
 		return;
 	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < {{ $maxCostToPostpone }} then
-		-- If an old snapshot has kept dead index entries since the last full scan, a new scan would be even slower, so postpone it.
+		-- The position has expired, so a full scan of the index is due. If a snapshot from before the previous full scan is still open, the
+		-- index entries that have died since then cannot be removed, so the new scan would be even slower. In that case, postpone the scan
+		-- by renewing the position for twice its previous lifetime.
 		if pgqueue._old_snapshot_exists(p.scan_xid) then
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
@@ -58,7 +60,9 @@ begin
 		p.ranges := pgqueue._advance_ranges(p_namespace, p_task_names, p.ranges, p_now);
 	elsif p.expires_at > p_now or not exists (
 		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
-		return; -- the position is suspended, or an upgrade is still building the indexes
+		-- Either the position is suspended (it has no ranges and has not expired), or an upgrade is still building task_requeued_idx.
+		-- Claims need that index to add requeued tasks to a position's ranges.
+		return;
 	else
 		p := pgqueue._record_open_transactions(p_namespace, p, p_now);
 		p.scan_xid := pg_current_xact_id()::text::bigint;

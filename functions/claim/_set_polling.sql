@@ -2,9 +2,11 @@
 -- worker turns notifications off while it claims every few milliseconds anyway. It turns them back on when it has no free slots, so that
 -- other workers are notified.
 --
--- A queue is skipped if its row is locked, or if no worker is registered as idle on it (queue.idle_until). Notifications are not turned off
--- for a queue if one of its workers handles a task type outside p_task_names (the calling worker's types, or null for all). Usually nothing
--- changes, and no row is written.
+-- A queue is skipped if its row is locked, or if no worker is registered as idle on it (queue.idle_until). Usually nothing changes, and no
+-- row is written.
+--
+-- p_task_names lists the calling worker's task types, or is null for all types. If another worker on a queue handles a type outside that
+-- list, the queue's notifications stay on, because the calling worker's polling would not pick up tasks of that type.
 --
 -- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed the tasks that were
 -- enqueued while notifications were off.

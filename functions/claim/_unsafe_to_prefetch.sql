@@ -1,14 +1,16 @@
--- Finds the claimed tasks that must not wait in a worker's prefetch buffer. The first p_starting tasks start immediately, and are exempt.
--- p_bytes: the budget for the payloads and metadata of the remaining tasks, or null for no limit. p_batch: if true, the tasks form a batch
--- and all start immediately, so only the byte budget applies.
+-- Finds the tasks in p_claimed that must not be prefetched. A prefetched task waits inside the worker until a slot is free.
 --
--- ids: the tasks that the caller must unclaim, or null. They are:
+-- p_starting: how many tasks at the front of p_claimed are exempt from all checks, because they start immediately.
+-- p_bytes: the budget for the payloads and metadata of the other tasks, or null for no limit.
+-- p_batch: true if the tasks form a batch. A batch's tasks do not wait, so only the byte budget is checked, to limit the batch's size.
+--
+-- OUT ids: the tasks that the caller must unclaim, or null. They are:
 --   - tasks on their last attempt, because a worker crash would use up that attempt although the task never ran
 --   - tasks with resource keys, whose limits would count a start that has not happened
 --   - suspects of an earlier crash (see _reap_tasks), which would be blamed for another crash although they were not running
 --   - tasks that expire soon
 --   - the first task that exceeds the byte budget, and all after it
--- bytes_left: the unused part of p_bytes, negative if it was exceeded.
+-- OUT bytes_left: the unused part of p_bytes, negative if it was exceeded.
 create or replace function pgqueue._unsafe_to_prefetch(
 	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[],
 	out bytes_left bigint)
@@ -34,10 +36,13 @@ begin
 		where coalesce(pg_column_compression((t.task).payload), pg_column_compression((t.task).metadata)) is not null
 		limit 1;
 	end if;
-	if bytes_left < 0 or bytes_left >= 0 and found then -- the array exceeds the budget or has compressed values, so measure each task
+	-- The size of the whole array c.tasks is only a quick estimate. Measure each task if that estimate exceeds the budget, or if it is too
+	-- low because a payload or metadata value is compressed (found is then true).
+	if bytes_left < 0 or bytes_left >= 0 and found then
 		bytes_left := p_bytes;
 		foreach v_task in array c.tasks[p_starting + 1:] loop
-			if bytes_left >= 0 then -- #> '{}' decompresses the value
+			-- The expression "value #> '{}'" decompresses a jsonb value, so that pg_column_size reports its full size.
+			if bytes_left >= 0 then
 				bytes_left := bytes_left - pg_column_size(v_task.payload #> '{}') - coalesce(pg_column_size(v_task.metadata #> '{}'), 0);
 			end if;
 			if bytes_left < 0 then

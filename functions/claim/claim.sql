@@ -62,7 +62,9 @@ begin
 	into v_queues, v_task_names, v_batch_names, v_suspects, v_has_pauses
 	from pgqueue.lease l
 	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
-	order by l.id desc -- a backward index scan usually reaches the row's newest version before its dead versions
+	-- Renewals can leave index entries for dead versions of the lease's row. Entries with equal keys are sorted by ctid, and the newest
+	-- version usually comes last, so a backward scan finds it without visiting the dead ones.
+	order by l.id desc
 	limit 1
 	for key share;
 	-- The rare cases share one IF, so that an ordinary claim evaluates only one condition.
@@ -86,9 +88,9 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				-- v_cost holds the count of index reads before _batch_due. The end of this function treats later reads as wasted, except
-				-- for those expected for claimed tasks. _batch_due's reads were useful although nothing is claimed, so add their expected
-				-- number to v_cost.
+				-- v_cost is the baseline for measuring waste: the end of this function counts the index reads above it as wasted, except
+				-- for an allowance per claimed task. _batch_due had to read v_batch.tasks tasks, but none will be claimed. Raise the
+				-- baseline by their allowance, so that those reads do not count as wasted.
 				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks;
 			end if;
 		end if;
@@ -166,11 +168,11 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- If tasks were unclaimed, claim from this queue again to replace them. Do so only if the queue may still have due tasks, which
-			-- is the case if any of these holds:
-			--   - _claim_queue returned as many tasks as requested
-			--   - some tasks could not be prefetched or could not join the batch (v_stop_at > 0)
-			--   - this claim unblocked waiting tasks (v_woken)
+			-- If tasks were unclaimed, claim from this queue again to replace them. Do so only if one of these holds:
+			--   - _claim_queue returned as many tasks as requested, so the queue may have more.
+			--   - Tasks were unclaimed because they could not be prefetched or could not join the batch (v_stop_at > 0). Those tasks are
+			--     claimable again.
+			--   - This claim unblocked waiting tasks (v_woken).
 			-- After the maximum number of tries, notify the queue's workers instead, so that another claim takes the remaining tasks.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
@@ -219,8 +221,8 @@ begin
 		-- The worker keeps polling if it still has a free slot. A whole batch runs in one slot, so after a batch claim that slot is free
 		-- only if nothing was claimed.
 		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max);
-		-- With claim.polling, a worker without free slots turns notifications back on only if another live worker serves its queues.
-		-- Otherwise no worker could act on them.
+		-- A worker without a free slot normally turns notifications back on for the other workers. But if it set the argument claim.polling
+		-- and no other live worker serves its queues, keep notifications off, because nobody could act on them.
 		if claim.polling and not v_polling then
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id

@@ -19,7 +19,7 @@ declare
 	v_since timestamptz := pgqueue._now() - interval '5 seconds';
 	-- v_first is the lowest task ID to sample. IDs sort by creation time, and normally there is no lower bound. But while an old snapshot
 	-- keeps dead index entries from being removed, the search for 1000 tasks could read the entries of all tasks deleted since that
-	-- snapshot was taken. In that case, only tasks created in the last 15 seconds are sampled.
+	-- snapshot was taken. In that case, only tasks created in the 10 seconds before v_since are sampled.
 	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._min_id_at(v_since - interval '10 seconds')
 		else '00000000-0000-0000-0000-000000000000' end;
 begin

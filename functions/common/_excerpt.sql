@@ -1,5 +1,6 @@
--- Returns the first 100 characters of a JSON value, for an error message. For a large value it returns only the type, because the text form
--- can be far larger than the stored value (see _size_error).
+-- Returns the first 100 characters of a JSON value, for an error message. For a value of more than 1000 bytes it returns only the type,
+-- such as "a long array". Taking an excerpt requires converting the whole value to text, and that text can be far larger than the stored
+-- value (see _size_error).
 create or replace function pgqueue._excerpt(p_value jsonb)
 returns text
 language sql
