@@ -195,8 +195,9 @@ func describeDefault(action bulk.Action) string {
 	return joinWithOr(action.Default) + " tasks"
 }
 
-// previewAndConfirm prints the plan's warnings, preceded by a preview if ask or --dry-run is set. With ask and without --dry-run, it then
-// prompts for confirmation, and returns an error unless the user confirms. tasks is the number of selected tasks.
+// previewAndConfirm prints a preview and the plan's warnings, and then prompts for confirmation. It returns an error unless the user
+// confirms. With --dry-run, it skips the prompt. Otherwise, if the parameter ask is false, it prints only the warnings. The parameter tasks
+// is the number of selected tasks.
 func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {

@@ -24,8 +24,8 @@ func TestPrintedValuesReadBack(t *testing.T) {
 	}
 }
 
-// A task that was cancelled while it was waiting keeps the wait's deadline in RunAfter. That time can be in the future, but the task will
-// not run, so it must not be shown as "due in ...".
+// A task that is cancelled while it waits for a signal keeps the deadline of that wait in RunAfter. That time can be in the future, but the
+// task will not run, so it must not be shown as "due in ...".
 func TestOnlyReadyTasksAreShownAsDue(t *testing.T) {
 	for status, want := range map[pgqueue.TaskStatus]bool{pgqueue.Ready: true, pgqueue.Discarded: false} {
 		got := (&app{out: &output{}}).details(pgqueue.TaskSummary{Status: status, RunAfter: time.Now().Add(time.Hour), PayloadStart: "{}"})

@@ -117,8 +117,8 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
-				// possibleTypos collects the targets whose names noteUnused checks for typos. A target that is being resumed is left out if
-				// it was paused, because its name matched an existing pause.
+				// possibleTypos collects the targets whose names may be misspelled, for noteUnused to check. It gets every target, except
+				// those that pgqueue resume finds paused: their names match an existing pause, so they are not typos.
 				var possibleTypos []pausable
 				for _, target := range targets {
 					if dryRun {
@@ -182,8 +182,8 @@ func (a *app) previewPause(ctx context.Context, c *pgqueue.Client, p pausable) e
 	return nil
 }
 
-// noteUnused prints a note for each target that has no tasks. Any name can be paused or given a weight, so a typo would otherwise go
-// unnoticed. It gives up without an error after 2 s.
+// noteUnused prints a note for each target that has no tasks, because its name may be misspelled. The database would not report the typo,
+// since it accepts any name for a pause or a fairness weight. noteUnused gives up without an error after 2 s.
 func (a *app) noteUnused(ctx context.Context, c *pgqueue.Client, targets []pausable) error {
 	const limit = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)

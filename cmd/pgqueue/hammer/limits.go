@@ -147,8 +147,8 @@ func (l *limits) stress(ctx context.Context) error {
 	return nil
 }
 
-// drain calls open for each of the keys that hotKey names, and then waits until no task is pending. If no task starts for stuckAfter, drain
-// records a violation and returns.
+// drain lets the remaining tasks finish. It reopens each hot key (a resource key that many tasks share) with the maximum capacity, and then
+// waits until no task is pending. If no task starts for stuckAfter, drain records a violation and returns.
 func (l *limits) drain(ctx context.Context) {
 	for n := range l.options.Keys {
 		if err := l.open(ctx, hotKey(n)); err != nil {

@@ -32,8 +32,8 @@ type run struct {
 	// created maps the ID of each task to the key of the enqueue that created it. reused maps the ID of each task that an enqueue returned
 	// as a duplicate to the key of that enqueue.
 	created, reused map[pgqueue.TaskID]string
-	// held maps a key to the ID of the task with that key that a worker is running. The key is taken from the task's payload, so this shows
-	// that a key is in use without relying on the enqueue code under test.
+	// held maps each key to the ID of the running task that has it. Producers also put a task's key in its payload, and workers fill this
+	// map from the payloads. The map is thus independent of the deduplication code under test.
 	held sync.Map
 	stop func() // stops the producers
 	// batches counts the batches started.
@@ -223,7 +223,7 @@ func (r *run) reconcile(ctx context.Context) error {
 }
 
 // produce enqueues tasks with random active keys until ctx ends, and makes at least one call. It checks that every call returns exactly one
-// row with a task ID. If the same task with that key was running throughout the call, the call must return that task's ID.
+// row with a task ID. If one task was running with the call's key from before the call until after it, the call must return that task's ID.
 func (r *run) produce(ctx context.Context, conn *pgxpool.Conn, l *ledger) {
 	defer conn.Release()
 	// Do not cancel the last call when time is up, because its outcome would be unknown.

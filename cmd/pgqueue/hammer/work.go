@@ -91,8 +91,9 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Send only a window key: the one that windowOf pairs with an even-numbered active key at the other end of the batch. A
-			// concurrent single enqueue that sends both keys then competes with the batch for two locks, which tests the lock order.
+			// Send a window key without an active key, to test the lock order. The window key belongs to an even-numbered active key that
+			// another request of this batch sends. Concurrent single enqueues (see produceBatches) send those two keys together, so they
+			// need the same two locks as the batch, and would deadlock with it if they took them in a different order.
 			key = r.windowOf(fmt.Sprint("key ", (r.options.Keys-1-n)/2*2))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
