@@ -117,8 +117,9 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 	return moved, nil
 }
 
-// drainWithPausedTenant returns a variant that measures a worker on the tasks of 100 tenants (fairness keys). These are queued behind the
-// older tasks of another tenant, which is paused. The parameter paused is the number of those older tasks; if it is 0, nothing is paused.
+// drainWithPausedTenant returns a variant that measures how fast a worker runs the tasks of 100 tenants (fairness keys). The queue also
+// holds the older tasks of one more tenant, which is paused. The parameter paused is the number of that tenant's tasks; if it is 0, nothing
+// is paused.
 func (e *env) drainWithPausedTenant(name string, paused int) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

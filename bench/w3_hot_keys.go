@@ -13,9 +13,9 @@ import (
 const (
 	hotKeys = 1000
 	zipf    = 1.1
-	// hotHold is how long each handler takes. It limits a worker with a concurrency of 100 to 1,000 tasks per second, whichever system is
-	// measured. An enqueue creates a task only if the previous task with its key has finished, so this common limit makes all systems
-	// create about the same number of tasks.
+	// hotHold is how long each handler takes. With 100 concurrent handlers, the worker can finish at most 1,000 tasks per second, whichever
+	// system is measured. An enqueue creates a task only if the previous task with its key has finished, so this common limit makes all
+	// systems create about the same number of tasks.
 	hotHold = 100 * time.Millisecond
 )
 
@@ -108,8 +108,8 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.cleanUp(ctx, false)
 }
 
-// checkHandled returns an error unless the task counts in the database agree with made and handled. These are the numbers of tasks created
-// and run, respectively, after the worker's warm-up.
+// checkHandled returns an error unless the task counts in the database agree with the parameters created and handled. These are the numbers
+// of tasks that were created and run, respectively, after the worker's warm-up.
 // It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect its startup.
 func checkHandled(ctx context.Context, q queue, name string, created, handled int) error {
 	found, err := q.count(ctx)

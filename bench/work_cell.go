@@ -20,8 +20,8 @@ type workCell struct {
 	label  string // selects the database; see env.instance
 	tasks  int    // how many tasks to measure
 	mark   int    // the worker's rate is also reported for each consecutive block of this many tasks
-	// backlog, if set, is the size of a longer queue, of which the worker runs only a part. The remaining tasks are kept for the next
-	// round. If no task is pending, env.work first loads this many, half of them not yet due.
+	// backlog, if not 0, makes the worker take its tasks from a long queue that is kept from round to round, and of which each round runs
+	// only a part. If no task is pending, env.work first fills the queue with this many tasks, half of them not yet due.
 	backlog int
 	// keep leaves the existing rows in the tables instead of emptying them.
 	keep bool
@@ -62,8 +62,9 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	// untilFinished polls until no task at all is pending. If the tables also hold other tasks, that poll may be slow or never succeed. In
-	// that case, the duration is computed from the handlers' start times instead.
+	// Normally the measurement ends when untilFinished sees that no task is pending. With c.backlog, tasks always remain pending, and with
+	// c.keep, the old rows can make untilFinished's query slow. In those two cases (byHandlers), the duration is computed from the
+	// handlers' start times instead.
 	byHandlers := c.backlog > 0 || c.keep
 	if !byHandlers {
 		if err := untilFinished(ctx, q); err != nil {

@@ -123,8 +123,8 @@ func (w *workerProcess) wait() (event, error) {
 	return last, nil
 }
 
-// between returns the time from the start of task 1 to the start of task number tasks, counting in the order in which they started. It
-// returns an error unless the worker has reported both starts in mark events.
+// between returns how long the worker took to start the given number of tasks. For example, between(1000) is the time from the first task's
+// start to the 1000th task's start. It returns an error unless the worker has reported both starts in mark events.
 func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	var first, last int64
 	for _, m := range w.marks {

@@ -91,9 +91,11 @@ func TestM5_CountsAreExact(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// want checks the counts before and after archiving. counts has three groups of digits, with one digit per count:
-	// the stored tasks that are successful, failed, lost and discarded; the cumulative totals of the same four outcomes; and the created,
-	// successful and unsuccessful tasks in queue_activity.
+	// want compares the task counts with the string counts, before and after archiving. Each digit of the string is one count, and the
+	// digits form three groups, as in "1111 1111 413":
+	//   - the stored tasks that are successful, failed, lost and discarded (queue_stats)
+	//   - the cumulative totals of the same four outcomes (counters)
+	//   - the created, successful and unsuccessful tasks (queue_activity)
 	want := func(when, counts string) {
 		t.Helper()
 		for _, state := range []string{"before", "after"} {

@@ -58,7 +58,9 @@ func auditClientMethods(t *testing.T, e *env) {
 		return err
 	}))
 	check(nil, client.Discard(ctx, ids[0]))
-	check(client.Retry(t.Context(), ids[0])) // reuses the pool's only connection, but must not inherit the actor
+	// Unlike ctx, t.Context() carries no actor. This call reuses the pool's only connection, but must not inherit the previous call's
+	// actor.
+	check(client.Retry(t.Context(), ids[0]))
 	check(nil, client.PauseQueue(ctx, "q"))
 	check(nil, client.SetAuditRetention(ctx, time.Hour))
 	all := e.wantAudit(t, "run_now 501 ada", "send_signal 1 ada", "send_signal 1 ada", "discard 1 ada", "retry 1", "pause_queue 0 ada",

@@ -12,8 +12,8 @@ type Args struct {
 	OrderID int64 `json:"order_id"`
 }
 
-// Write is the task type that writes an order's invoice. Its active key allows one pending task per order. All its tasks share one resource
-// key, so only one of them runs at a time.
+// Write is the task type that writes an order's invoice. Its active key allows one pending task per order. All its tasks share the resource
+// key "invoices". By default a resource key allows only one running task, so invoices are written one at a time.
 var Write = pgqueue.Define("write_invoice", pgqueue.TaskOptions[Args]{
 	Queue:             "billing",
 	UniqueWhileActive: func(a Args) string { return fmt.Sprintf("order:%d", a.OrderID) },
