@@ -30,7 +30,8 @@ begin
 	with taken as (
 		insert into pgqueue.unique_lock as l (namespace, key, task_id)
 		select p_namespace, i.key, i.id from unnest(v_keys, v_ids) i (key, id) order by i.key
-		-- None of these IDs holds its key yet, so the WHERE condition is false, and an existing row is locked but not updated.
+		-- ON CONFLICT DO UPDATE locks an existing row even if its WHERE condition is false. The condition is always false here, because
+		-- none of these IDs holds its key yet. An existing row is therefore locked but not changed.
 		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id
 		returning l.task_id
 	)

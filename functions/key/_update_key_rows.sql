@@ -1,10 +1,11 @@
--- Sets task_id to p_task_id in the rows of a request's active key (unique_lock) and window key (unique_window). This transaction must have
--- locked the rows. The function also restarts the window at p_now, and stores the request's policy_hash in the window's row.
+-- Sets task_id to p_task_id in the rows of a request's active key (unique_lock) and window key (unique_window). A key that is null in
+-- p_request is skipped. This transaction must have locked the rows. The function also restarts the window at p_now, and stores the
+-- request's policy_hash in the window's row.
 --
 -- It is called in two situations:
--- - The request's window key is new, but its active key has a holder. The window must then refer to that existing task.
--- - An enqueue has waited for a lock since it wrote the rows. The window's start and the timestamp within the task's ID must be accurate to
---   a millisecond, so the enqueue passes a new time and a new ID.
+-- - The request's window key is new, but an existing task holds its active key. The window's row must then point to that task.
+-- - A millisecond or more has passed since an enqueue wrote the rows, for example because it waited for a lock. A task's ID contains its
+--   creation time in milliseconds, so the enqueue has read the clock and generated the ID again, and the rows need the new values.
 create or replace function pgqueue._update_key_rows(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

@@ -3,9 +3,9 @@
 -- ID.
 -- p_closed: also check the lost leases that were closed in the last hour. This requires a scan of the namespace's closed leases.
 --
--- Transactions younger than half the lease length are ignored. This does not exclude the transaction of a frozen worker. For example, with
--- a 30-second lease, heartbeats are 10 seconds apart, so the worker froze at most 10 seconds after its last heartbeat. Its transaction
--- began before it froze, and is therefore at least 20 seconds old when the lease expires.
+-- Transactions younger than half the lease length are ignored. A frozen worker's transaction is always older than that. For example, with a
+-- 30-second lease, heartbeats are 10 seconds apart, so the worker froze at most 10 seconds after its last heartbeat. Its transaction began
+-- before it froze, and is therefore at least 20 seconds old when the lease expires.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -40,9 +40,9 @@ begin
 			on right(replace(l.id::text, '-', ''), 16) = lpad(to_hex(k.classid::bigint), 8, '0') || lpad(to_hex(k.objid::bigint), 8, '0')
 		join pg_stat_activity a on a.pid = k.pid and a.datname = current_database()
 		where k.locktype = 'advisory' and k.objsubid = 1 and k.pid <> pg_backend_pid()
-			-- pg_locks and pg_stat_activity are read at different moments, so the session may have ended its transaction in between. The
-			-- age test then excludes it. If the session's state is hidden or not tracked, the transaction's age is unknown, and counts as
-			-- old enough.
+			-- pg_locks and pg_stat_activity are read at different moments, so the transaction that held the advisory lock may have ended in
+			-- between. xact_start is then null or very recent, so the session is not returned. If a.state is null (hidden from this role)
+			-- or 'disabled' (track_activities is off), the transaction's age is unknown, and the session is returned regardless.
 			and (p_now - a.xact_start >= l.length / 2 or coalesce(a.state, 'disabled') = 'disabled'));
 end
 $$;

@@ -1,5 +1,6 @@
--- Returns whether a lease has tasks that can be reclaimed now. The lease has expired or has been ended (see _end_lease). If it has such
--- tasks and is not closed, the function locks the lease's row, so that a concurrent heartbeat waits until the caller's transaction ends.
+-- Returns whether p_lease has tasks that can be reclaimed now. The caller passes a lease that has expired or has been ended (see
+-- _end_lease). If the lease has reclaimable tasks and is not closed, the function locks the lease's row, so that a concurrent heartbeat
+-- waits until the caller's transaction ends.
 --
 -- If a heartbeat has already locked the row, the function waits up to 100 ms. If the heartbeat renews the lease and commits in that time,
 -- the result is false. If the wait times out, the heartbeat's session is assumed to be stalled, and the result is true although this

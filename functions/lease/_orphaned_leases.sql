@@ -1,12 +1,13 @@
 -- Returns a lease row for each closed or deleted lease under which tasks are still RUNNING. Such tasks can result from manual changes, or
--- remain from schema version 13. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The function does
--- not change the table pgqueue.lease.
+-- be left over from before an upgrade from schema version 13. The returned rows have closed_at and lost_at set, so that reap_lost reclaims
+-- the tasks. The function does not change the table pgqueue.lease.
 --
--- The index task_lease_idx orders tasks by lease ID. The search reads only the ranges between the IDs of unclosed leases, and stops after
--- 5000 tasks. These ranges are normally empty once the tasks of closed leases are archived. But while an old snapshot prevents vacuuming,
--- they can hold many dead index entries, which make the search slow. So if a search reads over 2000 entries and finds no running task,
--- calls in the next minute skip the search and return no rows. The end of that minute is stored in chore.due_at, in the row named
--- 'orphans'.
+-- The index task_lease_idx orders tasks by lease ID, so the tasks of closed or deleted leases lie in the gaps between the IDs of the leases
+-- that are not closed. The search reads only these gaps, and stops after 5000 tasks.
+--
+-- The gaps are normally almost empty, because finished tasks are soon archived. But while an old snapshot prevents vacuuming, dead index
+-- entries accumulate there and make the search slow. So if a search reads over 2000 entries and finds no running task, calls in the next
+-- minute skip the search and return no rows. The end of that minute is stored in chore.due_at, in the row named 'orphans'.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

@@ -11,8 +11,8 @@ declare
 	v_full boolean;
 	v_batch record;
 begin
-	-- Estimate the number of tallies at 100 bytes each from the array's stored size. Unlike counting its elements, pg_column_size does not
-	-- have to read the array.
+	-- Estimate the number of tallies by dividing the stored size of the arrays by 100 bytes per tally. Counting the elements would have to
+	-- read each array, whereas pg_column_size does not.
 	select array_agg(l.row_id) filter (where l.bytes_before / 100 < p_max), count(*) = p_max
 		or coalesce(max(l.bytes_before) / 100 >= p_max, false)
 	into v_ctids, v_full
