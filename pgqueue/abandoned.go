@@ -33,8 +33,10 @@ func (l *lease) bind(tx gen.DB) gen.DB {
 }
 
 // beforeCommit wraps tx for the last statement before COMMIT. The wrapper sets idle_in_transaction_session_timeout, so the server ends the
-// session if the COMMIT does not arrive within one lease length. This releases the lock on the task's row if only this connection is cut
-// off. In that case the worker keeps its lease, so endAbandoned would not terminate the session.
+// session if the COMMIT does not arrive within one lease length. Ending the session releases the transaction's lock on the task's row.
+//
+// The timeout is needed when this connection is cut off while the worker's other connections still work. The worker then keeps renewing its
+// lease, so endAbandoned does not terminate the session.
 func (w *Worker) beforeCommit(tx gen.DB) gen.DB {
 	limit := fmt.Sprint(min(w.config.Lease.Milliseconds(), math.MaxInt32))
 	return filtered{tx, "pg_catalog.set_config('idle_in_transaction_session_timeout', $%d::text, true) is not null", limit}

@@ -52,8 +52,9 @@ type utf16Reader struct {
 	out   bytes.Buffer
 }
 
-// Read returns the input converted to UTF-8. Once it has a character to return, it converts only input that is already buffered, so that
-// reading one line from a pipe does not block until the next line arrives. A UTF-16 character takes at most 4 bytes.
+// Read returns the input converted to UTF-8. It blocks only until it has one character to return, so that reading one line from a pipe does
+// not wait for the next line. After that character, it continues only while at least 4 bytes, the size of the longest UTF-16 character, are
+// already buffered.
 func (r *utf16Reader) Read(p []byte) (int, error) {
 	for r.out.Len() == 0 || r.in.Buffered() >= 4 {
 		if err := r.convert(); err != nil {

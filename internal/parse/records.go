@@ -21,7 +21,7 @@ var ErrFormat = errors.New("the file is neither JSON Lines nor a JSON array")
 type Record struct {
 	JSON []byte
 	Line int // the number of the line on which the record starts
-	Item int // the record's position in the file, counted from 1; always 0 in JSON Lines
+	Item int // 0 if the file is JSON Lines; otherwise the record's position in the file, counted from 1
 }
 
 // Records returns an iterator over the records of a file. The file may contain JSON Lines, JSON arrays, or a sequence of indented objects

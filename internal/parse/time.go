@@ -10,7 +10,7 @@ import (
 
 var (
 	// timeRemark matches a suffix that some programs print after a time: pgqueue's "(5m ago)", JavaScript's "(Central European Time)",
-	// Java's "[Europe/Berlin]" and Go's monotonic clock reading, such as "m=+0.01".
+	// Java's "[Europe/Berlin]" and Go's monotonic clock reading, such as "m=+0.01". The input has already been converted to upper case.
 	timeRemark = regexp.MustCompile(`(?: \([^()]*\)|\[[\w/+-]+\]| M=[+-][\d.]+)$`)
 	basicTime  = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)`)
 	// dateAndClock captures the date, hour, minute, second, fraction, AM or PM, and the rest.

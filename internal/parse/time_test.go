@@ -133,7 +133,7 @@ func FuzzTime(f *testing.F) {
 			t.Fatalf("a filter reads %v, %v, want %v", bound, boundErr, got)
 		}
 		if _, offset := got.Zone(); max(offset, -offset) >= 24*3600 || offset < 0 && offset > -60 {
-			return // no zone has such an offset
+			return // Skip the round trip through FormatTime, because no real time zone has such a UTC offset.
 		}
 		if again, err := Time(FormatTime(got)); err != nil || !again.Equal(got.Truncate(time.Millisecond)) {
 			t.Fatalf("%q reads back as %v, %v", FormatTime(got), again, err)

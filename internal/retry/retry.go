@@ -1,7 +1,7 @@
 // Package retry plans the retry of a set of tasks for package bulk.
 //
-// The order of the retries matters. A task that waits for a group can be discarded because a member of the group did not succeed. Retrying
-// that member also makes the discarded task READY again.
+// A plan is needed because one retry can affect other tasks in the set. For example, task B waits for a group, and was discarded because
+// the group's member A failed. Retrying A also makes B READY again, so the order of the two retries matters.
 package retry
 
 import (
@@ -28,7 +28,8 @@ type Plan struct {
 	// Superseded counts the tasks that were discarded because a newer task with the same active key replaced them (see LATEST in
 	// docs/uniqueness.md). Retrying such a task runs its outdated payload.
 	Superseded int
-	// Dependent counts the DISCARDED tasks that were waiting for a group, and that by default wait for it again after the retry.
+	// Dependent counts the DISCARDED tasks that were waiting for a group. After the retry they wait for the group's members again, unless
+	// RetryOptions.IgnoreMembers is set.
 	Dependent int
 	// Compensated counts the tasks whose failure task (see docs/failures.md) has started, and so may have undone their work. Retrying them
 	// requires RetryOptions.IgnoreFailureTask.
@@ -193,8 +194,10 @@ func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgq
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// ErrInvalidState can mean that an earlier retry has already made this task READY, through a chain of group members that are not in the
-	// plan. Count the task as retried, unless its expiry or a failure task explains the error.
+	// ErrInvalidState can mean that the retry of another task has already made this task READY, even if its depth is 0. For example, this
+	// task was discarded because of group member B, and B because of member A. If the plan includes A but not B, order does not see the
+	// dependency, yet retrying A makes both B and this task READY. So count the task as retried, unless its expiry or a failure task
+	// explains the error.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

@@ -21,8 +21,8 @@ func Test(t testing.TB) {
 	}
 }
 
-// Long skips t unless the environment variable [LongEnv] is 1. Use it in tests and subtests that need seconds of CPU time. Because they are
-// skipped by default, other tests must also cover the guarantees that they check.
+// Long skips t unless the environment variable [LongEnv] is 1. Use it in tests and subtests that need seconds of CPU time. Such a test does
+// not run by default, so each guarantee that it checks must also be covered by a test that does not call Long.
 func Long(t testing.TB) {
 	t.Helper()
 	Test(t)

@@ -123,8 +123,11 @@ func (r Reason) String() string {
 	}
 }
 
-// Describe returns a phrase that explains what a READY task waits for, or which group member caused a task to be discarded. In all other
-// cases it returns "". A settled task can still have a waits_for value, but that value applies only if the task is retried.
+// Describe returns a phrase that explains r, given the status of the task that r belongs to. For a READY task, the phrase says what the
+// task waits for. For a task that was discarded because a group member did not succeed, it names that member.
+//
+// In all other cases Describe returns "". A settled task can still have another kind of reason, but it is not waiting, and that reason
+// applies only if the task is retried.
 func (r Reason) Describe(status gen.TaskStatus) string {
 	switch {
 	case r.Kind == Member && status != gen.TaskStatusReady:
