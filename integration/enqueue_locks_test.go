@@ -23,7 +23,8 @@ func TestA13_DuplicateBlocksNothing(t *testing.T) {
 			e := e.newNamespace()
 			worker := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
 			producer := e.session(t, level)
-			// In each round the long transaction enqueues the duplicate first, and then another session acts on the holder.
+			// round creates a task, and enqueues a duplicate of it in a transaction of the producer session. While that transaction is
+			// open, round calls happen, which acts on the task from another session.
 			round := func(name string, happen func(id uuid.UUID, lease uuid.UUID)) {
 				t.Helper()
 				key := e.active(name)

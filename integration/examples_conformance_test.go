@@ -56,8 +56,8 @@ func TestExampleConformance(t *testing.T) {
 	}
 	for language, command := range conformanceWorkers {
 		for _, scenario := range scenarios {
-			// These scenarios do not apply to Go: its worker keeps running when a handler is stuck, and its handlers have no exceptions to
-			// catch.
+			// Two scenarios do not apply to Go. "stuck" expects the worker to exit when a handler is stuck, but a Go worker keeps running.
+			// "careless handlers" tests handlers that catch the exception that suspends a task, and Go has no exceptions.
 			if language == "go" && (scenario.name == "stuck" || scenario.name == "careless handlers") {
 				continue
 			}
@@ -110,7 +110,7 @@ func (c *conformanceEnv) launch(t *testing.T) {
 	c.p = p
 	t.Cleanup(func() {
 		if p.cmd.ProcessState == nil {
-			p.wait(t) // The test's context is cancelled before cleanup, which kills the process.
+			p.wait(t) // The process has already been killed, because t.Context is cancelled before cleanup functions run.
 		}
 		if t.Failed() {
 			t.Logf("worker output:\n%s%s", &p.stdout, &p.stderr)
@@ -218,7 +218,8 @@ func (c *conformanceEnv) concurrency(t *testing.T) {
 	c.begin(t, "wait", "a")
 	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
 	c.p.stdout.await(t, "started b", 1)
-	// Task c has only one attempt, and a worker never claims a last attempt before it has a free slot.
+	// Tasks a and b fill both slots. A worker may claim further tasks in advance, but not a task on its last attempt. Task c has
+	// max_attempts 1, so it must not be claimed yet.
 	if n := c.rows(t, "pgqueue.task where status = 'RUNNING'"); n != 2 {
 		t.Errorf("%d tasks are claimed for two slots", n)
 	}
@@ -244,7 +245,8 @@ func (c *conformanceEnv) timeout(t *testing.T) {
 		t.Error("the transaction is not guarded")
 	}
 	exec(t, locked, "rollback")
-	c.reaches(t, "next", "SUCCESSFUL 1") // This task would fail with a unique violation if the insert of task "blocked" had committed.
+	// Every "write" task inserts the same invoice, so task "next" can succeed only if the insert of task "blocked" was not committed.
+	c.reaches(t, "next", "SUCCESSFUL 1")
 	if c.rows(t, "public.shop_invoice") != 1 {
 		t.Error("the invoice was not committed")
 	}

@@ -287,13 +287,14 @@ func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	}
 }
 
-// exampleKilled checks that a worker's lease expires after SIGKILL, so no surviving child process is still renewing it.
+// exampleKilled checks that a worker's lease expires after the worker is killed with SIGKILL. The lease would not expire if the worker had
+// left behind a child process that keeps renewing it.
 func exampleKilled(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	s.await(t, w, "open a lease", "pgqueue.lease")
 	w.signal(t, syscall.SIGKILL)
 	w.wait(t)
-	// Three seconds are enough for a surviving process to renew the lease.
+	// Make the lease expire sooner, to shorten the test. Three seconds still leave a surviving child process enough time to renew it.
 	exec(t, s.pool, "update pgqueue.lease set expires_at = now() + interval '3 seconds'")
 	s.await(t, w, "lose its lease", "pgqueue.lease where expires_at < now()")
 }
@@ -331,7 +332,8 @@ func (s exampleEnv) lockedOrder(t *testing.T, id int) *pgx.Conn {
 	return conn
 }
 
-// rows counts the rows of a table or view. from may include a WHERE clause.
+// rows returns the result of "select count(*) from " + from. The argument from is a table, view or subquery, optionally followed by a WHERE
+// clause.
 func (s exampleEnv) rows(t *testing.T, from string, args ...any) int {
 	t.Helper()
 	return value[int](t, s.pool, "select count(*) from "+from, args...)

@@ -56,8 +56,9 @@ func newExamples(t *testing.T) *examples {
 	return e
 }
 
-// run executes the example text for f, and returns the example and its output as Markdown. The example runs in a transaction that is rolled
-// back, so it leaves nothing behind, not even roles. A procedure commits, so its example runs in a separate database instead.
+// run executes text, the SQL example for the function f, and returns the example and its output as Markdown. The example runs in a
+// transaction that is rolled back, so it leaves nothing behind, not even roles. If f is a procedure, it commits and cannot be rolled back,
+// so its example runs in a new database instead.
 func (e *examples) run(t *testing.T, f function, text string) string {
 	t.Helper()
 	begin, end := "begin;\n", "\nrollback;\n"
