@@ -33,7 +33,7 @@ begin
 	select q.paused_at into v_paused_at
 	from pgqueue.queue q
 	where q.namespace = p_namespace and q.name between p_queue and p_queue
-	order by q.name desc -- finds the newest row version first, before the dead ones
+	order by q.name desc -- A backward index scan usually reaches the live version of this often updated row before its dead versions.
 	limit 1;
 	if v_paused_at is not null then
 		return v_claimed;

@@ -4,8 +4,10 @@
 					and not (p_all_lanes and pgqueue._past_expiry(t.expires_at, p_now))` -}}
 -- Builds the index ranges of a position (see "Positions" in README.md) by scanning task_claim_idx from the front. It returns one range for
 -- each lane (see _lane) of p_queues that has unexpired tasks of the types p_task_names (null for all), up to p_limit ranges. A range starts
--- at the lane's first such task, and ends at the lane's latest due time (last_due). Tasks that are not due yet count whatever their type,
--- because _register_waiter uses the ranges to find upcoming tasks of all types.
+-- at the lane's first such task, and ends at the lane's latest due time (last_due).
+--
+-- The filter on p_task_names applies only to tasks that are already due. The ranges cover future tasks of all types, because
+-- _register_waiter uses them to find the next task of any type that becomes due.
 --
 -- If p_all_lanes is false, the function returns a range only for the first lane of each priority. That range has a null last_due, and may
 -- start at an expired task.

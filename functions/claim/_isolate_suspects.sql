@@ -1,8 +1,9 @@
--- Limits how many suspects run together under a lease. A suspect is a task that was running when its worker crashed. Its crash_limit is the
--- most suspects that may run together under a lease that runs it (see _reap_tasks).
+-- Limits how many suspects run together under a lease. A suspect is a task that was running when its worker crashed (see _reap_tasks).
+-- While a suspect runs, its lease may run at most crash_limit suspects, including that one. crash_limit is a column of the suspect's row.
 --
 -- p_tasks are the tasks that were just claimed. The function undoes the claim of each suspect whose start would exceed its own crash_limit
--- or that of a running suspect. Other workers can still claim those tasks. It stores the IDs of the running suspects in lease.suspects.
+-- or that of a running suspect. Other workers can still claim those tasks. The function stores the IDs of the running suspects in
+-- lease.suspects.
 --
 -- OUT tasks: the tasks that stay claimed.
 -- OUT floor: the number that another suspect's crash_limit must exceed for this lease to start it (see _suspect_floor).

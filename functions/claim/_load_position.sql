@@ -28,26 +28,30 @@ begin
 		p.searched_from := null;
 		return p;
 	end if;
-	-- Choose how far back to search for new and requeued tasks. The position covers the tasks up to p.valid_at, except those of the
-	-- transactions in p.open_xids, which were then in progress. However, a transaction may read the clock for a task's timestamp, and then
-	-- stall before it gets a transaction ID. It is then missing from p.open_xids, although its task is dated before p.valid_at. To find
-	-- such tasks, the search starts some margin before p.valid_at.
+	-- Choose how far back to search for new and requeued tasks. The saved ranges cover the tasks written before p.valid_at, with two
+	-- exceptions.
 	--
-	-- A large margin is expensive, so it is used only occasionally. The margin is 2 * 4^n ms, where n is the largest number from 1 to 7
-	-- such that the clock has crossed a multiple of 4^n ms since p.valid_at, or 1 if there is none. For example, the margin is at least 32
-	-- ms once every 16 ms, and about 33 seconds once every 16 seconds. n is computed from the highest set bit of v_bits, the XOR of the two
-	-- times.
+	-- First, a transaction may read the clock for a task's timestamp, and then stall before it gets a transaction ID. Its task is dated
+	-- before p.valid_at, yet the transaction is missing from p.open_xids, the list of those that were in progress at that time. To find
+	-- such tasks, the search starts some margin before p.valid_at (v_since).
 	--
-	-- If a transaction in p.open_xids has ended, its tasks must be found too. If it may have written them up to 5 seconds ago, for example,
-	-- the search goes back at least twice as far, 10 seconds.
+	-- A large margin is expensive, so it is used only occasionally. For example, the margin is normally 8 ms, at least 32 ms once every 16
+	-- ms, and about 33 seconds once every 16 seconds. In general it is 2 * 4^n ms, where n is the largest number from 1 to 7 such that the
+	-- clock has crossed a multiple of 4^n ms since p.valid_at, or 1 if there is none. n is computed from the highest set bit of v_bits, the
+	-- XOR of p.valid_at and p_now in milliseconds.
+	--
+	-- Second, the tasks of the transactions in p.open_xids were not visible yet. If any of those transactions has now ended,
+	-- _record_open_transactions sets p.searched_from to the earliest time at which it may have written a task. The search then goes back at
+	-- least twice as far: 10 seconds, if that time was 5 seconds ago.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._record_open_transactions(p_namespace, p, p_now);
 	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
 	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
 	if p.ranges is null or p.expires_at <= p_now then
-		-- The position is invalid or has expired. Setting searched_from to -infinity makes pgqueue.claim call _save_position. Setting
-		-- expires_at makes _save_position treat the position as expired in both cases.
+		-- The position is invalid (its ranges are null) or has expired. Setting searched_from to -infinity makes pgqueue.claim call
+		-- _save_position. Setting expires_at marks an invalid position as expired too, because _save_position does not rebuild null ranges
+		-- until they have expired.
 		p.searched_from := '-infinity';
 		p.expires_at := p_now;
 	end if;

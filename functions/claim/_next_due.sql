@@ -1,5 +1,6 @@
 -- Returns the earliest due time after p_after among the claimable tasks of these queues and types, or null if it finds none. It skips
--- paused queues. It reads at most 1000 tasks per queue, priority and lane (see _lane), so it can miss a task behind 1000 of other types.
+-- paused queues. It reads at most 1000 tasks per queue, priority and lane (see _lane). If those 1000 all have types that are not in
+-- p_task_names, it misses any matching task that is due after them.
 --
 -- p_task_names: the types, or null for all.
 -- p_ranges: the index ranges of a position that covers these queues (see "Positions" in README.md), or null to scan task_claim_idx from the

@@ -17,7 +17,8 @@ declare
 	v_snapshot pg_snapshot;
 	v_own_xid bigint;
 begin
-	-- The query matches no row. It names a table only so that Citus runs it on the node that has the tasks.
+	-- The query names a table only so that Citus runs it on the node that has the namespace's tasks. No row is expected to match. count(*)
+	-- therefore adds 0, and is there only because an aggregate makes the query return one row anyway.
 	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
 	from pgqueue.claim_position o
 	where o.namespace = p_namespace and o.key = 0;
