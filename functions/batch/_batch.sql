@@ -5,9 +5,8 @@
 -- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no new one.
 -- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys.
 -- 3. _create_tasks inserts a task for each request that acquired all its keys. A task with a sequence key is appended to its sequence.
--- 4. _batch_replacements, _batch_duplicates and _batch_sequential handle the rest, the first two in bulk and the last one by one.
---
--- Step 4 is for the requests that change an existing task or that depend on the result of an earlier request.
+-- 4. The requests that are left change an existing task or depend on the result of an earlier request. _batch_replacements and a second
+--    call of _batch_duplicates handle as many of them as possible in bulk. _batch_sequential then enqueues the others one at a time.
 --
 -- If step 2 times out waiting for a key, and p_wait is true and p_continue is false, the function raises an error (see _race_error). After
 -- any other timeout on a key, a serialization failure or a unique violation, it rolls back steps 1 to 3 and tries again. The second try
@@ -49,8 +48,9 @@ declare
 	v_context text;
 begin
 	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
-	-- The batch's task IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the
-	-- batch. The counter starts at a random value, because people tell tasks apart by the ends of their IDs.
+	-- The batch's task IDs share their first 12 bytes, and the last 4 bytes are a counter. Tasks that are due at the same time are claimed
+	-- in ID order, and therefore in the order of the batch. The counter starts at a random value, because the CLI abbreviates an ID to its
+	-- last 4 bytes. If the counter always started at 0, tasks of different batches would have the same abbreviated IDs.
 	v_prefix := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
 	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
@@ -70,15 +70,19 @@ begin
 		perform pgqueue._raise_item(v_error_receipts);
 	elsif v_fixed_snapshot then
 		-- If any request has a window key or on_duplicate = 'LATEST', create no tasks in bulk, and pass every request to _enqueue (step 4
-		-- in the header). If tasks were created in bulk first, _enqueue could see the task of a later request while it checks an earlier
-		-- one, or could miss a change made since the snapshot.
+		-- in the header). Creating tasks in bulk first could give wrong results in two ways. First, _enqueue could find that an earlier
+		-- request's key is already held by the task of a later request. Second, the bulk code would not notice that another transaction has
+		-- deleted a key's row since this transaction's snapshot.
 		v_may_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
 	-- v_all_new selects a fast path, which assumes that all active keys are new and inserts them without looking them up first. That is
-	-- cheaper, and the assumption holds for most batches. The insert is rolled back if a key exists. It is also rolled back if it waits
-	-- longer than v_timeout_ms, because a duplicate request must not wait for a transaction that is completing the key's holder. After a
-	-- rollback, the loop repeats with the four steps in the function's header.
+	-- cheaper, and the assumption holds for most batches. If a key exists, the insert is rolled back, and the loop repeats with the four
+	-- steps in the function's header.
+	--
+	-- The same happens if the insert waits longer than v_timeout_ms. For example, an open transaction that completes a key's holder has
+	-- deleted the key's row, which blocks the insert. A duplicate request must not wait for that transaction. Step 1 finds the holder
+	-- without waiting.
 	--
 	-- The fast path is not tried with window keys, sequence keys or invalid requests, above READ COMMITTED, or if the first request's key
 	-- already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the SQLSTATE that the exception handler

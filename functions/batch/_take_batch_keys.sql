@@ -58,7 +58,9 @@ begin
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
 	-- If a request acquired a key but cannot create its task yet, delete the key's row. _batch_sequential will enqueue that request and
 	-- insert the row again. The key stays reserved meanwhile, because another transaction that inserts it must wait until this transaction
-	-- ends. Delete only rows with this batch's task IDs, because above READ COMMITTED an older row for the same key can be visible too.
+	-- ends.
+	-- Delete only rows with this batch's task IDs. Above READ COMMITTED, a key can have a second visible row: one that another transaction
+	-- deleted after this transaction's snapshot.
 	if v_unused_windows is not null then
 		delete from pgqueue.unique_window w
 		where w.namespace = p_namespace and w.ctid = any (array(

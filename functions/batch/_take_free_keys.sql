@@ -44,7 +44,9 @@ begin
 				end if;
 				busy := array_append(busy, p_keys[v_ordinal]);
 			when serialization_failure then
-				continue; -- _enqueue will hit the same conflict, and report its cause
+				-- Leave this key unacquired. _batch later passes the request to _enqueue, which runs into the same conflict and reports its
+				-- cause.
+				continue;
 		end;
 	end loop;
 end
