@@ -166,10 +166,12 @@ const (
 // remedyMentions replaces the SQL functions that a finding's remedy mentions in plain text, outside backticks, with CLI commands.
 var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command.
+// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command. In command, $1, $2 and so on
+// stand for the submatches of the regular expression sql.
 //
-// A positional argument that starts with a dash would be parsed as a flag. cliRemedy prevents that (see dashedArgument), but only for $1,
-// and only if $1 directly follows the command's name. So write any argument that might start with a dash in that position.
+// A positional argument that starts with a dash would be parsed as a flag. cliRemedy prevents that by moving the argument after "--", but
+// only for a $1 that directly follows the command's name, as in "resume $1". Any positional argument that might start with a dash must
+// therefore be written that way.
 var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string

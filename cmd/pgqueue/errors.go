@@ -39,7 +39,7 @@ var errSilent = errors.New("reported already")
 func (a *app) report(command string, err error) int {
 	var usage usageError
 	if !errors.As(err, &usage) && !a.argsValidated {
-		usage = usageError{err.Error()} // an error before a.prepare has run comes from cobra's checks of the command line
+		usage = usageError{err.Error()} // The arguments have not passed validation yet, so the error is about the command line.
 		err = usage
 	}
 	if !errors.Is(err, errSilent) {

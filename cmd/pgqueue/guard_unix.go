@@ -13,9 +13,11 @@ import (
 	"syscall"
 )
 
-// guardScript is the shell script that the guard process runs. It keeps a list of process groups: the line "+ ID" on stdin adds one, and "-
-// ID" removes it. When the worker exits for any reason, the script's stdin closes, and the script kills the groups on the list. The script
-// ignores the signals that stop the worker, so that it outlives the worker.
+// guardScript is the shell script that the guard process runs. It keeps a list of process groups, which the worker updates through stdin.
+// The line "+ ID" adds a group, and the line "- ID" removes it.
+//
+// When the worker exits for any reason, the script's stdin closes, and the script kills the groups on the list. The script ignores the
+// signals that stop the worker, so that it outlives the worker.
 const guardScript = `trap '' HUP INT TERM
 while read -r what group; do
 	if [ "$what" = + ]; then

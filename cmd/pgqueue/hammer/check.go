@@ -75,7 +75,7 @@ type wait struct {
 // observations holds what the recent checks have seen.
 //   - lastStart is the time of the latest task start for each resource key.
 //   - holders lists, for each resource key, the tasks that most recently started with it, as read by holders.sql.
-//   - withRate is the start time of each run that uses rateKey.
+//   - withRate is the start time of each run that uses rateKey, the resource key that has a rate limit.
 //   - waiting holds the tasks that are blocked although they could run.
 type observations struct {
 	lastStart map[string]time.Time
@@ -203,7 +203,8 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 
 // checkWait reports a violation if a task that could run has waited too long, and returns the updated record of its wait. The wait is
 // measured from when the task was first seen to be runnable. It restarts whenever another task starts with one of the same resource keys,
-// or one of those keys gets new limits or reopens after closeFor.
+// or one of those keys gets new limits. If the test has temporarily closed one of the keys (see closeFor), the wait counts from when that
+// key reopens.
 func (l *limits) checkWait(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since
@@ -258,8 +259,8 @@ func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	return err
 }
 
-// note records that a task with these resource keys started at the given time. s identifies that run of the task. It keeps the latest start
-// time for each key, and all start times for rateKey.
+// note records that the task run s, which has these resource keys, started at the given time. For each key, it keeps only the latest start
+// time. For rateKey, the key that has a rate limit, it also keeps every start time, for checkRate.
 func (l *limits) note(s start, at time.Time, keys []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

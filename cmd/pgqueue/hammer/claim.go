@@ -173,7 +173,7 @@ func taskRefs(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 }
 
 // anyKeys returns up to three random resource keys. Each is a hot key (one that many tasks share), a key that was never used before, or
-// occasionally rateKey. It omits the keys in l.backlogged, which already have many pending tasks.
+// occasionally rateKey (the one that has a rate limit). It omits the keys in l.backlogged, which already have many pending tasks.
 func (l *limits) anyKeys() []string {
 	keys, backlogged := []string{}, *l.backlogged.Load()
 	for range rand.IntN(4) {
