@@ -78,7 +78,7 @@ func (a *app) note(text string) {
 	fmt.Fprintln(a.errOut, string(line))
 }
 
-// withClient runs f with a client for the configured database.
+// withClient runs f with a client for the configured database or, if there is none, for the development server (see withURL).
 func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) error {
 	return a.withURL(ctx, true, func(url string) error {
 		config, err := pgxpool.ParseConfig(url)
@@ -124,8 +124,8 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	return f(conn)
 }
 
-// applyConnDefaults sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two
-// minutes.
+// applyConnDefaults sets defaults for the connection settings that the URL omits. These include a connect timeout, because without one,
+// pgx's pool waits two minutes for a server that does not respond.
 func applyConnDefaults(config *pgx.ConnConfig) {
 	conn.LimitHosts(config)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)

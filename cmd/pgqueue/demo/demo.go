@@ -58,7 +58,9 @@ const (
 	feedTime     = 30 * time.Second
 	stallTimeout = 30 * time.Second
 
-	defaultRate = 600 // enqueues per second if Options.Spread is 0; the resulting period is clamped to [minSpread, maxSpread]
+	// If Options.Spread is 0, the enqueues are spread over the time that they take at defaultRate enqueues per second, but over at least
+	// minSpread and at most maxSpread.
+	defaultRate = 600
 	minSpread   = 4 * time.Second
 	maxSpread   = 10 * time.Second
 	stopTimeout = 30 * time.Second

@@ -48,7 +48,7 @@ func (l *ledger) read() counts {
 	return l.counts
 }
 
-// offer counts an enqueue call that is about to be made. record counts its result afterward.
+// offer counts an enqueue call that is about to be made. The caller must then pass the call's result to l.record.
 func (l *ledger) offer() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,9 +1,8 @@
 -- Counts the tasks by state, for the demo's live display. $1: the namespace.
 -- retried: failed attempts after which the task returned to READY.
 -- reaped: attempts that were lost because their worker's lease expired.
--- doubled: active keys that have a pending task that unique_lock does not list, which must never happen. The demo reports them as keys with
--- two pending tasks. It never retries a task manually or supersedes one, so unique_lock lists one task per key and any second one is
--- counted. A key whose only pending task is missing from unique_lock is counted too.
+-- doubled: active keys that have a pending task that is missing from the key's row in unique_lock. This count must always be 0. In the
+-- demo, that row lists only one task, so the count includes every key that has two pending tasks.
 select
 	t.ready, t.scheduled, t.running, t.settled, a.failed - t.failed as retried, a.lost as reaped,
 	(

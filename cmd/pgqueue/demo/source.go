@@ -47,7 +47,8 @@ var packageLogs = []packageLog{
 }
 
 // choose returns the demo's input. It reads o.File if that is set. Otherwise it uses the first package manager log that is readable and has
-// at least minLogEvents events, or else the sample webhook deliveries embedded from webhooks.ndjson.
+// at least minLogEvents events, or at least o.Limit if a lower limit is set. If there is no such log, it uses the sample webhook deliveries
+// embedded from webhooks.ndjson.
 func choose(o Options, logs []packageLog) (input, error) {
 	fields := keyFields{active: o.ActiveKeyField, window: o.WindowKeyField}
 	if o.File != "" {
