@@ -42,7 +42,7 @@ func evaluateTargets(groups []group) []targetResult {
 
 // targetList collects a run's results against its targets.
 type targetList struct {
-	group group // the group that new targets are added to
+	group group // the result table whose targets are being checked
 	bars  []targetResult
 }
 

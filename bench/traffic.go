@@ -112,7 +112,7 @@ func (r *traffic) observe(e event) {
 		r.started += r.batch
 		select {
 		case r.progress <- struct{}{}:
-		default: // every producer already has a pending signal
+		default: // the channel is full, so it already holds enough signals to wake every producer
 		}
 	}
 }

@@ -39,7 +39,9 @@ func steadySystems() []steadySystem {
 	own, river := pgqueueSystem(), riverTunedSystem()
 	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
 	deleting := pgqueueZeroRetentionSystem()
-	deleting.open = own.open // affects only the producers; the worker process still sets the retention to 0
+	// Replacing open affects only the producers. The worker process looks the system up by name, and so calls the original open, which sets
+	// the retention to 0.
+	deleting.open = own.open
 	const metrics = "select * from pgqueue.metrics; select * from pgqueue.counters"
 	return []steadySystem{{
 		system: own,

@@ -46,8 +46,9 @@ func workload18() workload {
 	}}
 }
 
-// loadKeys enqueues tasks for the fairness keys prefix0, prefix1 and so on in rotation, or without a key if keys is 0. fields is a JSON
-// object that is merged into each item of enqueue_many, such as {"delay": "1 day"}.
+// loadKeys enqueues tasks that rotate among the given number of fairness keys. Each key is prefix followed by a number, such as "tenant:0"
+// and "tenant:1". If keys is 0, the tasks have no fairness key. fields is a JSON object that is merged into each item of enqueue_many, such
+// as {"delay": "1 day"}.
 func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys int, fields string) error {
 	return i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		return batches(tasks, func(from, to int) error {

@@ -14,9 +14,11 @@ import (
 
 const (
 	liveProducers = 8
-	liveSampling  = 3 // one task in this many is sampled; coprime with the number of tenants, so that samples include every tenant
-	liveInterval  = 30 * time.Second
-	liveWarmUp    = 5 * time.Second
+	// One task in liveSampling is sampled. The value is coprime with 20, the number of tenants that pgqueueTenantsSystem rotates through,
+	// so that the samples include every tenant.
+	liveSampling = 3
+	liveInterval = 30 * time.Second
+	liveWarmUp   = 5 * time.Second
 )
 
 // W24: tasks are enqueued at a fixed rate while a worker runs them. After a baseline period, another session holds a snapshot open, which

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// keyBacklog is how many tasks W25 preloads for each second that it will run. Tasks that share the resource key cannot start at this rate,
-// so the backlog never runs out. Each start must wait for two commits: that of the previous task's outcome, and that of the claim.
+// keyBacklog is how many tasks W25 preloads for each second that it will run. The tasks run one at a time, and each start waits for two
+// commits: that of the previous task's outcome, and that of the claim. Workers therefore start fewer than keyBacklog tasks per second, and
+// the backlog never runs out.
 const keyBacklog = 1500
 
 // W25: the throughput of a backlog whose tasks share one resource key of capacity 1, with and without an old snapshot in another session.

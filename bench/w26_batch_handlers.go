@@ -16,7 +16,7 @@ const (
 	callSlots    = 2
 )
 
-// W26: a handler whose calls take the same time for one task as for many.
+// W26: the throughput of a batch handler, compared with a plain handler. Each handler call takes callTime, however many tasks it receives.
 func workload26() workload {
 	return workload{"W26", "batch handlers", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("calls of %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}

@@ -21,8 +21,8 @@ const (
 // W27: how much sequences slow down their own tasks, and tasks outside any sequence.
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
-		// e.snapshotTasks is the task count of W8; no snapshot is held here. Archiving starts only after a second, and with this many tasks both
-		// variants run long enough to include its cost.
+		// Archiving (moving finished tasks to task_history) starts only after a second, so both variants need enough tasks to run longer
+		// than that and include its cost. e.snapshotTasks is used only because it is large enough. This workload holds no snapshot.
 		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshotTasks), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
 			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshotTasks, mark: 1000}))
@@ -103,8 +103,8 @@ func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// workSequence appends e.serialTasks tasks to a sequence that already has length tasks, and measures running the first e.serialTasks tasks.
-// The sequence thus has the same length again for the next round.
+// workSequence measures running the first e.serialTasks tasks of a sequence that is preloaded with the given number of tasks. Before
+// measuring, it appends e.serialTasks more, so that the sequence is back at its preloaded length for the next round.
 func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
 	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
 	if err := e.fill(ctx, h); err != nil {
