@@ -20,7 +20,8 @@ func TestStats(t *testing.T) {
 	if p := percentile([]float64{1, 2, 3}, 99); p != 3 {
 		t.Errorf("99th percentile: %v", p)
 	}
-	// ratio compares the samples round by round, so the second round, in which both systems were slow, counts as much as the others.
+	// Each slice has one sample per round, and ratio divides the rates round by round. Here the rates vary widely between rounds, but every
+	// quotient is 0.5.
 	slow, fast := []sample{{Rate: 10}, {Rate: 1}, {Rate: 30}}, []sample{{Rate: 20}, {Rate: 2}, {Rate: 60}}
 	if r := ratio(slow, fast, rate); r != 0.5 {
 		t.Errorf("ratio: %v", r)

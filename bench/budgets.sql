@@ -1,7 +1,7 @@
 -- This script sets up the database in which bench/budgets counts the CPU instructions that PostgreSQL executes for each call.
 
--- The function reference inserts one row without using pgqueue. bench/budgets scales all other instruction counts by this function's count,
--- to cancel out differences between machines. If you change it, run bench/budgets --update.
+-- The function named "reference" inserts one row without using pgqueue. bench/budgets scales all other instruction counts by this
+-- function's count, to cancel out differences between machines. If you change the function, run bench/budgets --update.
 create table reference (key text primary key, payload jsonb, created_at timestamptz);
 create function reference(key text, payload jsonb) returns void language plpgsql set search_path = public as $$
 begin
@@ -16,8 +16,8 @@ select pgqueue.declare_task('selected', timeout => '1 minute', active_key_select
 	resource_keys => array['tenant:{$.tenant}'], fairness_key => 'tenant:{$.tenant}');
 select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true, namespace => 'work');
 
--- Each row of batch holds the arguments of one batch enqueue. They are built here so that building them does not add to the instruction
--- count. The first six batches are for warm-up calls, which are not measured, so they have only 10 tasks to save time.
+-- Each row of the table "batch" holds the arguments of one batch enqueue. They are built here so that building them does not add to the
+-- instruction count. The first six batches are for warm-up calls, which are not measured, so they have only 10 tasks to save time.
 create table batch as
 select n, count(*)::integer as size, array_agg(n || '-' || i) as keys,
 	jsonb_agg(jsonb_build_object('order_id', i, 'tenant', i % 50, 'note', 'deliver to the back door, ring twice, then wait')) as payloads,

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// selectEnqueues sets the workload, cell and system filters for the flag --enqueues, which measures only the enqueue figures that the
-// documentation quotes. It fails if the user has set one of these filters too.
+// selectEnqueues implements the flag --enqueues, which measures only the enqueue figures that the documentation quotes. It selects those
+// measurements by setting the filters --only, --cells and --systems, and fails if the user has already set one of them.
 func (o *options) selectEnqueues() error {
 	if o.only != "" || o.cells.re != nil || o.systems.re != nil {
 		return errors.New("--enqueues cannot be combined with --only, --cells or --systems")

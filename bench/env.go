@@ -134,8 +134,10 @@ func (e *env) checkpoint(ctx context.Context) error {
 type instance struct {
 	system
 	database, url string
-	filled        bool         // whether env.fill has already preloaded this database
-	next          atomic.Int64 // W9, W10: the highest task number used so far, so that later rounds send new keys
+	filled        bool // whether env.fill has already preloaded this database
+	// W9, W10: these workloads (see README.md) keep their tasks between rounds. Each task's key is derived from a number, and next holds
+	// the highest number used so far, so that later rounds send new keys.
+	next atomic.Int64
 }
 
 // instance returns the database for the system s and the given label. On first use, it creates the database and installs s in it. Most

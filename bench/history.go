@@ -69,8 +69,9 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// duplicateRow inserts the given number of copies of a table's only row, sorted by the SQL expression in order. values maps column names to
-// SQL expressions that replace the original row's values. In all these expressions, n is the number of the copy, starting at 1.
+// duplicateRow inserts the given number of copies of a table's only row. The argument "order" is the SQL expression by which the copies are
+// sorted. The argument "values" maps column names to SQL expressions that replace the original row's values. In all these expressions, n is
+// the number of the copy, starting at 1.
 func duplicateRow(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
 	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute

@@ -163,7 +163,8 @@ func (r report) write(o options) error {
 	return err
 }
 
-// choose returns the workloads that the --only flag names, such as "W1,W5", in their standard order. If only is empty, it returns all.
+// choose returns the workloads that the value of the --only flag names, such as "W1,W5", in their standard order. If the value is empty, it
+// returns all workloads.
 func choose(only string) ([]workload, error) {
 	all := workloads()
 	if only == "" {

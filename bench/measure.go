@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// sample is the result of measuring one variant in one round. Fields that could not be measured are nil.
+// sample is the result of one measurement of a system or configuration (see variant). Fields that could not be measured are nil.
 type sample struct {
 	Tasks        int                `json:"tasks"`
 	Seconds      float64            `json:"seconds"`
@@ -18,8 +18,10 @@ type sample struct {
 	ClientMicros float64            `json:"client_cpu_us_per_task"`
 	Extra        map[string]float64 `json:"extra,omitempty"`
 	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
-	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // total table size at the end of each interval whose rate is in Windows
-	Timeline     []point            `json:"timeline,omitempty"`
+	// Some workloads divide a run into consecutive intervals. Windows[i] is the rate during interval i, and Megabytes[i] is the total size
+	// of the tables at its end.
+	Megabytes []float64 `json:"windows_table_megabytes,omitempty"`
+	Timeline  []point   `json:"timeline,omitempty"`
 }
 
 // meter is a reading of the WAL position and of the CPU time of the server and this process.
@@ -43,8 +45,9 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since takes a new meter reading and returns a sample for the work done since the reading before. The sample's rate is tasks divided by
-// took. Its WAL bytes and CPU times are the differences between the two readings, divided by tasks.
+// since takes a new meter reading, and returns a sample for the work done since the earlier reading "before". The arguments "tasks" and
+// "took" are the number of tasks in that work and its duration, which give the sample's rate. The sample's WAL bytes and CPU times are the
+// differences between the two readings, per task.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

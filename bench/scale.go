@@ -35,7 +35,7 @@ type scale struct {
 
 // longScale is the size of the workloads that run for minutes, W17 and W24.
 type longScale struct {
-	length     time.Duration // run length per system; 0 skips both workloads
+	length     time.Duration // how long to run pgqueue (but see peerLength); 0 skips both workloads
 	peerLength time.Duration // run length for the other queue libraries, and for pgqueue with a retention of 0
 	history    int           // W17: finished tasks to preload
 	baseline   time.Duration // W24: how long to measure before another session opens a long-running transaction
