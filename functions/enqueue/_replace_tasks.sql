@@ -78,15 +78,17 @@ begin
 			perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_row.queue, v_now, v_row.run_after) q;
 		end if;
 		if v_row.awaits is not null or pgqueue._is_wait(v_row.waits_for, 'key') then
-			-- If the request makes the task wait for a group (awaits), add that wait reason. Remove any 'member' reason, which makes a
-			-- retried task wait for a failed member of its group (see _member_wait). _set_waits also removes any wait for a resource key.
-			-- That wait is out of date, because the task's resource keys were just replaced.
+			-- The request makes the task wait for a group (awaits is set), or the task is waiting for a resource key. Rebuild its wait
+			-- reasons:
+			--   - Add the wait for the group, if the request has one.
+			--   - Remove any 'member' reason, which makes a retried task wait for a failed member of its group (see _member_wait).
+			--   - Remove any wait for a resource key, because the task's resource keys were just replaced. _set_waits does this.
 			v_waits := pgqueue._waits(v_row.waits_for, v_row.also_waits_for);
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, v_row.id, v_waits || pgqueue._group_wait(v_row.id, v_row.awaits));
 		elsif pgqueue._is_wait(v_row.waits_for, 'pause') and v_row.waits_for <> pgqueue._pause_wait('fairness', v_row.fairness_key) then
-			-- The task is blocked by a pause of its type, or of a fairness key that the request does not name. The request may have changed
-			-- the task's fairness key, so check again which pauses apply to the task.
+			-- The request sets a fairness key, and the task is blocked by a pause of its type or of a different fairness key. That pause
+			-- may no longer apply, so check again which pauses do.
 			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v_row.id], v_now) a, unnest(a.woken) q;
 		end if;
 	end loop;

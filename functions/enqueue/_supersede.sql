@@ -36,8 +36,9 @@ begin
 		begin
 			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 			for no key update;
-			-- The lock was taken only to wait for the other transaction, so roll back this block to release it. The holder may have been
-			-- unblocked and claimed during the wait. PostgreSQL locks its row even then, which would block the worker that runs it.
+			-- The lock was taken only to wait for the other transaction, so raise an error to roll back this block and release the lock.
+			-- Keeping it could block a worker: if the holder was claimed during the wait, PostgreSQL still locks its row, although the row
+			-- no longer matches status = 'READY'.
 			raise no_data_found;
 		exception when no_data_found then
 			return null;

@@ -42,8 +42,9 @@ begin
 	elsif v_cursor.limited_task_id is not null then
 		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id
 			limit 1) is not null then
-			-- The last task that was claimed with this cursor had resource keys, and is now blocked. End the turn of that task's lane, so
-			-- that the claim continues with the next lane.
+			-- The last task that was claimed with this cursor is now blocked. Usually one of its resource keys was at its limit, so the
+			-- claim returned the task to READY (see _admit). End the turn of that task's lane, so that this claim starts with the next
+			-- lane.
 			v_cursor.served := {{ template "turn complete" }};
 		end if;
 	end if;

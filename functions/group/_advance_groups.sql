@@ -3,9 +3,10 @@
 -- the task that waits for a group, or make it READY again. That task may itself be a member of other groups, so the function repeats these
 -- steps, one level of the dependency graph at a time.
 --
--- If _decide_group leaves a group undecided, it may have missed a concurrent transaction's change. So this function inserts a row in
--- group_check, which makes maintenance check the group again after the commit. When maintenance processes the row of the last transaction
--- to commit, it sees the changes of all of them. Maintenance itself needs no such row, because only one session runs it at a time.
+-- Transactions that end a group's last members concurrently cannot see each other's changes, so each may leave the group undecided. This
+-- function therefore inserts a row in group_check for an undecided group, which makes maintenance check the group again after the commit.
+-- The check that follows the last of those commits sees every change. Maintenance itself inserts no row for an undecided group, because
+-- only one session runs it at a time.
 --
 -- p_caller is one of:
 --   - OUTCOME: members have ended.

@@ -14,8 +14,8 @@ begin
 		select m.row_id, m.state as old_state, pgqueue._member_state(d.status) as state, k.name, k.status, k.result, k.error
 		from unnest(p_tasks) d
 		cross join lateral (
-			-- Skipping locked rows is safe. Updating a member's row requires the lock on its task, which this transaction holds, so a
-			-- locked row can only belong to a group that is being deleted.
+			-- Skipping locked rows is safe. A transaction updates a row of group_member only while it holds the lock on the member task,
+			-- and this transaction holds that lock. So another transaction can have locked the row only in order to delete its group.
 			select o.ctid as row_id, coalesce(o.parent_id, o.group_id) as waiting_id, o.state from pgqueue.group_member o
 			where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
 			order by o.task_id for no key update skip locked

@@ -27,9 +27,10 @@ declare
 	v_member text;
 	v_progress record;
 	v_end record;
-	-- The task that waits for the group is locked when at most this many members are pending. Transactions that end the last members
-	-- concurrently cannot see each other's changes, so each could conclude that a member is still pending. The lock serializes them, and
-	-- the last one to get it sees all changes. Only OUTCOME calls need this margin, so the number is 0 for other callers.
+	-- If at most this many members are pending, the function locks the task that waits for the group, and then checks the members again.
+	-- Without the lock, two transactions that end the last two members concurrently would each see the other's member as pending, and
+	-- neither would unblock the task. With it, the second transaction waits for the first and sees its change. Only OUTCOME calls end
+	-- members, so the number is 0 for other callers.
 	v_serialize_below constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
