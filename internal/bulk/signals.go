@@ -125,7 +125,8 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 }
 
 // resume retries a FAILED or LOST task, or ends the backoff of a READY one, and returns r updated accordingly. Other tasks are left
-// unchanged, so that no sleep or delay is cut short. done describes the change that the caller has already made, for the error message.
+// unchanged, so that no sleep or delay is cut short. The parameter "done" describes the change that the caller has already made, such as
+// "the signal was sent". It becomes the start of the error message if the retry is rejected.
 func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result, done string) (Result, error) {
 	tasks, err := c.ListTasks(ctx, []pgqueue.TaskID{id})
 	if err != nil || len(tasks) == 0 {

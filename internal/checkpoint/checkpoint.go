@@ -48,12 +48,13 @@ type Store interface {
 	Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error)
 	SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error)
 	SaveError(ctx context.Context, name string, failure json.RawMessage) error
-	// DeleteErrors deletes the stored errors of the named steps, or of all steps if names is nil. If a name belongs to a wait for children,
-	// that wait is reopened, so that it checks the children again.
+	// DeleteErrors deletes the stored errors of the named steps, or of all steps if names is nil. If names includes an await_children step,
+	// DeleteErrors also reopens that step: it is WAITING again, so the next call of Wait checks the children again.
 	DeleteErrors(ctx context.Context, names []string) error
 	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
 	Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error)
-	// Children returns the children that the named wait was waiting for, in the state they had when the wait ended.
+	// Children returns the children that an await_children step waited for, in the state they had when the wait ended. The parameter "wait"
+	// is the name of that step.
 	Children(ctx context.Context, wait string) ([]gen.ChildTask, error)
 }
 

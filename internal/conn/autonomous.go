@@ -115,8 +115,8 @@ func stateOf(conn *pgx.Conn) *callState {
 	return state
 }
 
-// shouldPrepare counts a use of sql, and reports whether it has been used often enough to prepare it. Preparing takes extra round trips,
-// which a heartbeat on a new connection may not have time for.
+// shouldPrepare counts a use of sql on this connection, and reports whether to run it as a prepared statement. The first few uses are not
+// prepared, because preparing takes extra round trips. On a new connection, those could delay a worker's heartbeat until its lease expires.
 func (s *callState) shouldPrepare(sql string) bool {
 	const unprepared = 5
 	s.uses[sql] = min(s.uses[sql], unprepared) + 1

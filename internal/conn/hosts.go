@@ -76,7 +76,9 @@ func (t *tracker) configure(config *pgxpool.Config) {
 // that worked.
 func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	if c.ValidateConnect == nil {
-		return // Keep the configured order. Without target_session_attrs, pgx accepts any server, so the most recently used host could be a standby.
+		// Keep the configured order. ValidateConnect is nil if target_session_attrs is not set, and pgx then accepts any server. The host
+		// that worked last could be a standby, and trying it first would keep new connections away from the primary.
+		return
 	}
 	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 	t.mu.Lock()

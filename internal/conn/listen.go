@@ -58,8 +58,10 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 }
 
 // listen subscribes s to notifications until ctx ends. All subscriptions with the same s.Direct share one listener, which starts when the
-// first is added and stops when the last is removed. A new listener connects with the settings in direct, or with the pool's settings if
-// direct is nil.
+// first is added and stops when the last is removed.
+//
+// The parameter "direct" holds the connection settings for a new listener. It is s.Direct or, if w connects to a Citus node, a copy of
+// s.Direct with that node's address. If it is nil, the listener uses the pool's settings.
 func (w *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
 	sharedWorkerPools.Lock()
 	shared := w.listeners[s.Direct]

@@ -22,8 +22,8 @@ type location struct {
 	server  Server
 }
 
-// locator tracks which Citus node stores one namespace. A call that goes to the wrong node is slower but still correct, so calls never wait
-// for a lookup.
+// locator tracks which Citus node stores one namespace. Calls never wait for it to look up the node. They may use an outdated result,
+// because Citus forwards their queries from any node to the right one, which is slower but still correct.
 type locator struct {
 	router    *Router
 	namespace string
