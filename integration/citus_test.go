@@ -182,8 +182,8 @@ func TestN2_NodeUnavailable(t *testing.T) {
 		t.Helper()
 		for _, n := range workloads {
 			before := n.done.Load()
-			// The deadline is long because an interrupted call can keep its row locks until Citus runs its two-phase commit recovery, once
-			// a minute.
+			// The deadline is long because a call that the outage interrupts can leave a prepared transaction behind. That transaction
+			// keeps its row locks until Citus runs its two-phase commit recovery, by default once a minute.
 			for deadline := time.Now().Add(3 * waitTimeout); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: namespace %s on node %d stands still after %d tasks", when, n.client.Namespace(), n.node, n.done.Load())

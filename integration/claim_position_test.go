@@ -14,9 +14,10 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// deadTasks is the number of finished tasks whose dead entries an old snapshot keeps in task_claim_idx. Claims skip such entries by saving
-// a position, a list of the index ranges that contain claimable tasks (see "Positions" in functions/README.md). A position is valid for 2
-// ms per index entry that was read to build it, so these tasks make it last at least 6 s.
+// deadTasks is the number of tasks that newOldSnapshotEnv completes while an old snapshot is open, which keeps their dead entries in
+// task_claim_idx. Claims skip such entries by saving a position, a list of the index ranges that contain claimable tasks (see "Positions"
+// in functions/README.md). A position stays valid for 2 ms per index entry that was read to build it, so with 3000 dead entries it lasts at
+// least 6 s.
 const deadTasks = 3000
 
 // oldSnapshotEnv is a namespace in which another session holds an old snapshot. Since that snapshot was taken, deadTasks tasks have been
@@ -63,9 +64,9 @@ func (q oldSnapshotEnv) savePosition(t *testing.T) {
 	q.clock.forward(t, 50*time.Millisecond)
 }
 
-// ignoreOpenTransactions replaces _record_open_transactions with a version that records none. Normally, when a recorded transaction ends,
-// the next claim searches the index again for tasks that it may have written. That includes the transactions of other tests on the same
-// server, so the cost of a claim would depend on what else is running.
+// ignoreOpenTransactions makes the cost of a claim independent of other tests. Normally a claim records which transactions are in progress
+// on the server, including those of other tests. When one of them ends, the next claim searches the index again for tasks that the
+// transaction may have written. This helper replaces _record_open_transactions with a version that records no transactions.
 func (e *env) ignoreOpenTransactions(t *testing.T) {
 	t.Helper()
 	exec(t, e.pool, `create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)

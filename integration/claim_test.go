@@ -96,7 +96,7 @@ func TestClaimSkipsLockedRows(t *testing.T) {
 }
 
 // L2: claiming a task, reclaiming it from an expired lease or calling hand_back invalidates its previous lease number. An outcome with an
-// old number changes nothing, and does not wait for the task's current worker. Case15.
+// old number changes nothing, and does not wait for the task's current worker. This covers Case15 of docs/cases.md.
 func TestLeaseNumberFences(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -219,7 +219,9 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.enqueue('work', active_key => gen_random_uuid()::text, namespace => $1::text)
 			from generate_series(1, $2::integer)`, e.ns, n)
 	}
-	for range 10 { // Like complete, discard calls _on_ended and so affects which plans are cached for it. Run it too while the tables are small.
+	// Call discard while the tables are small, too. Both discard and complete call _on_ended, so complete will later reuse any plans that
+	// the session caches for _on_ended now.
+	for range 10 {
 		e.discard(t, conn, e.create(t, e.active("k")))
 	}
 	for range 10 {

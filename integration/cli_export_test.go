@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// cliExport: tasks that are exported and enqueued in another namespace are equal to the originals, and in the same order.
+// cliExport checks that exporting tasks and enqueueing the output in another namespace creates equal tasks, in the same order.
 func cliExport(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	items := []string{`{"task_name": "all ' \"options\"", "queue": "q 1", "priority": -7, "max_attempts": 3, "active_key": "007",

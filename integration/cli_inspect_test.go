@@ -125,8 +125,8 @@ func cliScopes(t *testing.T, bin string) {
 	shows("scopes tenant:42 --capacity 0", "the capacity is 0")
 }
 
-// cliGroups checks that pgqueue group shows the progress of a group's members (G1). It also checks that retrying a failed member makes the
-// group's discarded task wait for that member again (G8).
+// cliGroups checks that pgqueue group shows the progress of a group's members (G1). When a member fails, the task that waits for the group
+// is discarded. cliGroups also checks that retrying the member makes that task wait for it again (G8).
 func cliGroups(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
@@ -261,7 +261,8 @@ func cliAdopt(t *testing.T, bin string) {
 	}
 }
 
-// cliCompletion: the completion scripts exist, and values come from the CLI itself or from the database, if one is configured.
+// cliCompletion checks that pgqueue completion prints a script for each shell, and that tab completion offers statuses and queue names. The
+// queue names come from the database, so none are offered if no database is configured.
 func cliCompletion(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	s.created(t, "t", "--queue", "billing")

@@ -13,8 +13,9 @@ import (
 // sequencedType is the type of the tasks that have a sequence key. A task's payload is a number that identifies its sequence.
 var sequencedType = pgqueue.Define("sequenced", pgqueue.TaskOptions[int]{})
 
-// handleSequenced records in chaos.ran the order in which tasks run, and whether another task of the same sequence was running. It commits
-// that row together with the task's completion. 5% of the attempts fail on purpose and record nothing.
+// handleSequenced records in chaos.ran the order in which tasks run. The column "alone" is false if another task of the same sequence was
+// running, which the handler detects with an advisory lock on the sequence's number. The row commits together with the task's completion.
+// 5% of the attempts fail on purpose and record nothing.
 func handleSequenced(ctx context.Context, t *pgqueue.Task[int], pool *pgxpool.Pool) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if err := t.Guard(ctx, tx); err != nil {

@@ -81,8 +81,8 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 
 	retried, faults := 0, 0
 	for ran, progressAt := 0, time.Now(); ran < *sequencedTasks && sleep(ctx, 200*time.Millisecond); {
-		// A LOST task can be completed late, after list_halted_sequences returns it and before retry runs. The retry then fails, so an
-		// error here does not fail the test.
+		// A worker can still complete a LOST task. If that happens after list_halted_sequences returns the task and before retry runs,
+		// retry raises an error. So an error here does not fail the test.
 		if n, err := one[int](ctx, c.admin(), "select count(pgqueue.retry(task_id)) from pgqueue.list_halted_sequences()"); err == nil {
 			retried += n
 		} else {
