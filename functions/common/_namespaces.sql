@@ -1,5 +1,5 @@
 -- Returns the namespaces that a maintenance call processes: p_namespace or, if that is null, every namespace that has rows in one of the
--- tables below. Callers loop over them, because every statement must filter by a single namespace (see "Citus" in README.md).
+-- tables below. Callers process one namespace at a time, because Citus shards the tables by namespace (see "Citus" in README.md).
 create or replace function pgqueue._namespaces(p_namespace text)
 returns setof text
 language plpgsql

@@ -1,7 +1,9 @@
--- Returns the key of the audit log entry to which an operator's action should be added. Actions with the same key share one entry, such as
--- the calls of one bulk operation (see _audit). The result is p_key, unless the entry with that key is too old to be extended (see
--- _audit_max_duration). In that case the function hashes the key repeatedly, until it gets a key whose entry is recent enough or does not
--- exist yet.
+-- Returns the key of the audit log entry to which an operator's action should be added. Actions with the same key, such as the calls of one
+-- bulk operation, share one entry (see _audit).
+--
+-- The result is p_key, unless the entry with that key is too old to accept more actions (see _audit_max_duration). In that case the
+-- function tries the hash of p_key, then the hash of that hash, and so on, until the key's entry is recent enough or does not exist yet.
+-- Later calls with p_key try the same keys, and so find the same new entry.
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

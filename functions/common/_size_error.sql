@@ -19,12 +19,12 @@ declare
 	v_extreme jsonb;
 	v_number jsonb;
 begin
-	-- The JSON path here is a fast test for very large or very small numbers, but it also matches every negative number. The path in the
-	-- next statement compares absolute values, and so is exact.
+	-- The JSON path in this condition is a fast but rough test for numbers above 1e100 or below 1e-100, which every negative number also
+	-- passes. The path in the next statement compares absolute values, so it selects only huge numbers, tiny numbers and zeros.
 	if pg_column_size(p_value #> '{}') > 4000 and p_value @@ '$.**{last} > 1e100 || $.**{last} < 1e-100' then
 		v_extreme := jsonb_path_query_array(p_value, '$.**{last} ? (@.abs() > 1e100 || @.abs() < 1e-100)');
-		-- Add up the lengths of the zeros, then of the other numbers. Zeros are common, so instead of converting each to text, use its
-		-- scale (the number of digits after the decimal point) as its length.
+		-- Add up the text lengths of the numbers in v_extreme, starting with the zeros. A zero can be long, as 0e-16383 is, but ordinary
+		-- zeros are common. To avoid converting each to text, use its scale (the number of digits after the decimal point) as its length.
 		select least(coalesce(sum(scale(n::numeric)), 0), p_max_bytes + 1)::integer into v_bytes
 		from jsonb_array_elements(v_extreme) n
 		where n::numeric = 0;

@@ -1,9 +1,9 @@
--- Reports up to three tasks that probably crash their worker. It considers only suspects, which are tasks that were running when a worker
--- crashed (see _reap_tasks). A suspect is reported if all of these hold:
--- - In the last day another worker crashed, and this task was the only suspect running on it.
--- - The task is READY, RUNNING or LOST.
--- - Its crash_limit is 1, which means that it may not run together with other suspects. crash_limit is cleared when a worker reports an
---   outcome for the task, so no worker has done so since the crash.
+-- Reports up to three tasks that probably crash their worker. A task that was running when its worker crashed becomes a "suspect" (see
+-- _reap_tasks). A suspect is reported if all of these hold:
+-- - It was running during a second or later crash, within the last day, and no other suspect was running on that worker.
+-- - It is READY, RUNNING or LOST.
+-- - Its crash_limit is 1, which means that it may not run together with other suspects. Reporting an outcome clears crash_limit, so this
+--   also shows that no worker has reported an outcome for the task since the crash.
 --
 -- Only the newest 1,000 leases are read.
 create or replace function pgqueue._diagnose_crashes(p_namespace text, p_now timestamptz)

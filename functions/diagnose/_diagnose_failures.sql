@@ -55,8 +55,8 @@ cross join lateral (
 	-- were already deleted: take the successes recorded in the table statistic and in count_log (the view _logged), and subtract those that
 	-- still exist in task_history (the view _archived).
 	--
-	-- The estimate covers the time since the earliest sampled attempt (n.since). If the estimate plus n.attempted is below the sample size
-	-- of 2,000, deleted successes from earlier in the last hour are added until that size is reached.
+	-- The estimate always covers the time since the earliest sampled attempt (n.since). It also includes deleted successes from earlier in
+	-- the last hour, as far as the sample would have had room for them: until the estimate plus n.attempted reaches 2,000.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

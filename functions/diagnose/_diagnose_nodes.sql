@@ -1,4 +1,5 @@
--- Reports Citus nodes that are unreachable, or on which PUBLIC can execute pgqueue's functions, which can happen after citus_add_node.
+-- Reports Citus nodes that are unreachable, and nodes on which PUBLIC can execute pgqueue's functions. PUBLIC gets that privilege when
+-- Citus copies the functions to a new node, and keeps it until pgqueue.distribute() is called again.
 create or replace function pgqueue._diagnose_nodes()
 returns setof pgqueue.finding
 language plpgsql

@@ -1,9 +1,9 @@
 -- Reports privileges in the schema pgqueue that do not come from the grant_* functions, which record their grants in the table role_grant.
--- These are the privileges of PUBLIC and those that were granted manually. It also reports roles that are listed in role_grant but have no
--- USAGE on the schema, as after a restore that omitted privileges.
+-- The reported privileges are thus those of PUBLIC and those that were granted manually. It also reports roles that are listed in
+-- role_grant but have no USAGE on the schema, as after a restore that omitted privileges.
 --
--- A role's EXECUTE on pending_holder is not reported, because an administrator may grant it manually to the role that _fresh_read connects
--- as through dblink. That role needs no other function.
+-- A role's EXECUTE on pending_holder is not reported. _fresh_read calls that function over a dblink connection, and an administrator may
+-- grant it manually to the connection's role, which needs no other function.
 --
 -- An upgrade may keep an old definition of a function under the name _retired_<name>_<number>. Such a function is treated like the function
 -- <name>.

@@ -31,7 +31,7 @@ begin
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
-				-- No further sort key is needed: within a priority, the sample follows the order of task_claim_idx.
+				-- This query reads task_claim_idx, so tasks of equal priority come in that index's order, which is by lane (see _lane).
 				order by t.priority desc
 				limit 100)
 				union all
