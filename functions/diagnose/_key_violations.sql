@@ -9,7 +9,8 @@ begin
 	select p_namespace, 'a pending task holds its active key, or stands beside the holder', t.id,
 		format('its key %s points to %s', t.lock_key, coalesce(l.task_id::text, 'no task'))
 	from pgqueue.task t
-	-- LIMIT 1 forces an index lookup, even if the tables have no statistics yet.
+	-- LIMIT 1 keeps the planner from merging this subquery into the outer join. Each task's key is therefore looked up by index, even if
+	-- the tables have no statistics yet.
 	left join lateral (
 		select u.task_id, u.beside from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = t.lock_key limit 1
 	) l on true

@@ -1,9 +1,11 @@
--- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it.
--- p_keys: the maximum number of keys to check. free_since: when the last task that held the key finished.
+-- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it. The
+-- result column free_since is when the key's last holder finished. At most p_keys keys are checked.
 --
--- The function returns nothing unless wake_step has recently finished a pass over all keys that have waiting tasks. It skips keys that have
--- a rate limit, or a slot reserved for a particular task (see _reserve_slots). It also omits a task whose queue has other tasks that are
--- due and claimable. One of those may already have been woken to use the key, and not have been claimed yet.
+-- To avoid false alarms, the function leaves out the cases in which a task may be waiting correctly:
+-- - It returns nothing unless wake_step has recently finished a pass over all keys that have waiting tasks.
+-- - It skips keys that have a rate limit, or a slot reserved for a particular task (see _reserve_slots).
+-- - It skips a key if the waiting task's queue has a due, claimable task. That other task may have been woken to use the key, and not have
+--   been claimed yet.
 create or replace function pgqueue._missed_wakeups(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
 returns table (task_id uuid, key text, free_since timestamptz)
 language plpgsql

@@ -67,8 +67,9 @@ begin
 			|| array(select f from pgqueue._diagnose_replication() f)
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
-	-- A finding with severity OK is a caveat, and is shown instead of the check's usual success message (ok_message in _checks). Keep at
-	-- most one such finding per check, and none if the check has found a problem.
+	-- A check may return a finding with severity OK to add a caveat, for example that it cannot tell whether a queue has a worker. Such a
+	-- finding is shown instead of the check's usual success message (ok_message in _checks). Keep at most one OK finding per check, and
+	-- none if the check has also found a problem.
 	v_found := array(
 		select row(f.check_name, f.severity, f.namespace, f.description, f.remedy)::pgqueue.finding
 		from (

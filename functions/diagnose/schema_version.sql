@@ -8,8 +8,8 @@ set search_path = pg_catalog, pg_temp
 set jit = off
 as $$
 begin
-	-- The version is read from the default of the column schema_migration.version, because a partial restore or replication can remove,
-	-- duplicate or change that table's row.
+	-- Migrating stores the version in two places: in the only row of schema_migration, and as the default value of that table's column
+	-- "version". Read the default, because a partial restore or replication can remove, duplicate or change the row.
 	return (select pg_get_expr(d.adbin, d.adrelid)::integer from pg_attrdef d where d.adrelid = 'pgqueue.schema_migration'::regclass);
 end
 $$;

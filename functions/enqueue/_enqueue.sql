@@ -5,9 +5,10 @@
 -- p_guarded: true if _guarded_enqueue has wrapped this call in an exception block.
 -- p_fixed_snapshot: set by _guarded_enqueue if the isolation level is above READ COMMITTED, so that reads may be out of date.
 --
--- An exception block costs a subtransaction, so this function has none. But errors must be caught if the isolation level is above READ
--- COMMITTED, lock_timeout is set, or p_wait is false. In those cases this function delegates to _guarded_enqueue, which calls it again
--- inside an exception block. On a standby it also delegates to _guarded_enqueue, which raises an error.
+-- An exception block costs a subtransaction, so this function has none. But if the isolation level is above READ COMMITTED, lock_timeout is
+-- set, or p_wait is false, a concurrent transaction can cause a serialization failure or a lock timeout, which must be caught and returned
+-- in the receipt. In those cases this function delegates to _guarded_enqueue, which calls it again inside an exception block. On a standby
+-- it also delegates to _guarded_enqueue, which raises an error.
 --
 -- PL/pgSQL compiles each expression again in every transaction that reaches it, so even a simple expression added here can slow down every
 -- enqueue. Measure changes with bench/instructions.
@@ -89,11 +90,12 @@ begin
 		end if;
 	end loop;
 
-	-- This call may have waited for a key while another task held it. The new task's creation time must be later than that task's, so read
-	-- the clock again.
-	-- A task ID contains the creation time in milliseconds. Generate the ID now if there is none yet, or if it is at least a millisecond
-	-- old, but keep a preassigned r.task_id. If this call has already taken keys (v_id_time is set), store the new ID and time in their
-	-- rows.
+	-- Read the clock again for the task's creation time, because this call may have waited for a key. With a time from before the wait, the
+	-- new task could appear to have been created while the key's previous holder was still pending.
+	--
+	-- A task ID contains the creation time in milliseconds. So generate the ID now if there is none yet, or if v_id is at least a
+	-- millisecond old. A preassigned r.task_id is always kept. If v_id_time is set, this call has already stored v_id in the rows of its
+	-- keys, so update those rows with the new ID and time.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -119,9 +121,9 @@ begin
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
 			r.run_after := coalesce(r.run_after, r.batch_time);
-			-- A claim that resumes from a saved index position finds new tasks by the time in their IDs, or by requeued_at (see
-			-- _add_arrivals). A preassigned ID, as in a batch, contains a time before this insert, so the claim could miss the task unless
-			-- requeued_at is set.
+			-- A claim may resume from a saved position in the claim index (see "Positions" in functions/README.md). It then finds the tasks
+			-- that have arrived since by the time in their IDs, or by requeued_at (see _add_arrivals). A preassigned ID, as in a batch, was
+			-- generated before this insert and may look too old. Set requeued_at for such a task, so that the claim does not miss it.
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);

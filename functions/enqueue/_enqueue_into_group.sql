@@ -22,9 +22,9 @@ begin
 	if not found then
 		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 	else
-		-- The group's task is in a sequence, so it cannot wait for a member that comes later in that sequence. Which task becomes the
-		-- member, and its position, are known only after the enqueue. If the member does come later, raise the private error code PQP02 to
-		-- roll the enqueue back.
+		-- The task that waits for this group is in a sequence. If the new member came later in the same sequence, the two tasks would wait
+		-- for each other forever. This can be checked only after the enqueue, which decides whether the member is a new or an existing
+		-- task. If the check fails, raise the private error code PQP02 to roll the enqueue back.
 		begin
 			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 			v_error_receipt := pgqueue._sequence_cycle_error(p_namespace, v_group, array[v_receipt]);
