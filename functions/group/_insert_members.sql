@@ -2,7 +2,10 @@
 --
 -- A task's outcome updates group_member only if the flag task.grouped is set. Setting that flag on an existing task would lock its row, and
 -- its worker could not report an outcome until this transaction ends. So an existing task joins in the state UNTRACKED, and maintenance
--- later sets the flag and records the real state. If the task is already deleted, its final status is read from unique_window.
+-- later sets the flag and records the real state.
+--
+-- A window key can outlive its task, so an enqueue can also return a task that is already deleted. The state of such a member comes from
+-- the task's final status, which unique_window keeps.
 --
 -- p_reused: for each member, whether its task already existed and the enqueue left it unchanged.
 -- p_parent_ids, p_ordinals: for each member that is a child task, its parent's ID and its position among the items of spawn_children.

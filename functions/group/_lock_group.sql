@@ -21,8 +21,8 @@ begin
 		-- because a member failed, and the caller then needs the lock to decide whether to make the task READY again.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
-			-- The task was archived or claimed. PostgreSQL may have locked the claimed row although it no longer matches, so roll back this
-			-- block to release that lock, which would block the task's worker.
+			-- The task was archived or claimed. If it was claimed while the query waited, PostgreSQL locked the row before it rechecked the
+			-- WHERE clause, and keeps that lock. The lock would block the task's worker, so release it by rolling back this block.
 			raise lock_not_available;
 		end if;
 		perform pgqueue._set_lock_timeout(v_lock_timeout);

@@ -37,8 +37,9 @@ begin
 		select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1
 	) m
 	left join lateral (
-		-- Locking a running task would delay its outcome, so the subquery t below skips running tasks. The exception, marked by e.revived,
-		-- is a task that was retried after a failure and that a group still records as FAILED.
+		-- Locking a running task would delay its outcome, so the subquery t below skips running tasks unless e.revived is true. That column
+		-- marks a task that is running again after a retry, while a group still records it as FAILED. Such a task must be locked so that
+		-- its state can be corrected to PENDING.
 		select o.id, case when o.status = 'RUNNING' then (
 			select true from pgqueue.group_member f
 			where f.namespace = p_namespace and f.task_id between i.id and i.id and f.state = 'FAILED'

@@ -20,9 +20,10 @@ begin
 	select m.state into v_state
 	from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_group_id and m.task_id = v_member;
-	-- The task stays discarded while the member is recorded as FAILED or UNTRACKED. It also stays discarded if an earlier call of _revive
-	-- declined to make it READY, which _revive records by removing the wait for the members from the task's wait reasons. An operator's
-	-- retry overrides this second rule.
+	-- The task stays discarded in two cases:
+	-- - The member is recorded as FAILED or UNTRACKED.
+	-- - The task no longer waits for its members, and no operator's retry caused this call. _revive removes that wait reason when it
+	--   declines to make the task READY, for example because a newer task holds its active key.
 	if v_state in ('FAILED', 'UNTRACKED') or not p_by_retry and not pgqueue._waits_for_members(p_group_id, p_waits) then
 		return false;
 	elsif p_by_retry then

@@ -1,12 +1,13 @@
 -- Resumes a parent task if a child's outcome ends its wait. _decide_group calls this function when no task has the group's ID. Such a group
--- either holds the children of a step, or is left over from a deleted task. The parameters and woken are as in _decide_group.
+-- either holds the children of a step, or is left over from a deleted task. The parameters and the result woken are as in _decide_group.
 --
 -- If p_caller is OUTCOME, verdict is DONE if the parent was resumed, BUSY if the parent could not be locked, and otherwise UNDECIDED. After
 -- BUSY or UNDECIDED, _advance_groups inserts a row in group_check, so that maintenance calls this function again.
 --
--- A call from maintenance inserts a row in step_check, and _sweep_steps then examines the parent once it is not running. This covers a
--- child that ends after the parent's handler has begun to wait, but before the worker has suspended the parent. If the group belongs to no
--- step, a call with p_caller MAINTENANCE deletes the group's rows instead.
+-- If p_caller is MAINTENANCE or SUBSTITUTE, the function does not resume the parent itself. It inserts a row in step_check, and
+-- _sweep_steps then examines the parent once it is not running. This covers a child that ends after the parent's handler has begun to wait,
+-- but before the worker has suspended the parent. If the group belongs to no step, a MAINTENANCE call deletes the group's rows, and a
+-- SUBSTITUTE call does nothing.
 create or replace function pgqueue._wake_parent(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record
@@ -51,9 +52,9 @@ begin
 	if v_conditions is null then
 		return;
 	end if;
-	-- Lock the parent only if this child's outcome alone ends a wait (the conditions FIRST and FIRST_SUCCESS), or if at most 16 children
-	-- are pending. Transactions that end the last children concurrently cannot see each other's changes. The lock serializes them, so that
-	-- the last one sees that all children have ended.
+	-- Lock the parent only if its wait may be over: either this child's outcome alone ends a wait (the conditions FIRST and FIRST_SUCCESS),
+	-- or at most 16 children appear to be pending. The limit is not 0, because those children may be ending in concurrent transactions,
+	-- whose changes are not visible yet. The lock serializes these transactions, so that the last one sees that all children have ended.
 	perform from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_changed_member.group_id and m.task_id = p_changed_member.task_id
 		and ('FIRST' = any (v_conditions) or 'FIRST_SUCCESS' = any (v_conditions) and m.state = 'SUCCEEDED');

@@ -47,7 +47,8 @@ begin
 		), archived as (
 			{{ $insert }}
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.ctid = any (p_ctids) and (select count(*) from moved) > 0 -- runs the delete first
+			-- Counting the rows of the CTE "moved" forces the delete to run before the insert.
+			where t.namespace = p_namespace and t.ctid = any (p_ctids) and (select count(*) from moved) > 0
 		)
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;

@@ -1,5 +1,8 @@
 -- Returns the active key for a request that is deduplicated by its payload: the SHA-256, in hex, of its namespace, task name, queue and
--- payload. It is written in PL/pgSQL to prevent inlining, which would slow down the enqueues that pass their own key.
+-- payload.
+--
+-- The function is written in PL/pgSQL to prevent inlining. PostgreSQL would have to initialize the inlined expression even where a CASE or
+-- COALESCE skips it, which would slow down the enqueues that pass their own key.
 create or replace function pgqueue._derived_key(p_namespace text, p_task_name text, p_queue text, p_payload jsonb)
 returns text
 language plpgsql

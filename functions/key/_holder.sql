@@ -15,7 +15,8 @@ from (
 	select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key
 	order by u.key desc limit 1
 ) l
--- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
+-- LIMIT 1 keeps the planner from flattening this subquery into a join, which could scan all of task_live if the table has no statistics
+-- yet.
 left join lateral (
 	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at, h.expires_at
 	from pgqueue.task_live h where h.namespace = p_namespace and h.id = l.task_id limit 1

@@ -1,8 +1,9 @@
 -- Reads the state of active keys and window keys under one snapshot. p_lock_keys holds the hashes of the active keys, and the parallel
 -- array p_windows holds those of the window keys. Any element may be null.
--- Returns one row per array position, in order. The row describes the active key's holder, the window key's row in unique_window, and the
--- task that this row points to. A holder that is past its expiry at p_now does not count as pending.
--- LIMIT 1 forces an index lookup for each key, regardless of the table statistics.
+-- Returns one row per array position, in order. Each describes the active key's holder, the window key's entry in unique_window, and that
+-- entry's task. A holder that is past its expiry at p_now does not count as pending.
+-- LIMIT 1 keeps the planner from flattening the subqueries into joins, so that each key is looked up in an index, regardless of the table
+-- statistics.
 create or replace function pgqueue._key_states(p_namespace text, p_lock_keys uuid[], p_windows uuid[], p_now timestamptz)
 returns setof pgqueue._key_state
 language sql

@@ -13,9 +13,9 @@ declare
 	v_expires_at timestamptz;
 begin
 	loop
-		-- Lock the row with a no-op update, because that creates a new row version. A concurrent release_stale at REPEATABLE READ cannot
-		-- see that the task is being retried, so it considers the key unused and would delete the row. The new row version makes
-		-- release_stale skip the row or fail instead.
+		-- Lock the row with a no-op update, which creates a new row version. A concurrent release_stale at REPEATABLE READ cannot see that
+		-- the task is being retried, so it considers the key unused and would delete the row. But at that isolation level, PostgreSQL
+		-- refuses to delete a row that was updated after the snapshot, so release_stale skips the row or fails instead.
 		update pgqueue.unique_lock l
 		set task_id = l.task_id
 		where l.namespace = p_namespace and l.key = p_key
@@ -33,8 +33,8 @@ begin
 		if not found then
 			exit when pgqueue._transfer_key(p_namespace, p_key, v_holder, p_task_id);
 		elsif pgqueue._past_expiry(v_expires_at, pgqueue._now()) then
-			-- Unlike a new task, a retried one does not wait for an expired holder that is still running, because a retry bypasses
-			-- deduplication.
+			-- The holder has expired, so take its key. Its last attempt may still be running. A new task would wait for that attempt to
+			-- end, but a retried task does not, because a manual retry may run alongside other tasks with the same key.
 			exit when (pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id)).taken;
 		else
 			return v_holder;
