@@ -152,8 +152,8 @@ func (r *runner) attach(cmd *exec.Cmd, t *task, stdout *capture, stderr *tail) {
 }
 
 // startGuarded starts cmd and registers its process group with r.guard, the helper process that kills the commands if this worker is
-// killed. cmd, started and open come from gatedShell, so cmd does nothing until open is called. Calling open only after the registration
-// ensures that the command never runs without the guard.
+// killed. The parameters cmd, started and open are the results of gatedShell: after cmd has started, it waits until open() is called.
+// Calling open() only after the registration ensures that the command never runs without the guard.
 func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error) error {
 	err := cmd.Start()
 	if closeErr := started(); closeErr != nil {
@@ -198,7 +198,7 @@ func (r *runner) setResult(t *task, stdout *capture) {
 	}
 }
 
-// capture buffers a command's stdout. Once a write would exceed maxResult bytes in total, it sets over and discards all further output.
+// capture buffers a command's stdout. Once the total would exceed maxResult bytes, it sets its over field and discards all further output.
 type capture struct {
 	mu   sync.Mutex
 	buf  bytes.Buffer

@@ -87,8 +87,8 @@ pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 	return cmd
 }
 
-// change validates the flags and returns a function that applies them to a resource key, or nil if they request no change. The callback
-// given reports whether a flag was passed. The callback note prints a message for the user.
+// change validates the flags and returns a function that applies them to a resource key, or nil if they request no change. It calls
+// given(flag) to learn whether a flag was passed. The returned function calls note(text) to print messages for the user.
 func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (func(context.Context, *pgqueue.Client, string) error, error) {
 	var options pgqueue.ScopeOptions
 	if given("capacity") {

@@ -72,7 +72,9 @@ task given by --id, or by --name and --active-key, it also replaces a timeout.`,
 			}
 			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
 			if oneTask && byKey && !options.Replace {
-				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // Select the active key's holder even if it is not waiting for the signal yet.
+				// A filter without statuses selects only the tasks that are waiting for the signal. Set the statuses, so that the active
+				// key's holder is selected even if it is not waiting yet.
+				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running}
 			} else if oneTask && byKey {
 				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
 			}
@@ -100,8 +102,9 @@ func describeSignal(name string, value json.RawMessage, replace bool) string {
 // checkSignalTarget validates --id, --name and --active-key. oneTask is true if these flags identify a single task. filtered is true if
 // other filter flags are set.
 //
-// If oneTask is true, the flags that are not needed may be passed as empty strings. Otherwise an empty value is an error, because an unset
-// shell variable would silently make the filter match more tasks.
+// If oneTask is true, an unused flag may be empty: for example, --id "" is accepted together with --name and --active-key. If oneTask is
+// false, the flags are part of a filter, and an empty value is an error, because an unset shell variable would silently make the filter
+// match more tasks.
 func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 	text := func(flag string) string { return cmd.Flag(flag).Value.String() }
 	keyed := text("name")+text("active-key") != ""
@@ -161,7 +164,8 @@ func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, 
 		return fmt.Errorf("task %s no longer waits for signal %q", r.TaskID, signal.Name)
 	}
 	explained, err := c.ExplainSignal(ctx, r.TaskID, signal.Name, signal.Value)
-	if err != nil && !errors.Is(err, pgqueue.ErrUnknownTask) { // with a retention of 0, the task may be gone already
+	// ErrUnknownTask is expected: with a retention of 0, the task may already have finished and been deleted.
+	if err != nil && !errors.Is(err, pgqueue.ErrUnknownTask) {
 		// The signal is already stored, so report the error without failing the command.
 		a.note("cannot check what the task waits for: " + explain(err).Message)
 	}

@@ -28,8 +28,8 @@ func listing(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
-// writeColumns prints a table. The columns with an index below left are left-aligned, and the others are right-aligned. long is the index
-// of the column that may contain long text.
+// writeColumns prints a table. The parameter left is the number of leading columns that are left-aligned; the others are right-aligned. The
+// parameter long is the index of the column that may contain long text.
 //
 // If w is a terminal, task IDs are shortened and the table is fitted to the terminal's width. A cell in the long-text column that does not
 // fit is printed on separate lines. If w is not a terminal, nothing is shortened.
@@ -113,9 +113,12 @@ func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
 
-// fitColumns adjusts widths so that a line fits the terminal, whose width is given by terminal. It hides each column that has no
-// informative cell by setting its width to 0. It then narrows the widest columns, but not below minColumnWidth, until a line fits. The
-// column at index long gets the remaining space. The result reports whether all the other columns fit.
+// fitColumns adjusts widths so that a line fits the terminal. The parameter terminal is the terminal's width, and long is the index of the
+// column that may contain long text.
+//
+// The other columns are sized first. One without an informative cell is hidden by setting its width to 0. The widest ones are then narrowed
+// until a line fits, but not below minColumnWidth. The result reports whether these columns fit. The long-text column gets the width of its
+// widest cell that fits in the remaining space.
 func fitColumns(rows [][]string, widths []int, long, terminal int) bool {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {
@@ -150,8 +153,8 @@ func (a *app) printWrapped(text string) {
 	a.printf("%s\n", text)
 }
 
-// wrapHard wraps text to fit between column and width, and indents each line after the first by column spaces. Unlike wrap, it also breaks
-// words that are too long for a line.
+// wrapHard wraps text for a screen of the given width, assuming that the text starts at the given column. It indents each line after the
+// first to that column. Unlike the function wrap, it also breaks words that are too long for a line.
 func wrapHard(text string, width, column int) string {
 	return indent(runewidth.Wrap(wrap(text, width-column, 0), width-column), column)
 }

@@ -50,8 +50,8 @@ one line per task.`,
 	return cmd
 }
 
-// search calls found for each page of matching task IDs, newest first, and shows a progress bar if the search takes long. It stops after
-// limit tasks, unless limit is 0.
+// search finds the tasks that match filter, newest first, and calls found(ids) for each page of results. It shows a progress bar if the
+// search takes long. It stops after limit tasks, unless limit is 0.
 func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, found func([]pgqueue.TaskID) error) error {
 	p := a.newProgress(0)
 	var reached *pgqueue.TaskID

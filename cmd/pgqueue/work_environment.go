@@ -25,7 +25,8 @@ func (a *app) commandEnvironment(wanted []string) []string {
 	return environment
 }
 
-// confidential reports whether a variable holds a database address or credentials, or the web UI's token.
+// confidential reports whether an environment variable may hold a database address, credentials or the web UI's token. This includes all
+// PostgreSQL client settings, such as PGHOST and PGPASSWORD, which it recognizes by their prefix.
 func confidential(name string) bool {
 	return name == databaseEnv || name == tokenEnv || strings.HasPrefix(name, "PG") && !strings.HasPrefix(name, "PGQUEUE_")
 }
