@@ -1,6 +1,6 @@
-// Package gen is a typed client for the SQL functions in schema pgqueue. It has one Go function for each SQL function. The arguments, row
-// types, enums and comments are generated from the catalog of a migrated database. Package pgqueue is built on this package; prefer it
-// unless you need to call the SQL functions directly.
+// Package gen is a typed client for the SQL functions in schema pgqueue. It has one Go function for each public SQL function. The
+// arguments, row types, enums and comments are generated from the catalog of a migrated database. Package pgqueue is built on this package.
+// Use package pgqueue unless you need to call the SQL functions directly.
 //
 // Three files are generated and checked in:
 //

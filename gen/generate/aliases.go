@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// docWidth is the width of an alias's documentation. Godoc does not rewrap a code block, so the field listing must fit a terminal.
+// docWidth is the line width of the doc comments that are generated for aliases. They list a struct's fields in a code block, which go doc
+// does not rewrap, so the lines must be short enough for a terminal.
 const docWidth = 100
 
 // alias is a type of package gen that package pgqueue exports under its own name. Godoc shows nothing of an alias's target, so the

@@ -50,7 +50,8 @@ type functionRow struct {
 	Set           bool
 }
 
-// The queries sort by bytes, so that the output depends on neither the server's collation nor its version.
+// The queries sort names with COLLATE "C", which compares bytes, so that the generated files are the same on servers of any locale and
+// version.
 const (
 	enumsQuery = `
 select t.typname::text as name, coalesce(obj_description(t.oid, 'pg_type'), '') as comment,

@@ -118,9 +118,9 @@ func (e emitter) structType(s structType) {
 	e.linef("func %s(r *%s) []any {\nreturn []any{\n%s,\n}\n}", targetsOf(s.name), s.name, strings.Join(fill(targets), "\n"))
 }
 
-// target returns the Go expression to pass to Scan in order to fill field, whose type is t. A nullable enum is scanned through the Go type
-// "label", which turns NULL into "". JSON is scanned as raw bytes. A UUID is scanned as its 16 bytes, because pgx would otherwise convert
-// it through a string, which is slower.
+// target returns the Go expression to pass to Scan in order to fill a struct field. The parameter field is the field's expression, such as
+// "r.ID", and t is its type. A nullable enum is scanned through the type label of package gen, which turns NULL into "". JSON is scanned as
+// raw bytes. A UUID is scanned as its 16 bytes, because pgx would otherwise convert it through a string, which is slower.
 func target(field string, t goType) string {
 	if t.empty {
 		return "(*label)(&" + field + ")"

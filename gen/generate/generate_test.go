@@ -49,7 +49,8 @@ func TestGenerated(t *testing.T) {
 		"\tID    uuid.UUID\n\tState State\n\tWas   State\n\t// For people.\n\tNote     *string\n\tBody     json.RawMessage\n" +
 			"\tOwnerIDs []uuid.UUID\n\tNumber   int\n",
 		`"r.id, r.state, r.was, r.note, r.body, r.owner_ids, r.number"`,
-		// Only Was is nullable and scanned as a label. State is scanned directly, so that an unexpected NULL causes an error.
+		// State and Was are both enums. Was is nullable, so it is scanned through the type label, which turns NULL into "". State is
+		// declared never null, so it is scanned directly, and an unexpected NULL causes an error.
 		"(*[16]byte)(&r.ID), &r.State, (*label)(&r.Was), ",
 		"type FindParams struct {\n\tName  string\n\tState State\n\n\tBodies []json.RawMessage\n\tMaxAge *time.Duration\n}",
 		"// Find calls pgqueue.find.\n//\n// Finds.\n//\n// A second paragraph.\nfunc Find(ctx context.Context, db DB, p FindParams) ([]Item, error) {",

@@ -85,13 +85,14 @@ var baseTypes = map[string]goType{
 	"timestamp with time zone": {name: "time.Time", cast: "timestamptz"},
 }
 
-// arrayElements are the types whose arrays client.go can pass.
+// arrayElements lists the SQL types whose arrays the generator supports. For the others, gen/client.go has no code to encode an array
+// argument.
 var arrayElements = []string{"text", "integer", "smallint", "uuid", "jsonb", "boolean", "interval", "timestamp with time zone"}
 
 type builder struct {
 	model
 	catalog catalog
-	enumFor map[string]string // Go names by SQL name
+	enumFor map[string]string // maps each enum's qualified SQL name to its Go name
 	taken   map[string]string // the SQL object that uses each Go name
 }
 

@@ -150,9 +150,9 @@ func Change(change pgqueue.TaskChange) Action {
 	})
 }
 
-// repair builds an action that calls the function do with one chunk of tasks at a time. from lists the statuses that the action accepts,
-// and unchanged is the Reason reported for a task that needs no change. Action.Check calls do with no tasks, so do must validate its other
-// arguments even then.
+// repair builds an action that calls the function do with one chunk of tasks at a time. The parameter from lists the statuses that the
+// action accepts. The parameter unchanged is the Result.Reason for a task that needs no change. Action.Check calls do with no tasks, so do
+// must validate its other arguments even then.
 func repair(
 	from []pgqueue.TaskStatus, unchanged string, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error),
 ) Action {

@@ -102,8 +102,8 @@ type Preview struct {
 	Counts map[string]map[pgqueue.TaskStatus]int64
 }
 
-// Preview reads every task of the plan and counts those that the action would accept. examples limits the length of FitExamples and of
-// UnfitExamples. progress, if not nil, is called with the number of tasks read so far.
+// Preview reads every task of the plan and counts those that the action would accept. The parameter examples is the maximum length of
+// FitExamples and of UnfitExamples. The callback progress, if not nil, is called with the number of tasks read so far.
 func (p *Plan) Preview(ctx context.Context, examples int, progress func(done int)) (Preview, error) {
 	v := Preview{Counts: map[string]map[pgqueue.TaskStatus]int64{}}
 	err := Summaries(ctx, p.client, p.ids, func(tasks []pgqueue.TaskSummary) error {

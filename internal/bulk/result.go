@@ -87,7 +87,7 @@ func IsRejection(err error) bool {
 		return false
 	}
 	switch server.Code[:2] {
-	case "22", "40", "55": // data exceptions, transaction rollbacks such as deadlocks, object state such as lock timeouts
+	case "22", "40", "55": // the SQLSTATE classes of invalid data (22), rollbacks such as deadlocks (40), and lock timeouts and the like (55)
 		return true
 	}
 	return server.Code == "57014" // a statement timeout
