@@ -9,8 +9,8 @@ import (
 const (
 	// firstReminder is how long an outage lasts before it is logged again. Each later interval is three times the previous one.
 	firstReminder = 10 * time.Second
-	// outageQuietPeriod is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does
-	// not flood the log.
+	// outageQuietPeriod keeps a flapping connection from flooding the log. A new outage is logged immediately only if the previous failure
+	// is older than this. Otherwise it is logged when the previous outage's next reminder is due.
 	outageQuietPeriod = time.Minute
 )
 

@@ -80,7 +80,7 @@ func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
 
 func (r *failoverRoute) handleFailover() {
 	r.lastFailover.Store(new(time.Now()))
-	r.pool.Reset() // unlike the tracker, Reset also closes the connections that pgqueue has never used
+	r.pool.Reset() // the tracker closes only connections that pgqueue has used; Reset also closes the pool's other ones
 	r.rerouted.send()
 	r.failover.send()
 }

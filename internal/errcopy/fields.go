@@ -23,8 +23,8 @@ func fieldsOf(v reflect.Value) map[string]reflect.Value {
 	return fields
 }
 
-// encodeFields returns the error's non-zero fields as JSON, by name. It returns nil if a field is neither plain data nor one of causes, or
-// if the fields together exceed maxFieldBytes.
+// encodeFields returns the error's non-zero fields as JSON, by name. A field of type error is encoded as its index in causes. encodeFields
+// returns nil if encodeField cannot encode one of the fields, or if the fields together exceed maxFieldBytes.
 func encodeFields(err error, causes []error) map[string]json.RawMessage {
 	original := reflect.Indirect(reflect.ValueOf(err))
 	if !original.IsValid() {
@@ -66,9 +66,9 @@ func encodeField(field reflect.Value, causes []error) json.RawMessage {
 	return text
 }
 
-// plain reports whether a type contains no pointers, interfaces, functions or channels. Such values may refer to objects that other
-// goroutines are changing, so they are not safe to read. depth is the current nesting level. A slice, array or map at maxDepth or deeper is
-// not plain.
+// plain reports whether t contains no pointers, interfaces, functions or channels. A value that does contain one is not safe to encode,
+// because it may refer to an object that another goroutine is changing. depth is the current nesting level. A slice, array or map at
+// maxDepth or deeper is not plain.
 func plain(t reflect.Type, depth int) bool {
 	const maxDepth = 5
 	switch t.Kind() {

@@ -32,9 +32,11 @@ func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOption
 
 func equal[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Close calls CloseScope to close a resource key, so that no task with that key starts for the duration length. A length of 0 reopens the
-// key. changed is false if the call had no effect. That happens when reopening a key that was not closed directly, or when closing a key
-// that is already closed until a later time.
+// Close calls CloseScope to close a resource key, so that no task with that key starts for the given length of time. A length of 0 reopens
+// the key.
+//
+// changed is false if the call had no effect. That happens when closing a key that is already closed until a later time, or when reopening
+// a key that was not closed itself. For example, reopening "tenant:42" has no effect if only its class, "tenant:*", is closed.
 func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Duration) (changed bool, err error) {
 	before, err := c.DeclaredScope(ctx, key)
 	if err != nil {
@@ -63,7 +65,7 @@ func Blocking(ctx context.Context, c *pgqueue.Client, task *pgqueue.TaskInfo) (*
 	for _, name := range names {
 		key, err := resource.Explain(ctx, c, name)
 		if errors.Is(err, pgqueue.ErrInvalidArgument) {
-			continue // a task can have a key, such as a*b, that explain_scope rejects
+			continue // explain_scope rejects a key with a misplaced wildcard, such as a*b, but a task may have one
 		} else if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import (
 // faster in memory than on most disks.
 //
 // Path returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not world-writable or has under 2 GiB
-// free. The latter is common in containers, where /dev/shm has only 64 MB by default.
+// free. In containers, /dev/shm is often too small, because it has only 64 MB by default.
 func Path() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {
