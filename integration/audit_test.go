@@ -33,9 +33,9 @@ func auditEveryAction(t *testing.T, e *env) {
 	exec(t, conn, "set pgqueue.actor = 'ada'; set pgqueue.reason = 'incident'")
 	const schedule = `'s', '{"task_name": "t", "payload": "secret", "window_key": "w", "window_length": "1 hour"}'`
 	for _, step := range []struct {
-		call, arguments string // arguments is JSON that the entry must contain; if empty, no entry is expected
+		call, arguments string // arguments is JSON that the call's audit entry must contain. If it is empty, the call need not add an entry.
 		count           int64
-		once            bool // do not repeat the call, because it would fail or add a second entry
+		once            bool // Unless once is set, the test repeats the call and checks that this adds no entry. Set once if a repeat would fail or add one.
 	}{
 		{call: "run_now('{ID}')", arguments: `{}`, count: 1},
 		{call: "reschedule('ID', priority => 3)", arguments: `{"priority": 3}`, count: 1},

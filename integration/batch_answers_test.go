@@ -31,7 +31,8 @@ func TestB1_InputOrder(t *testing.T) {
 			e.leaveStale(t, func() { e.discard(t, e.pool, settled) })
 
 			plain := batchItem{request: request{TaskName: "plain", Payload: json.RawMessage(`1`), Namespace: &e.ns}}
-			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`) // must not prevent the bulk insert
+			// An item with resource keys and metadata must still be inserted in bulk with the others.
+			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`)
 			derived := batchItem{plain.request, true}
 			other := batchItem{e.active("b"), false}
 			other.Payload, other.Priority, other.Queue, other.Delay = json.RawMessage(`"other"`), ptr(9), ptr("q"), ptr(time.Hour)
@@ -46,7 +47,7 @@ func TestB1_InputOrder(t *testing.T) {
 				all = append(all, batchItem{request: both})
 			}
 			got := e.enqueueMany(t, e.pool, all)
-			// Tasks that are inserted together have IDs with a common prefix.
+			// The IDs of a batch's tasks share their first 12 bytes (see _batch).
 			if !bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]) {
 				t.Errorf("tasks %s and %s were inserted separately", got[0].TaskID, got[2].TaskID)
 			}
@@ -68,7 +69,7 @@ func TestB1_InputOrder(t *testing.T) {
 			if got[5].Status != gen.TaskStatusReady || *got[5].Queue != "default" || *got[5].Priority != 0 || !got[5].RunAfter.Equal(*got[0].RunAfter) {
 				t.Errorf("the duplicate of item 1 is answered as %s, it was created as %s", show(got[5]), show(got[0]))
 			}
-			// A7: a duplicate does not overwrite the payload of the first item.
+			// A7: all[5] duplicates all[0] with a different payload. The task keeps the payload of all[0], which is null.
 			if task := e.task(t, *got[0].TaskID); string(task.Payload) != "null" {
 				t.Errorf("the stored payload is %s", task.Payload)
 			}
@@ -117,8 +118,8 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 			duplicates[i] = e.create(t, all[i].request)
 		}
 	}
-	// check verifies a batch's receipts. refused is the index of the item that must be rejected, or -1 if there is none. before is the
-	// number of tasks that existed before the batch.
+	// check verifies a batch's receipts. The parameter rejected is the index of the item that must be rejected, or -1 if there is none. The
+	// parameter before is the number of tasks that existed before the batch.
 	check := func(t *testing.T, db gen.DB, got []gen.Receipt, rejected, before int) {
 		t.Helper()
 		seen := map[uuid.UUID]bool{}

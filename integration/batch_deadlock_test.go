@@ -86,7 +86,7 @@ func TestB4_Case45_OppositeOrders(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// settleAll claims tasks until the context over is canceled. It completes half of them and discards the rest. It also calls release_stale
+// settleAll claims tasks until its context is canceled. It completes half of them and discards the rest. It also calls release_stale
 // periodically, to delete the key rows of settled tasks.
 func (e *env) settleAll(t *testing.T, over context.Context, conn *pgx.Conn, worker int) {
 	ctx := context.WithoutCancel(over)
@@ -133,9 +133,9 @@ func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options .
 	return done
 }
 
-// B4: a batch must lock a stale key (one whose task has settled) before it waits for a key that is higher in the lock order. Otherwise a
-// second batch could take the low key in the meantime. The first batch would then wait for the low key while holding the high one, and the
-// two batches would deadlock.
+// B4: a batch must lock its keys in the lock order, even a stale key (one whose task has settled). Here the key low is stale, and the first
+// batch has to wait for the key high. If it had not locked low before waiting, a second batch could take low in the meantime. The first
+// batch would then hold high and wait for low, while the second held low and waited for high.
 func TestB4_ComesBackForALowerKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -204,9 +204,10 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B4: a batch and a single enqueue that need the same window key and the same active key do not deadlock. The batch lists the window key
-// last, and is blocked on another active key when the single enqueue starts. If the batch locked its keys in input order, the single
-// enqueue would take the window key, and each would then wait for the other.
+// B4: a batch and a single enqueue that need the same window key and the same active key do not deadlock. Both must lock window keys before
+// active keys. The batch lists the window key last, and is blocked on a second active key when the single enqueue starts. If the batch
+// locked its keys in input order, it would hold the shared active key, the single enqueue would take the window key, and each would wait
+// for the other.
 func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

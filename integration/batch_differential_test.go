@@ -37,7 +37,8 @@ const (
 )
 
 func drawItem(t *rapid.T, ns *string, kind string) batchItem {
-	// text and length return one of the values with a probability of 1/often, and otherwise nil.
+	// text, length and number each return either nil or one of the listed values. The probability of a value is 1/often: if often is 4, the
+	// result is nil in three of four cases.
 	text := func(what string, often int, texts ...string) *string {
 		if i := rapid.IntRange(0, often*len(texts)-1).Draw(t, what); i < len(texts) {
 			return &texts[i]
@@ -298,7 +299,7 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 
 		for i, side := range sides {
 			side.before(rt, early, states, grouped)
-			clocks[i].forward(t, time.Millisecond) // the shortest windows expire
+			clocks[i].forward(t, time.Millisecond) // This makes the windows of 1 ms expire (see windowItems in drawItem).
 		}
 		storedBefore, err := batch.stored(ctx)
 		if err != nil {

@@ -129,7 +129,7 @@ func (s *site) showsValue(query string, args ...any) {
 	s.expect("the page shows "+want, fmt.Sprintf(`document.querySelector('main').innerText.replace(/\s+/g, ' ').includes(%q)`, want))
 }
 
-// lists checks that the selected links lead to the IDs that a query returns.
+// lists checks that the links that match a CSS selector end in the IDs that a SQL query returns, in the same order.
 func (s *site) lists(selector, query string, args ...any) {
 	s.t.Helper()
 	want := s.text("select coalesce(string_agg(id::text, ' '), '') from ("+query+") q (id)", args...)
@@ -138,7 +138,7 @@ func (s *site) lists(selector, query string, args ...any) {
 	}
 }
 
-// checkPage checks the page that a request has led to.
+// checkPage compares the current page with the database, using the function that readChecks has for route. address is the page's URL.
 func (s *site) checkPage(route string, address *url.URL) {
 	s.t.Helper()
 	readChecks[route](s, address.Path[strings.LastIndex(address.Path, "/")+1:], address.Query())
@@ -222,7 +222,8 @@ var searches = map[string][]map[string]string{
 	},
 }
 
-// checkSearchLinks checks that the export and the bulk actions on a page of results keep its filter.
+// checkSearchLinks checks the links for exporting and for bulk actions on a page of search results. Each link must have the same filter
+// parameters as the search, which are given in query.
 func (s *survey) checkSearchLinks(query url.Values) {
 	s.t.Helper()
 	links := eval[[]string](s.site, "[...document.querySelectorAll('#with-all a')].map((a) => a.href)")

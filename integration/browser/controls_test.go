@@ -22,14 +22,15 @@ var asOperator = pgqueueui.Options{Identify: func(*http.Request) (pgqueueui.User
 
 // control is a link or a button on a page.
 type control struct {
-	// Kind is the same for controls that differ only in their data, such as "overview: GET tasks?queue&status" or
+	// Kind identifies a control regardless of its data, so the links to two different tasks have the same Kind. It consists of the page's
+	// name, the Route, the names of the request's parameters and the action, if any. Examples are "overview: GET tasks?queue&status" and
 	// "confirm: POST operate retry".
 	Kind string
 	// Route is the method and path of the control's request. URL is the target of a link, and is empty for a button.
 	Route, URL string
 	// Fields are the inputs of a button's form that the user can edit.
 	Fields []string
-	// Page is the address of the page that it was found on.
+	// Page is the URL of the page on which the control was found.
 	Page string
 }
 
@@ -93,7 +94,8 @@ func (s *survey) visit(address string) {
 	s.scan()
 }
 
-// use fills fields of a button's form and clicks the button.
+// use finds the button with the given control.Kind, fills in the given fields of its form and clicks it. It records the button and the
+// fields in s.used, and scans the resulting page for more controls.
 func (s *survey) use(kind string, fields map[string]string) {
 	s.t.Helper()
 	button := fmt.Sprintf("[data-kind=%q]", kind)
@@ -136,7 +138,8 @@ func TestBrowser_EveryControl(t *testing.T) {
 
 var (
 	controlTag = regexp.MustCompile(`<(?:a|button|form)\b(?:\{\{.*?\}\}|[^>])*>`)
-	// unpredictable matches a tag from its first "if" action to its end. expression matches any single template action.
+	// unpredictable matches the part of an HTML tag from its first {{if}} to its end, whose output depends on the template's data.
+	// expression matches a single template action, such as {{.Name}}.
 	unpredictable, expression = regexp.MustCompile(`\{\{if .*`), regexp.MustCompile(`\{\{.*?\}\}`)
 )
 

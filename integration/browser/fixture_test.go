@@ -41,7 +41,7 @@ const (
 	lease = "pgqueue.open_lease('worker-1', '1 hour', queues => '{mail}')"
 )
 
-// given creates a task in one of the states of fixtures, and returns its ID.
+// given creates a task by running the statements in fixtures[state], and returns its ID. name is the task's type and queue.
 func (s *site) given(state, name string) (id string) {
 	s.t.Helper()
 	if fixtures[state] == nil {

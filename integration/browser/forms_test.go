@@ -25,7 +25,7 @@ func (s *site) expect(what, expression string) {
 	}
 }
 
-// clickThrough clicks with the mouse, and waits for the next page.
+// clickThrough clicks the element that matches a CSS selector, and waits until the browser has navigated to another page.
 func (s *site) clickThrough(selector string) {
 	s.t.Helper()
 	s.await("the page has "+selector, fmt.Sprintf(`(window.left = true, (e => e && (e.closest("details")?.setAttribute("open", ""), true))(document.querySelector(%q)))`, selector))

@@ -62,7 +62,8 @@ func TestBrowser_Outage(t *testing.T) {
 	s.checkConsoleEmpty()
 }
 
-// During an outage, every page fits a phone and a desktop, and shows markup in names and errors as text.
+// Every page fits both a phone and a desktop screen when the database has failed, stuck and paused tasks, as in an outage. HTML tags in
+// names and error messages are shown as text, and control characters are not shown.
 func TestBrowser_OutagePages(t *testing.T) {
 	s := newSite(t, asOperator)
 	s.outage(12)
