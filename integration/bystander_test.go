@@ -143,7 +143,7 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 		`select pgqueue.enqueue('{type}', active_key => '{held}', queue => '{type}', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', window_key => '{old window}', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', active_key => '{lock}', namespace => '{type} gone')`,
-		// Give maintenance some work: a discarded task whose active key is stale, and a running task whose lease has expired.
+		// Give maintenance some work: a discarded task, and a running task whose lease has expired.
 		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} stale', namespace => '{ns}')).task_id, '{ns}')`,
 		`select pgqueue.enqueue('{type}', queue => '{type} lost', namespace => '{ns}')`,
 		`select pgqueue.claim(pgqueue.open_lease('{type}', namespace => '{ns}'), array['{type} lost'], namespace => '{ns}')`,
@@ -161,7 +161,8 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 	}
 	exec(t, e.pool, p.fill(`select pgqueue.spawn_children('{run 1}', 1, 'children', '[{"task_name": "{type}"}]', namespace => '{ns}')`))
 	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
-	// Archive now, because a retry would wait for a transaction that is archiving its task.
+	// Archive the failed task now. Otherwise the test's open transaction could archive it and keep it locked, and this bystander's call to
+	// retry that task would have to wait.
 	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`))
 	return p
 }
@@ -210,7 +211,9 @@ func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	lockHolder := e.session(t, readCommitted)
 	sessions := []*pgx.Conn{e.session(t, readCommitted), e.session(t, readCommitted)}
 
-	held := map[bool][]string{true: {recreateFunctionsSQL}} // keyed by whether the call changes privileges or simulates a migration
+	// held lists the calls to make in the open transaction. held[true] has those that change privileges or simulate a migration, and
+	// held[false] has all others.
+	held := map[bool][]string{true: {recreateFunctionsSQL}}
 	for _, f := range functions {
 		if slices.Contains(writers, f.Name) {
 			held[changesPrivileges(f.Name)] = append(held[changesPrivileges(f.Name)], first.calls(f)...)
@@ -237,8 +240,8 @@ func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. It returns the calls that succeeded as held. A call
-// can fail because of an earlier one; it is then rolled back and returned in left, to be run in another transaction.
+// callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. The result held lists the calls that succeeded. A call
+// can fail because of an earlier one. It is then rolled back and listed in the result left, to be run in another transaction.
 func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
 	t.Helper()
 	for _, call := range calls {
@@ -303,7 +306,8 @@ func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 		if err == nil {
 			continue
 		}
-		// 57014 (query_canceled) means that freeBystanders cancelled the call for waiting, and reports the failure itself.
+		// 57014 (query_canceled) means that the call was blocked and freeBystanders cancelled it. freeBystanders reports that failure, so
+		// do not report it again.
 		if codeOf(err) != "57014" {
 			t.Errorf("%s: %v", call, err)
 		}

@@ -1,5 +1,6 @@
--- The chaos suite adds these objects to the database. A trigger logs every update that settles a task or changes a settled one to
--- chaos.settled, in the same transaction as the update. The log reveals a task that was settled twice, which its final row would not show.
+-- The chaos suite adds these objects to the database. A trigger inserts a row into chaos.settled whenever an update settles a task or
+-- changes a settled one, in the same transaction as the update. This log reveals a task that was settled twice, which the task's final row
+-- would not show.
 create schema chaos;
 
 create table chaos.settled (

@@ -44,8 +44,9 @@ func newFixture() *fixture {
 	return s
 }
 
-// earlier adds and returns an execution with lease number 1, and gives the execution that settled the task lease number 2. The parameter
-// how is the way that the new execution ended, or "" if it never ended.
+// earlier makes the fixture's task run twice. The existing, successful execution becomes the second one, with lease number 2. earlier adds
+// a first execution with lease number 1, and returns it. The parameter how is the way that this first execution ended, or "" if it never
+// ended.
 func (s *fixture) earlier(how string) *execution {
 	s.run.leaseNumber, s.task.LeaseNumber, s.task.ResultLease, s.settled[s.id][0].LeaseNumber = 2, 2, 2, 2
 	s.run.begin = s.at.Add(800 * time.Millisecond)

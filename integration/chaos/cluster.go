@@ -31,7 +31,7 @@ var durable = map[string]string{
 type cluster struct {
 	programs devserver.Programs
 	settings map[string]string
-	logs     []string // logs of former primaries, which failOver has removed
+	logs     []string // the log text of each former primary, which failOver saves before it removes that server
 
 	mu      sync.Mutex
 	primary *devserver.Server

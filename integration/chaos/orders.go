@@ -45,9 +45,9 @@ func (s shop) refund(ctx context.Context, t *pgqueue.Task[int]) error {
 	if err != nil || failure.Saved("ship") {
 		return err
 	}
-	// The order's charge may have succeeded without its step being saved, or may still be in flight. So insert an uncharged payment under
-	// the charge's idempotency key. That makes a late charge do nothing or, if the key already exists, tells us whether the order was
-	// charged.
+	// The order's charge may have succeeded without its step being saved, or may still be in flight. So try to insert a payment with
+	// charged = false under the charge's idempotency key. If the insert succeeds, a charge that arrives later is a duplicate and does
+	// nothing. If the key already exists, its row tells whether the order was charged.
 	charged, err := pgqueue.Step(ctx, t, "void", func(ctx context.Context, _ string) (charged bool, err error) {
 		err = s.pool.QueryRow(ctx, `insert into chaos.payment as p values ($1, $2, false)
 			on conflict (key) do update set charged = p.charged returning charged`, failure.IdempotencyKey("charge"), t.Args).Scan(&charged)

@@ -34,7 +34,7 @@ type supervisor struct {
 type process struct {
 	name  string
 	cmd   *exec.Cmd
-	input io.WriteCloser // the worker's stdin; the worker exits when it closes, and so cannot outlive the suite
+	input io.WriteCloser // the worker's stdin; the worker exits when this pipe is closed, and so cannot outlive the suite
 	ended chan struct{}
 	err   error // set before ended is closed
 

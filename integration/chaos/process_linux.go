@@ -2,7 +2,8 @@ package main
 
 import "syscall"
 
-// workerProcAttr puts a worker in its own process group, and makes the kernel kill it when the suite exits, even if it is suspended.
+// workerProcAttr puts a worker in its own process group, and makes the kernel kill the worker when the suite exits. That works even if the
+// worker is suspended.
 func workerProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
