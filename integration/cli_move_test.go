@@ -44,16 +44,16 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 		}
 	}
 
-	// The trigger blocks updates of the tasks halfway through the queue while the transaction gate holds an advisory lock. This pauses the
-	// command in a batch that is neither its first nor its last.
+	// Pause the command in a batch that is neither its first nor its last. When the command updates a task halfway through the queue, the
+	// trigger waits for advisory lock 1, which the test holds in an open transaction.
 	exec(t, e.pool, `create function public.gate() returns trigger language plpgsql as $$ begin perform pg_advisory_xact_lock_shared(1); return new; end $$`)
 	exec(t, e.pool, fmt.Sprintf(`create trigger gate before update of queue on pgqueue.task_live for each row
 		when (new.payload::integer between %d and %d) execute function public.gate()`, n/2, n/2+n/100))
 	gate := e.openTransaction(t, readCommitted)
 	exec(t, gate, "select pg_advisory_xact_lock(1)")
 
-	// The worker of the queue "wrong" competes with the command for tasks. After it has run a tenth of them, its handlers block until the
-	// channel moved is closed.
+	// The worker of the queue "wrong" competes with the command for tasks. After it has run a tenth of the tasks, its handlers block until
+	// the test calls release.
 	runs := make([]atomic.Int32, n)
 	var total, inWrongQueue atomic.Int64
 	moved := make(chan struct{})

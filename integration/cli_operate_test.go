@@ -116,8 +116,8 @@ func cliBulkRejections(t *testing.T, bin string) {
 	}
 }
 
-// startBlocked locks the task row that matches the SQL condition task, starts a command, and waits until the command blocks on that lock.
-// It returns the process and the transaction that holds the lock.
+// startBlocked locks a row of pgqueue.task, starts a command, and waits until the command blocks on that lock. The parameter task is the
+// SQL condition that selects the row. startBlocked returns the process and the transaction that holds the lock.
 func (s cliEnv) startBlocked(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())

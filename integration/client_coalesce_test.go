@@ -210,7 +210,8 @@ func TestCoalescedConnectionLost(t *testing.T) {
 	}
 }
 
-// Enqueue returns immediately when its context is cancelled. The batch's query is cancelled once the contexts of all its callers are.
+// Enqueue returns immediately when its context is cancelled. The query that sends a batch is cancelled once all callers in that batch have
+// cancelled their contexts.
 func TestCoalescedContext(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 func TestG9_AfterKeepsOrder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	e.create(t, e.active("k")) // the third item reuses this task, so it has the lowest ID
+	e.create(t, e.active("k")) // the third item reuses this older task, so the last member has the lowest ID
 	ids := e.enqueueItems(t, `[{"task_name": "a"}, {"task_name": "b"}, {"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [3, 2, 1]}]`)
 	var got []uuid.UUID
 	want := ids[:3]
@@ -25,8 +25,9 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 	}
 }
 
-// F7, G12: a task is discarded because its group member was, and is then retried and has its group reopened. Once the member is retried and
-// succeeds, the task's waits_for must name the open group rather than the member.
+// F7, G12: a task's waits_for must not keep naming a member that has since succeeded. Here "send" depends on "extract", and is discarded
+// when "extract" is. "send" is then retried, and open_group reopens its group. Once "extract" has been retried and has succeeded, waits_for
+// must say that "send" waits for its open group.
 func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

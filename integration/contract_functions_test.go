@@ -140,8 +140,10 @@ var functionRules = map[string]string{
 		select signature from function where proleakproof`,
 }
 
-// bodyRules maps each rule for function bodies to a query that lists its violations. PostgreSQL caches only 32 compiled regular
-// expressions, so a query that builds a different one for each pair of joined rows would be very slow.
+// bodyRules maps each rule for function bodies to a query that lists its violations.
+//
+// PostgreSQL caches only 32 compiled regular expressions. So a query that builds one per table must match it against all functions before
+// it moves on to the next table. In the opposite order, every match would compile its expression again, which is very slow.
 var bodyRules = map[string]string{
 	"table names are schema-qualified": functionsSQL + `
 		select format('%s: %s', f.signature, c.relname) from pg_class c,

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// hostileSchemaSQL fills a schema that precedes pg_catalog in the session's search_path. It shadows every function and operator that the queue's
-// functions use with one that raises an error, and has tables with the queue's names.
+// hostileSchemaSQL fills the schema "trap", which the test puts before pg_catalog in search_path. It shadows built-in functions and
+// operators that pgqueue uses with versions that raise an error. It also creates tables with the same names as pgqueue's.
 const hostileSchemaSQL = `
 do $$
 declare

@@ -56,7 +56,8 @@ func TestL17_WorkerPrefetch(t *testing.T) {
 	t.Parallel()
 	for off, attempts := range map[bool]int{false: 1, true: 10} {
 		h := newClientEnv(t)
-		// The first three tasks always have attempts to spare. They make the worker start prefetching.
+		// The worker tries to prefetch only after a claim that returned no task on its last attempt. So the first three tasks always get
+		// spare attempts.
 		h.exec(t, "select count(pgqueue.enqueue('job', '{}', max_attempts => case when i <= 3 then 10 else $1::integer end)) from generate_series(1, 40) i", attempts)
 		largest := 0
 		client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{

@@ -24,7 +24,7 @@ func TestDiagnose_FailureRateCountsDeletedSuccesses(t *testing.T) {
 	const succeed, fail = "complete_many(array_agg(id), array_agg(lease_number)", "fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text)"
 	want := func(words string) {
 		t.Helper()
-		for range 2 { // the deleted tasks are counted in count_log first, and in the table statistic after maintain
+		for range 2 { // check twice, because maintain moves the counts of deleted tasks from pgqueue.count_log to pgqueue.statistic
 			var got string
 			for _, f := range problems(t, q.pool, gen.DiagnoseParams{Namespace: &q.ns}) {
 				if f.CheckName == "failures" {

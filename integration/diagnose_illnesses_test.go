@@ -15,7 +15,7 @@ type diagnosisCase struct {
 	severity gen.Severity
 	words    string // expected in the description
 	cause    func(t *testing.T, e *env, clock clock)
-	// also lists other checks that unavoidably report a finding too.
+	// The checks named here may report a finding too, because this case cannot avoid triggering them.
 	also []string
 	// byHand means that the remedy suggested by diagnose has no command that fixes the problem, so the test does not run it.
 	byHand bool
@@ -85,7 +85,7 @@ var diagnosisCases = map[string]diagnosisCase{
 					e.complete(t, e.pool, task)
 				}
 			}
-			// diagnose samples the 2000 newest tasks. It must find the failures even if none of those has run yet.
+			// diagnose samples the 2000 newest tasks, so add 2000 tasks that have not run yet. It must still find the older failures.
 			exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 				select $1::text, pgqueue._new_id(pgqueue._now()), 'send', 'default', 'READY', true, 0, 1, pgqueue._now(), pgqueue._now(), '1'
 				from generate_series(1, 2000)`, e.ns)
@@ -241,8 +241,8 @@ var diagnosisCases = map[string]diagnosisCase{
 		},
 		also: []string{"settings"},
 	},
-	// The bloated relations are large enough to be detected even if the server counts their rows twice. That happens when the insert's
-	// statistics arrive after the vacuum's.
+	// If the insert's statistics arrive after the vacuum's, the server counts the rows twice, which makes a relation look less bloated. The
+	// next two cases create enough bloat to be detected even then.
 	"bloated table": {
 		check: "bloat", severity: gen.SeverityWarning, words: "Table pgqueue.attempt takes 1",
 		cause: func(t *testing.T, e *env, _ clock) {

@@ -14,8 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Each case causes one problem. diagnose must report it, and nothing else except the checks listed in also. Unless the case is marked
-// byHand, running the SQL in the finding's remedy must fix the problem.
+// Each case causes one problem, which diagnose must report. It must report nothing else, except for the checks in diagnosisCase.also.
+// Unless diagnosisCase.byHand is set, running the SQL in the finding's remedy must fix the problem.
 func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")

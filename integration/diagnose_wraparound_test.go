@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The test backdates rows of the catalog, because using up 160 million transaction IDs would take too long.
+// diagnose warns when transaction ID wraparound is approaching. Using up 160 million transaction IDs would take too long, so the test
+// writes old IDs to pg_class.relfrozenxid and pg_database.datfrozenxid instead.
 func TestDiagnose_Wraparound(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -1,6 +1,9 @@
 // Command conformance is the Go worker that TestExampleConformance tests. To pass the same test, a worker in another language must behave
-// like this one. It serves the queue "default" and reads the same environment variables. It prints "health ADDRESS" with the address of its
-// health endpoint, and "stopping" on SIGTERM. It has the handlers below and those of steps.go. Every payload is a JSON string.
+// like this one.
+//
+// The worker serves the queue "default". It takes its settings from the environment variables DATABASE_URL, PGQUEUE_NAMESPACE, CONCURRENCY,
+// LEASE_SECONDS, POLL_SECONDS and SHUTDOWN_SECONDS. It prints "health ADDRESS" with the address of its health endpoint, and "stopping" on
+// SIGTERM. It has the handlers below and those of steps.go. Every payload is a JSON string.
 //
 //   - echo returns its payload.
 //   - end does what its payload says: "oversized" sets a result that is too large, "snooze" and "retry" postpone the task by an hour,

@@ -28,7 +28,7 @@ func announce(ctx context.Context, t *task, step, result string) error {
 	return err
 }
 
-// reserve runs a transactional step that inserts a row and then returns the error failure, which may be nil.
+// reserve runs a transactional step that inserts a row. If failure is not nil, the step then fails with that error.
 func reserve(ctx context.Context, t *task, failure error) error {
 	_, err := pgqueue.StepTx(ctx, t, "reserve", func(ctx context.Context, tx pgx.Tx) (int64, error) {
 		tag, err := tx.Exec(ctx, "insert into shop_reservation (order_id) values (1)")
