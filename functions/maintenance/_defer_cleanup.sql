@@ -3,9 +3,12 @@
 -- far. The caller has locked the maintenance job 'archive' or 'prune' (see _lock_job).
 --
 -- The row 'snapshot' in chore stores an allowance: the number of rows that maintenance may delete before it checks for old snapshots again.
--- When the allowance is used up, maintenance waits until the rows that were deleted before the allowance began can be vacuumed, and then
--- gets a new allowance. If it had to wait, the new allowance is twice as large, so that continuously overlapping snapshots, as on a busy
--- standby, cannot keep cleanup from catching up. Otherwise the allowance is halved, down to v_min_allowance.
+-- When the allowance is used up, maintenance waits until every snapshot that is older than the start of that allowance has ended. It then
+-- gets a new allowance.
+--
+-- If maintenance had to wait, the new allowance is twice as large. Otherwise it is half as large, but at least v_min_allowance. The
+-- doubling matters where some long-lived snapshot is always open, as on a busy standby. Maintenance must then wait after every allowance,
+-- so with a fixed allowance it might never catch up.
 create or replace function pgqueue._defer_cleanup(p_namespace text)
 returns boolean
 language plpgsql

@@ -9,7 +9,8 @@ language plpgsql
 strict
 as $$
 declare
-	-- Whether the namespace has any group members. The tasks are locked, so none of them can join a group after this check.
+	-- Whether the namespace has any group members. None of the tasks can join a group after this check, because joining requires a lock on
+	-- the task's row (see _pin_tasks), which conflicts with the caller's lock.
 	v_has_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
 	v_deleted pgqueue.member_result[];
 	v_ids uuid[];

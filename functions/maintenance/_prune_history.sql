@@ -1,7 +1,7 @@
 -- Deletes up to p_max archived tasks that are past their retention, shortest retention first. It appends the resulting changes in the task
 -- counts to count_log. It first calls _release_kept, so that group members that are no longer needed can be deleted too.
--- p_exhaustive: a selected task may remain, because _delete_archived keeps it or deleting it causes an error. If p_exhaustive is true, only
--- deleted tasks count toward p_max, and the function selects further batches to make up for the others.
+-- p_exhaustive: if true, only tasks that were actually deleted count toward p_max. The function then selects further batches to make up for
+-- tasks that _delete_archived kept or whose deletion caused an error. If false, it selects at most one batch per queue, type and status.
 -- p_overrides: see _retention_override. p_isolate: see _run_batch.
 -- tasks: the number of deleted tasks. last_id: the ID of the last one. unfinished: whether the function stopped early, so more may be left.
 create or replace function pgqueue._prune_history(

@@ -55,9 +55,10 @@ begin
 		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		foreach v_id in array p_items::uuid[] loop
-			-- The task may have received a signal (see send_signal). This update does not change the meaning of generation, because null
-			-- there stands for the task's ID. It is made for two side effects. First, it creates a new version of the task's row, so that a
-			-- transaction whose snapshot is too old to see the signal cannot claim the task. Second, a non-null generation makes
+			-- The task may have received a signal (see send_signal). The column generation is the ID under which the task's signals are
+			-- stored, and null stands for the task's own ID. So this update leaves the generation the same, and is made only for two side
+			-- effects. First, it writes a new version of the task's row. A REPEATABLE READ or SERIALIZABLE transaction whose snapshot is
+			-- too old to see the signal then cannot lock the row, and so cannot claim the task. Second, a non-null generation makes
 			-- _complete_and_delete delete the task's signals along with the task.
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);

@@ -79,7 +79,8 @@ begin
 		pgqueue._save_failure_offset(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
 			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
-		-- If another transaction had locked a group, _advance_groups has inserted its row into group_check again. If that happened to the
+		-- A full batch was taken from group_check, so more rows may be left. However, if _advance_groups cannot process an item, for
+		-- example because another transaction has locked the group, it inserts that item into group_check again. If that happened to the
 		-- whole batch, leave unfinished false, because repeating the step immediately would be a busy loop.
 		select count(*) < 1000 into unfinished
 		from unnest(v_checks.members || v_checks.groups) i (id)
