@@ -69,8 +69,8 @@ func (r Request) itemJSON() (json.RawMessage, error) {
 	return json.Marshal(item)
 }
 
-// bindValue copies one field of the requests to its destination for a.form: *single, *array (one element per request) or a.item[name]. get
-// reads the field from a request, and returns nil if it is not set.
+// bindValue copies one field of the requests to the destination that a.form selects: *single, *array (one element per request) or
+// a.item[name]. The get function reads the field from a request, and returns nil if the field is not set.
 func bindValue[T any](a *arguments, name string, single **T, array *[]*T, get func(*Request) *T) {
 	switch a.form {
 	case singleForm:
@@ -194,7 +194,7 @@ func intervalText(d time.Duration) string {
 }
 
 // interval formats a duration as a PostgreSQL interval. It uses minutes as well as microseconds, because PostgreSQL 14 rejects a number
-// above 2^31 in an interval's text.
+// above 2^31 in an interval's text, and 2^31 microseconds is only about 36 minutes.
 func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }

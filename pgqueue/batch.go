@@ -58,8 +58,8 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 	}))
 }
 
-// checkBatchSize returns an error if a batch of n elements exceeds the server's limit, so that it is rejected before it is encoded and
-// sent. what names the elements in the error.
+// checkBatchSize returns an error if a batch of n elements exceeds the server's limit, so that the batch is rejected before it is encoded
+// and sent. The parameter what is the error message's word for the elements, such as "items".
 func checkBatchSize(what string, n int) error {
 	const limit = 250_000
 	if n > limit {

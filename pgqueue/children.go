@@ -93,9 +93,9 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 
 // spawn enqueues the children and returns their IDs as JSON.
 //
-// It reports an error in one of two results. If it is certain that no child was enqueued, it uses failure, which the handler receives as
-// the step's error and may recover from. If children may have been enqueued, it uses err, which ends the attempt. That keeps the handler
-// from running a fallback while the children run too.
+// It has two error results, named failure and err. The first is set if it is certain that no child was enqueued. The handler receives it as
+// the step's error, and may recover from it. The second is set if children may have been enqueued. It ends the attempt, so that the handler
+// cannot run a fallback while the children run too.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
@@ -303,9 +303,8 @@ type failedWait struct {
 	err  error
 }
 
-// recordChildWaitError returns err, the result of the wait for children whose step name is name. If err is not nil, it first records err in
-// s.returned and s.failedWaits. If the handler then fails because of err, afterError resets the wait, so that the next attempt checks the
-// children again.
+// recordChildWaitError records err, the result of the named wait for children, in s.returned and s.failedWaits unless it is nil. It returns
+// err unchanged. If the handler then fails because of err, afterError resets the wait, so that the next attempt checks the children again.
 func (s *runSteps) recordChildWaitError(name string, err error) error {
 	if err != nil {
 		s.mu.Lock()

@@ -14,12 +14,13 @@ const (
 	// send NOTIFY, which makes PostgreSQL serialize their commits.
 	streamPollInterval = 5 * time.Millisecond
 	// A wake-up is a signal on claimPacer.wake, usually caused by a notification. It is futile if the claim that follows finds no task.
-	// That happens when the new tasks are rate-limited, delayed or of types that the worker does not handle. Notifying the worker of such
-	// tasks serializes their producers' commits for no benefit. So when futile wake-ups in quick succession outnumber useful ones by
-	// maxFutileWakes, the worker turns notifications off and polls for pollingPeriod, as during a stream.
+	// That happens when the new tasks are rate-limited, delayed or of types that the worker does not handle. Such notifications only slow
+	// producers down, because PostgreSQL serializes the commits of transactions that send NOTIFY. So when futile wake-ups in quick
+	// succession outnumber useful ones by maxFutileWakes, the worker turns notifications off and polls for pollingPeriod, as during a
+	// stream.
 	maxFutileWakes = 8
-	// The worker also switches to polling once a series of futile wake-ups has lasted for maxFutileTime. maxFutileWakes alone could take
-	// too long to reach, because each claim is slow while it waits behind the producers' commits.
+	// The worker also switches to polling once a series of futile wake-ups has lasted for maxFutileTime. Each futile wake-up takes one
+	// claim, so when claims are slow, counting up to maxFutileWakes would take too long.
 	maxFutileTime = 150 * time.Millisecond
 	pollingPeriod = 2 * time.Second
 )
@@ -92,8 +93,8 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 		p.wake.wait(ctx, streamPollInterval)
 		return
 	case wasStreaming:
-		// The stream has ended. Enqueues made during it sent no notification, and some of them may not have committed yet. So poll again
-		// soon, and then with longer and longer pauses.
+		// The stream has ended. Enqueues made during it sent no notification, so if one of them has yet to commit, only polling will find
+		// its task. Therefore claim again now, and then poll with pauses that start short and grow.
 		p.registeredUntil, p.pause = time.Time{}, streamPollInterval
 		return
 	}

@@ -57,8 +57,8 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 
 // claim makes one claim for each source in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends.
 //
-// The database calls use the context claiming, which outlasts ctx. A call in progress is not cancelled with ctx, because it could still
-// commit, and the worker would not learn which tasks it had claimed.
+// The database calls use the second context parameter, claiming, which outlasts ctx. If a call in progress were cancelled with ctx, it
+// could still commit, and the worker would not learn which tasks it had claimed.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
 	for _, s := range t.sources {
@@ -150,8 +150,9 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))
 		return err
 	}
-	// Exceeding MaxBytes wastes work: the database claims the excess tasks and then returns them to the queue. So if this batch used over
-	// half of MaxBytes, limit the next claim to twice the number of tasks in this batch.
+	// Requesting far more tasks than fit in MaxBytes wastes work: the database claims the excess tasks and then returns them to the queue.
+	// So if this batch used over half of MaxBytes, request at most twice as many tasks next time. That limits the excess, but leaves room
+	// for a full MaxBytes of similar tasks.
 	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
