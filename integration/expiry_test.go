@@ -174,8 +174,8 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			for range 3 {
 				exec(t, q.pool, "select pgqueue.run_schedules(namespace => $1::text)", q.ns)
 			}
-			// The first run's task has already expired, so the second run creates a new task with the same active key. The third run is
-			// deduplicated against the second.
+			// The schedule has three ticks to catch up on, at 1, 2 and 3 minutes. The first tick's task expired at 150 seconds, so the
+			// second tick creates a new task with the same active key. The third tick is deduplicated against that new task.
 			second := value[uuid.UUID](t, q.pool, "select last_task_id from pgqueue.list_schedules($1::text)", q.ns)
 			q.wantExpiry(t, second, 210*time.Second)
 			q.wantDue(t, second)

@@ -165,8 +165,8 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 	}
 }
 
-// A10: check_invariants reports each broken rule with its task, and nothing for intact data. The test corrupts rows directly, and fails if
-// the function has a rule that it does not cover.
+// A10: check_invariants reports each broken rule with its task, and nothing for intact data. The test corrupts rows directly. It also fails
+// if check_invariants has a rule that is missing from the test's cases.
 func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -342,8 +342,9 @@ func retryRacesWithFailureTask(t *testing.T, e *env) {
 
 	order, refund = e.failedOrder(t)
 	e.discard(t, e.pool, refund)
-	// _reopen sets the refund's counted flag now, so that the order's retry does not update the refund's task row. The serialization
-	// failure below must then come from the change to failure_record.
+	// The serialization failure below must come from the refund's row in failure_record, so the order's retry must not update the refund's
+	// task row. That retry calls _reopen on the refund, which sets task.counted unless it is already set. So call _reopen now, before the
+	// stale transaction takes its snapshot.
 	exec(t, e.pool, "select pgqueue._reopen($1, $2, '{DISCARDED}')", e.ns, refund.String())
 	stale := e.openTransaction(t, repeatableRead)
 	exec(t, stale, "select count(*) from pgqueue.task where namespace = $1", e.ns)

@@ -65,7 +65,7 @@ func untilFresh[T any](call func() (T, error)) (T, error) {
 
 var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
 
-// snapshot enqueues the request keyed, and begins a transaction whose snapshot sees that task as pending.
+// snapshot enqueues the request in the variable keyed, and begins a transaction whose snapshot sees that task as pending.
 func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
 	t.Helper()
 	held, err := h.Enqueue(t.Context(), keyed)
@@ -126,8 +126,8 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 }
 
-// mustRace enqueues the request keyed in tx and requires ErrRace within waitTimeout. The enqueue would hang if Client.freshRead had no
-// timeouts of its own.
+// mustRace enqueues the request in the variable keyed, using tx, and requires ErrRace within waitTimeout. The enqueue would hang if
+// Client.freshRead had no timeouts of its own.
 func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 	t.Helper()
 	ended := make(chan error, 1)

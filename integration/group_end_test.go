@@ -161,8 +161,8 @@ func TestG8_RetryAfterDependentHasRun(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G8: one member has failed, so completing the other member discards the task that waits for both. If a retry of the failed member races
-// with that completion, the discarded task must wait again.
+// G8: a task needs the success of two members, and one of them has failed. The task is discarded once both have ended, that is, when the
+// other member completes. If a retry of the failed member races with that completion, the discarded task must wait again.
 func TestG8_RetryMeetsDiscard(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G1, G2, G7, G10, O20, O29: the test runs random graphs while tasks fail, are discarded or are retried, and workers die. No task may start
-// before its dependencies have ended, and every task must end. It runs 20 graphs, multiplied by the flag -long.
+// G1, G2, G7, G10, O20, O29: the test runs random graphs while tasks fail, are discarded or are retried, and workers restart. No task may
+// start before its dependencies have ended, and every task must end. It runs 20 graphs, multiplied by the flag -long.
 func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -85,7 +85,7 @@ func (e *env) workOnGraphs(ctx context.Context, t *testing.T) error {
 			}
 		}
 		switch chance := rand.IntN(20); {
-		case chance == 0: // the worker dies
+		case chance == 0: // the worker restarts without finishing its tasks
 			if _, err = gen.CloseLease(ctx, e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err == nil {
 				lease, err = open()
 			}

@@ -170,7 +170,8 @@ func TestG3_OpenGroup(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G5: an existing task that joins a group through deduplication does not release the group when it ends, so wake_step must do so.
+// G5: if an enqueue that joins a group is deduplicated, the group waits for the existing task. The test calls wake_step because such a
+// member is tracked only after maintenance has processed it (see _insert_members).
 func TestG5_OlderMember(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

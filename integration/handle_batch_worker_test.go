@@ -142,7 +142,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 	})
 }
 
-// Y6: metrics count tasks, not calls.
+// Y6: the metrics count each task of a batch, although the handler is called only once for the whole batch.
 func TestY6_BatchMetrics(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
