@@ -28,13 +28,14 @@ begin
 		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
 		v_from := case when v_part[1] is null then p_min else pgqueue._cron_value(v_part[1], p_min, p_names) end;
 		v_to := case
-			-- Sunday is 7 at the end of a range, as in fri-sun. "sun" is accepted as the end of a range in every field, not only in the day
-			-- of week, because schedules that are already stored may rely on it.
+			-- Sunday is 7 at the end of a range, as in fri-sun. The first condition does not test v_weekdays, so other fields also read
+			-- "sun" as 7 there. This is kept because schedules that are already stored may rely on it.
 			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
 			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_min, p_names)
 			when v_part[1] is null then p_max
 			when v_part[3] is null then v_from
-			-- A weekday with a step but no end, such as mon/2, runs to Saturday (6) and not to Sunday (7), as in Go's robfig/cron.
+			-- As in Go's robfig/cron, a range of weekdays with a step but no end stops at Saturday (6), although p_max is 7 (Sunday). For
+			-- example, mon/2 means Monday, Wednesday and Friday.
 			when v_weekdays then greatest(v_from, 6)
 			else p_max
 		end;
