@@ -15,8 +15,8 @@ func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 // checkJSON rejects JSON that PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers outside the
 // range of the type numeric. The parameter what is the value's name in the error message.
 //
-// It also rejects values larger than maxJSONBytes, counting each number with all its digits written out. For example, 1e131000 is short as
-// text, but expands to 131,001 digits. Sending such a value to the database would delay the other enqueues in the same batch.
+// It also rejects values larger than maxJSONBytes, because sending one to the database would delay the other enqueues in the same batch.
+// The size counts each number with all its digits written out, as PostgreSQL prints it. For example, 1e131000 counts as 131,001 bytes.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }

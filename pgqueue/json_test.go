@@ -80,7 +80,7 @@ func FuzzCheckJSON(f *testing.F) {
 			}
 		}
 		if replacement.Match(text) || large {
-			return // a U+FFFD in the input looks like a lone surrogate, and the decoder does not check the range of numbers
+			return // the decoder cannot predict err: it hides the difference between U+FFFD and a lone surrogate, and accepts numbers of any size
 		}
 		if bad != (err != nil) {
 			t.Fatalf("%q: %v, the decoder finds bad strings: %v", text, err, bad)

@@ -210,9 +210,9 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// The lease did not expire: this worker closed it. That happens when releaseRetired asks close_lease to keep the lease open for
-		// some tasks whose outcomes have just been committed. close_lease then finds no task to keep and closes the lease. No task is
-		// affected.
+		// The lease is retired and no handler runs under it, so assume that it did not expire, but that this worker closed it. That happens
+		// when releaseRetired asks close_lease to keep the lease open for tasks whose outcomes have just been committed. close_lease finds
+		// that none of those tasks is still running, and closes the lease.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
