@@ -39,7 +39,7 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
 			})
 	}
-	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButPaused())) { // the database may count paused tasks too
+	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButPaused())) { // the database may count paused tasks when it decides that a batch is due
 		differ("Y2 a partial batch did not wait", "%s", claimed[0].ID)
 	}
 	m.reached.when(len(claimed) > 1, "batch of several tasks")
@@ -50,8 +50,9 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 	return len(claimed) == 0 && !due(counted) || slices.ContainsFunc(wanted, func(t *task) bool { return t.suspect })
 }
 
-// refundsCrash reports whether the attempt of t, whose lease has expired, is refunded because t ran in a batch (Y4). After an earlier crash
-// (t.suspect), the database may have run t alone, in which case the attempt counts. The model then follows task_view.
+// refundsCrash reports whether the attempt of t, whose lease has expired, is refunded because t ran in a batch (Y4). If t was also in an
+// earlier crash (t.suspect), the database may have run it alone, in which case the attempt counts. For such a task, refundsCrash returns
+// true only if task_view shows that the attempt count went down.
 func (m *model) refundsCrash(t *task) bool {
 	seen := m.seen[t.id]
 	refunded := t.batched && (!t.suspect || seen != nil && seen.Attempt < t.attempt)

@@ -95,7 +95,7 @@ func (m *model) claim(a args, claimed []row) {
 	wanted := func(t *task) bool {
 		return m.runnable(t) && m.claims(a, t) && (from[0] == "*" || slices.Contains(from, t.queue))
 	}
-	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButPaused()) >= 10 // a claim may give up after 10 paused tasks
+	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButPaused()) >= 10 // a claim may stop searching once it has skipped 10 paused tasks
 	m.reached.when(len(claimed) > 0 && len(m.dueButPaused()) > 0, "start during a pause")
 	m.noteWaitingLanes()
 	for _, r := range claimed {
@@ -130,8 +130,9 @@ func (m *model) claim(a args, claimed []row) {
 	}
 	for _, t := range m.where(wanted) {
 		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && precedes(t, m.byID[r.ID]) })
-		// A claim limits the number of tasks from a crash (task.suspect) before it checks resource keys. It may therefore drop t in favor
-		// of another such task, and then find that task blocked by a resource key, so that neither starts.
+		// A suspect is a task that was running when its worker crashed. A claim first limits how many suspects it starts, and only then
+		// checks resource keys. It may therefore drop the suspect t in favor of another suspect, and then find that one blocked by a
+		// resource key, so that neither starts.
 		displaced := t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && wanted(u) && len(u.resources) > 0 })
 		if !maySkip && len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
 			differ("L1 claim skipped a task", "%s", t.id)

@@ -72,7 +72,7 @@ func (m *model) enqueueRejections(c *call) (codes []string) {
 	trial, rejected := m.trial(), map[int]bool{}
 	for i, item := range c.items {
 		t, want := trial.admit(m.resolve(item), text(i))
-		if t != nil && t.successor().id == c.args["task_id"] { // the task would become its own child
+		if t != nil && t.successor().id == c.args["task_id"] { // spawn_children would make the parent task its own child
 			codes = append(codes, "22023")
 		}
 		if rejected[i+1] = want.ErrorCode != ""; rejected[i+1] && !reportsErrors(c) {
@@ -103,7 +103,7 @@ func (m *model) enqueue(c *call, receipts []receipt) []member {
 		same("receipt", c.function, receipts[i], want)
 		m.reached.add("enqueue: " + strings.TrimSpace(want.ErrorCode+want.Disposition+" "+want.Match))
 		for _, earlier := range arg[[]int](item, "after") {
-			members[earlier-1].joined = true // even if this item is REUSED or rejected, and so gains no dependency
+			members[earlier-1].joined = true // mark the earlier task as a group member even if this item is REUSED or rejected and so will not wait for it
 		}
 		if t == nil {
 			continue
@@ -134,7 +134,8 @@ func (m *model) admit(r args, newID string) (*task, receipt) {
 		switch {
 		case w.request != fingerprint(r) && !r.has("window_key_only"):
 			return nil, receipt{ErrorCode: "PQ001"}
-		// LATEST (F6) and window_key_only (W10) avoid PQ002
+		// The window's task is returned if no task holds the active key. If a different task holds it, the request is normally rejected
+		// with PQ002 below, but not if it uses LATEST (F6) or window_key_only (W10).
 		case holder == nil || holder.id != w.task.id && (r.has("on_duplicate") || r.has("window_key_only")):
 			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "WINDOW"}
 		case holder.id == w.task.id:

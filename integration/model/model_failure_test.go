@@ -105,8 +105,9 @@ func (m *model) backOff(t *task, item args) {
 	}
 }
 
-// inheritBackoff is called when t stops waiting for ahead, the previous task with its active key. If ahead failed, t takes over its failure
-// count and backoff (F8). Nothing is inherited if maintain pruned ahead earlier in the same call.
+// inheritBackoff is called when t stops waiting for ahead, the previous task with its active key. If ahead is FAILED or LOST, or was
+// superseded after an attempt, t takes over its failure count and backoff (F8). Nothing is inherited if the current call is the SQL
+// function maintain and has already pruned ahead.
 func (m *model) inheritBackoff(t, ahead *task) {
 	known := m.ended[ahead] || m.seen[ahead.id] != nil
 	if n := ahead.earlierFailures + ahead.attempt; known && n > 0 && (ahead.supersededBy != nil || ahead.is(failed, lost)) {
@@ -165,7 +166,9 @@ func (s *sequential) learnFailureTasks() {
 	}
 	slices.Sort(ids)
 	links := decode[failureLink](s.db.query(newCall("list_failure_links", args{"task_ids": ids}).sql()))
-	for _, outdated := range []bool{true, false} { // oldest first: one call can end a task, revive it and end it again
+	// Record the outdated failure tasks first, because they are older. A task gets both an outdated and a current failure task if one call
+	// ends it, revives it and ends it again.
+	for _, outdated := range []bool{true, false} {
 		for _, link := range links {
 			if link.Outdated == outdated {
 				s.model.newLinks = append(s.model.newLinks, link)

@@ -78,7 +78,7 @@ func (m *model) report(c *call, a response) {
 			same("F2 L4 status that fail reports", t.id, decode[struct{ Status string }](a)[i].Status, t.status)
 		}
 		if late {
-			delete(m.ended, t) // the task became LOST in an earlier call, so this call did not end it
+			delete(m.ended, t) // m.ended holds the tasks that this call ended, but t had already ended as LOST in an earlier call
 		}
 	}
 }
@@ -204,11 +204,12 @@ func (m *model) retry(t *task, ignoreMembers bool) {
 		m.reached.add("retry ignores members")
 	}
 	if _, culprit := m.verdict(t); culprit == nil {
-		m.advanceGroup(t) // release t first: in a dependency cycle, reviveDependents also revives t's own members
+		m.advanceGroup(t) // release t's group first: in a dependency cycle, reviveDependents makes t's own members pending, which would block t
 	}
 	m.reviveDependents(t)
-	// If a member has failed, t stays READY and waits for it (G12). But if maintenance has not yet processed the member's end, the database
-	// may treat that end as happening after the retry, so the model follows task_view.
+	// If a member has failed, t stays READY and waits for it (G12), which t.blames records. But if maintenance has not yet processed the
+	// member's failure, the database may treat that failure as happening after the retry. In that case, set t.blames only if task_view
+	// shows that t waits for a member.
 	if m.seen[t.id].reason("member") != "" || !m.hasUnpropagatedMember(t) {
 		_, t.blames = m.verdict(t)
 	}

@@ -30,11 +30,11 @@ func (m *model) prunable(c *call) []*task {
 	})
 }
 
-// prune marks the tasks that call c has deleted. expiredBefore holds the tasks that could be pruned before the call. Tasks that became
+// prune marks the tasks that call c has deleted. prunableBefore holds the tasks that could be pruned before the call. Tasks that became
 // prunable only during the call may be left for a later call.
 func (m *model) prune(c *call, prunableBefore []*task) {
-	// A task in expiredBefore may be deleted even if it is no longer prunable: maintain prunes first, and may then revive a task that has
-	// the deleted task as a group member.
+	// A task in prunableBefore may have been deleted even if it is no longer prunable. The SQL function maintain prunes first, and may then
+	// revive a task that has the deleted task as a group member.
 	for _, t := range prunableBefore {
 		t.deleted = m.seen[t.id] == nil
 		m.reached.when(t.deleted, "pruned")

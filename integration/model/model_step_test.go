@@ -61,8 +61,8 @@ func (t *task) canContinue(s *savedStep) bool {
 	return t.firstSignal(s.signals) != "" || t.anyClosed(s.signals) || s.met()
 }
 
-// anyClosed reports whether await_signal has timed out for any of the named signals. Such a timeout closes the signal, and a later
-// await_any_signal that lists it can fail with an error.
+// anyClosed reports whether any of the named signals is closed, which means that an await_signal call for it has timed out. An
+// await_any_signal call that lists a closed signal is rejected, unless another of its signals has been sent or its wait has already ended.
 func (t *task) anyClosed(signals []string) bool {
 	return slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.State == stepTimedOut && slices.Contains(signals, s.Name) })
 }

@@ -13,8 +13,8 @@ type task struct {
 	resources                                                []string
 	timeout                                                  time.Duration
 	created, finished                                        time.Time
-	// The task becomes due at some time between due and due + slack. After each call, compare sets due to the exact time from task_view and
-	// resets slack.
+	// The task becomes due at some time between due and due + slack. After each call, model.compare sets due to the exact time from
+	// task_view and resets slack.
 	due   time.Time
 	slack time.Duration
 
@@ -88,7 +88,7 @@ type callState struct {
 	strict     bool // the call runs at REPEATABLE READ or SERIALIZABLE
 	maintained bool // the call runs maintenance, so it must complete all deferred work
 	ended      map[*task]bool
-	decides    map[*task]bool // the tasks whose group this call has sealed, or that it has revived
+	decides    map[*task]bool // the tasks whose group this call has sealed, or that a late success has revived; see mustDecide
 }
 
 func newModel(reached counts, askHolder func(scoped) string) *model {

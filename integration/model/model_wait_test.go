@@ -84,8 +84,9 @@ func (t *task) verdict() (decided bool, culprit *task) {
 	return true, culprit
 }
 
-// verdict is like task.verdict, but allows for a LOST member whose late success maintenance has not yet processed. If task_view still names
-// that member as the culprit, so does verdict.
+// verdict is like task.verdict, with one exception. A LOST member can report a late success, and the database may not apply that success to
+// the group until maintenance runs. While task_view still names such a member as the reason why t cannot run, verdict returns it as the
+// culprit.
 func (m *model) verdict(t *task) (decided bool, culprit *task) {
 	decided, culprit = t.verdict()
 	named := m.byID[m.seen[t.id].reason("member")]

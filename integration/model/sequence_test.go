@@ -129,7 +129,7 @@ func (s *sequential) checkPosition(t *task) {
 		return
 	}
 	got := s.db.explainSequence(t.id)
-	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // tasks_ahead may still count a deleted task
+	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // skip sequences with a gap, whose tasks_ahead may still count a deleted task
 		same("Z1 tasks ahead", t.id, *got.Ahead, slices.Index(s.model.inSequence(t.sequenceKey), t))
 	}
 	same("Z1 has a place", t.id, got.Ahead != nil, t.position != 0)
