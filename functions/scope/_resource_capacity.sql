@@ -40,8 +40,8 @@ cross join lateral (
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
 	-- Read the key's state from resource_state or, if it has no row there, from resource_key. The state moves to resource_state on its
-	-- eighth write (see _save_holders). The caller therefore uses the column "writes" to determine which table the ctid belongs to:
-	-- resource_state if the value is at least 8, and otherwise resource_key.
+	-- eighth write (see _save_holders). For a row of resource_key, "writes" is capped at 7 here, so that callers can tell which table the
+	-- ctid belongs to: a value of 8 or more means resource_state.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
 	where o.namespace = p_namespace and o.key = a.key
@@ -94,14 +94,16 @@ left join lateral (
 	limit 1
 ) w on true
 cross join lateral (
-	-- The number of starts within the rate's period, and the earliest of them. If this call was delayed after p_now was read, another claim
-	-- may have recorded a start more than a period after p_now. That claim's _record_starts may have deleted starts that must be counted
-	-- here. The number is then reported as the maximum integer, so that nothing starts.
+	-- Count the starts that are less than one rate period (p.length) old at p_now, and find the earliest of them.
+	-- The count can be too low if p_now is outdated, because _record_starts deletes starts that are two periods old. Once another claim has
+	-- recorded a start more than one period after p_now, it may have deleted starts from the period before p_now. In that case, report the
+	-- maximum integer, so that no task starts.
 	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
-	-- Each row counts the starts in one time bucket, and started_at is the end of that bucket (see _record_starts). A bucket that was
-	-- written when the rate had a much longer period can end long after its last actual start, last_at. Use the earlier of the two times,
-	-- so that those starts are not counted for too long.
+	-- Each row counts the starts in one time bucket, which is 1% of the rate's period long (see _record_starts). started_at is the end of
+	-- the bucket, and last_at is its last actual start. If the period has been shortened since the row was written, started_at can be many
+	-- of the new periods after last_at. Use the earlier of the two times, so that the row's starts do not count against the rate for too
+	-- long.
 	cross join lateral (select least(o.started_at, o.last_at) as at) e
 	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
 ) r (tasks, since)

@@ -46,10 +46,11 @@ begin
 		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_vacant);
 	end if;
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- v_lasts are the entries that are last in their sequences according to this transaction's snapshot. Since that snapshot, other
-		-- transactions may have appended entries and deleted them again, so that the insert above reused their numbers without a conflict.
-		-- Entries are deleted from the front, so the entry in v_lasts has then been deleted too, and locking it raises a serialization
-		-- failure. FOR KEY SHARE is used because it does not block a worker that records the outcome of the entry's task.
+		-- Raise a serialization failure if the insert above used outdated entry numbers. v_lasts lists the entry that is last in each
+		-- sequence according to this transaction's snapshot. Since that snapshot, other transactions may have appended entries and deleted
+		-- them again, so the insert could reuse their numbers without a conflict. Entries are deleted from the front, so the entry in
+		-- v_lasts has then been deleted too, and locking it raises the error. FOR KEY SHARE does not block a worker that records the
+		-- outcome of the entry's task.
 		perform from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_lasts) for key share;
 	end if;
 	return array(

@@ -1,8 +1,9 @@
 -- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. p_keys: hashes from _sequence_id; nulls are
--- ignored. One statement inserts or locks all their rows in sequence_lock in byte order, so that callers cannot deadlock.
+-- ignored. One statement inserts or locks all their rows in sequence_lock in key order, so that callers cannot deadlock.
 --
--- For a new sequence, it also inserts a first entry that has no task. That entry's number is the current time in microseconds, so that it
--- sorts after the dead index entries of an earlier sequence with the same key.
+-- For a new sequence, the function also inserts a first row in sequence_entry, without a task. That entry's number is the current time in
+-- microseconds, so that it sorts after any dead index entries of a deleted sequence with the same key. A backward scan for the sequence's
+-- last entry then does not have to read those dead entries.
 create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
 returns void
 language plpgsql

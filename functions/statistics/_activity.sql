@@ -1,6 +1,7 @@
--- Returns the task counts that queue_activity sums up, by queue, type and time interval of width p_step. It reads them from the table
--- statistic where it can. Events that those rows do not cover are counted from count_log and from the tasks themselves, so the caller must
--- add up rows that differ only in the column "tasks".
+-- Returns task counts for queue_activity, by queue, type and time interval of width p_step. Most counts come from the table "statistic".
+-- Events that it does not cover are counted from count_log and from the tasks themselves. The result can therefore have several rows for
+-- the same queue, name, at, measure and bucket, and the caller must sum their column "tasks".
+--
 -- If measure is 'created', 'successful' or 'unsuccessful', the row is a plain count and bucket is 0. If measure is 'waited' or 'ran', the
 -- row counts the tasks whose wait or run time falls into the histogram bucket given by the column "bucket" (see _bucket).
 create or replace function pgqueue._activity(
