@@ -140,7 +140,7 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 			o.report(failed[i], f)
 		case !failed[i].completed:
 			lost = append(lost, f.TaskID)
-		case errors.Is(failed[i].err, errNotCommitted): // the database ignored this failure, so the handler did commit its CompleteTx
+		case errors.Is(failed[i].err, errNotCommitted): // fail_many ignored the failure, so CompleteTx was committed after all
 			o.observe(failed[i], Successful)
 		default:
 			o.w.log.Warn("task stays successful despite an error, because its CompleteTx was committed",

@@ -16,7 +16,7 @@ import (
 
 var quote = pgqueue.Define("quote", pgqueue.TaskOptions[int]{})
 
-// withChildren returns a script whose handler spawns n children (at most 3) and passes them to the function then.
+// withChildren returns a script whose handler spawns n children (at most 3), and calls the argument "then" with them.
 func withChildren(t *testing.T, n int, then func(s *script, children *pgqueue.Children[int]) error) *script {
 	return newScript(t, nil, func(s *script) error {
 		children, err := pgqueue.SpawnChildren[int](s.ctx, s.task, "quotes", quote.Requests([]int{1, 2, 3}[:n])...)
@@ -85,8 +85,9 @@ func TestWaitsForChildrenKeepTheirOutcomes(t *testing.T) {
 	}
 }
 
-// E14: after a wait has failed because of a failed child, a retry of the parent checks the children again, but only if the handler started
-// no step after the wait. Here the child succeeds before the retry, but a parent that has already run the step "refund" must still fail.
+// E14: if AwaitAll has returned an error because a child failed, the parent's next attempt checks the children again, unless the handler
+// has started another step since AwaitAll. In this test, the failed child is made to succeed before the parent's second attempt. The parent
+// then succeeds, except in the case where its first attempt ran the step "refund".
 func TestRetriedChild(t *testing.T) {
 	for want, refunds := range map[string]bool{"SUCCESSFUL in 2: ship": false, "FAILED in 2: refund": true} {
 		s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
@@ -94,7 +95,7 @@ func TestRetriedChild(t *testing.T) {
 			switch {
 			case err == nil:
 				return s.step("ship")
-			case refunds: // also reached when AwaitAll suspends the task, in which case the step must not run
+			case refunds: // if err is a suspension instead of a failure, s.step must return without running "refund"
 				return errors.Join(err, s.step("refund"))
 			}
 			return err
@@ -109,7 +110,8 @@ func TestRetriedChild(t *testing.T) {
 	}
 }
 
-// A retry also checks the children again if the handler returned its own error instead of the error from AwaitAll.
+// If a child has failed and the handler returns an error of its own instead of the error from AwaitAll, a retry of the parent still checks
+// the children again.
 func TestRetriedChildAfterOwnError(t *testing.T) {
 	s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
 		_, err := children.AwaitAll(s.ctx, time.Hour)

@@ -20,8 +20,8 @@ import (
 // DrainOptions control DrainWith.
 type DrainOptions struct {
 	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. DrainWith then works in rounds.
-	// In each round, it makes all such tasks that the worker can run due now, in the order of their original due times, and runs the worker
-	// again. The clock does not move, so schedules, window keys, expiry and rate limits are unaffected.
+	// Each round finds all such tasks in the worker's queues and task types, makes them due in the order of their original due times, and
+	// runs the worker again. The clock does not move, so schedules, window keys, expiry and rate limits are unaffected.
 	Delayed bool
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int
@@ -93,8 +93,9 @@ func (r *recorder) Ended(a observe.Attempt) {
 	})
 }
 
-// makeDue makes the delayed tasks that the worker can run due now, in the order of their original due times. With options.TimeOutSignals,
-// it also times out waits for signals. With options.TimeOutChildren, it times out waits for children if it found no other task to make due.
+// makeDue finds the delayed tasks in the worker's queues and task types, and makes them due in the order of their original due times. With
+// options.TimeOutSignals, it also times out waits for signals. With options.TimeOutChildren, it times out waits for children if it found no
+// other task to make due.
 func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error {
 	var tasks []gen.TaskSummary
 	find := gen.FindTasksParams{Statuses: []string{string(pgqueue.Ready)}, Namespace: &w.Namespace}

@@ -29,9 +29,9 @@ func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	return k.last
 }
 
-// NewFailureTask returns the task that the database would enqueue when the task failed ends unsuccessfully; see
-// pgqueue.TaskOptions.OnFailure. It does not run the handler yet. The test fails unless taskType is the OnFailure type of failed, and the
-// last outcome of failed would enqueue such a task.
+// NewFailureTask returns the failure task that the database would enqueue for the task given as the argument "failed"; see
+// pgqueue.TaskOptions.OnFailure. It does not run the handler yet. The test fails unless the given task has taskType as its OnFailure type,
+// and its last outcome would enqueue a failure task.
 func NewFailureTask[T, F any](
 	failed *Task[T], taskType *pgqueue.TaskType[F], handler func(context.Context, *pgqueue.Task[F]) error,
 ) *Task[F] {

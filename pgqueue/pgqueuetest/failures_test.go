@@ -89,8 +89,9 @@ func TestRetryAfterHandledErrors(t *testing.T) {
 			}
 			return nil
 		},
-		// In attempt 2, the handler returns the error of step a that was stored in attempt 1. Step a then runs again without using a third
-		// attempt.
+		// This handler calls all three steps before it checks their errors. Attempt 1 returns only the error of step b, so attempt 2 runs
+		// step b again, and gets the stored error of step a without running that step. When the handler returns that stored error, step a
+		// runs again immediately, without using a third attempt.
 		"SUCCESSFUL in 2: b a c b a": func(s *script) error {
 			for _, err := range []error{s.step("b"), s.step("a"), s.step("c")} {
 				if err != nil {
@@ -174,7 +175,9 @@ func TestUnstorableResultEndsTheTask(t *testing.T) {
 	}
 }
 
-// E10: if a handler joins a failure with the error by which Sleep suspends the task, the failure takes precedence.
+// E10: if a handler combines a failure and the suspension error from Sleep with errors.Join, the failure takes precedence. The cases that
+// want Ready are the combinations in which the task is still suspended or snoozed. For example, an ordinary error that fmt.Errorf wraps
+// together with the suspension only describes it (see joinsFailure in package pgqueue).
 func TestFailureWinsOverSuspension(t *testing.T) {
 	for i, c := range []struct {
 		outcome func(suspended error) error

@@ -107,7 +107,8 @@ func (w *world) check(t *testing.T, last pgqueuetest.Outcome, want string) {
 	}
 }
 
-// E8, E9, E10, E12, E14: a suspension or crash at any point changes neither a handler's effects nor its result, and concurrent waits overlap.
+// E8, E9, E10, E12, E14: a suspension or crash at any point changes neither a handler's effects nor its result. The test also checks the
+// total waiting time, because waits in concurrent goroutines must overlap instead of adding up.
 func TestGeneratedHandlers(t *testing.T) {
 	t.Parallel()
 	for seed := range *programs {
