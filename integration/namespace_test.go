@@ -34,7 +34,7 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
 		exec(t, e.pool, `select pgqueue.pause_tasks('held', namespace => $1), pgqueue.copy_task(r.task_id, namespace => $1)
 			from pgqueue.enqueue('held', namespace => $1) r`, ns)
-		for range 9 { // a key gets a row in resource_state on its eighth write; see _save_holders
+		for range 9 { // a key gets a row in resource_state on its eighth write (see _save_holders), not counting the first claim's insert
 			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
 				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)

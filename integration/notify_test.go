@@ -14,7 +14,7 @@ import (
 )
 
 // idleWorker simulates, with SQL calls, a worker that listens for notifications on one queue. It claims with a wait_for of 3 seconds, so it
-// is notified of tasks that are due within that time. The database's clock is stopped, and only forward advances it.
+// is notified of tasks that are due within that time. The database's clock is stopped, and advances only when the test calls w.forward.
 type idleWorker struct {
 	*env
 	queue    string
@@ -81,8 +81,9 @@ func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
 	w.expect(t, false, "select pgqueue.enqueue('a', run_after => '2000-01-01', namespace => $1)")
 }
 
-// L19: an idle worker sets its timer only when it is notified. If a task's delay is too long for its enqueue to notify, one of the worker's
-// own polls must therefore send the notification before the task is due.
+// L19: a claim that finds nothing sends a notification if a task has come within wait_for of its due time. An idle worker needs a
+// notification in order to set a timer for that time, and the task's enqueue sent none, because the task was then due too far in the
+// future.
 func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"default", "*"} {
@@ -97,8 +98,9 @@ func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 	}
 }
 
-// L19: a delayed task's enqueue sends no notification, and is still uncommitted at the first poll whose wait_for covers the task's due
-// time. That poll cannot see the task, so a later poll must send the notification.
+// L19: an idle worker is notified of a delayed task even if the task's enqueue sends no notification and commits late. The worker's first
+// poll would send the notification, because the task is due within wait_for, but it cannot see the uncommitted task. The first poll after
+// the commit must send it instead.
 func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	t.Parallel()
 	w := newIdleWorker(t, "default")
@@ -141,7 +143,8 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	w.poll(t, 0, true) // notifies because of the task that was enqueued while notifications were off
 	w.expect(t, true, enqueue)
 
-	// A claim that fills the worker's last free slot leaves notifications off, unless another worker serves the same queue.
+	// A claim that returns max_tasks tasks, here one, normally turns notifications back on. With polling => true, it does so only if
+	// another worker serves the same queue.
 	const claim = "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)"
 	w.expect(t, false, claim, w.lease)
 	w.forward(time.Second)

@@ -87,9 +87,10 @@ func TestM7_ResourceKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M7, S8, S5: while an old snapshot is held, a newly blocked task that sorts before the other tasks waiting for its resource key starts
-// next, whatever its queue and priority. If another transaction had locked the key when the task was blocked, the task is woken by
-// wake_step instead.
+// M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at a saved position (see _move_floors).
+// A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start next. In the case
+// "contended", another transaction has locked the key, so the claim that blocks the task cannot update the position. wake_step must then
+// wake the task.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

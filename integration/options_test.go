@@ -64,7 +64,7 @@ func TestUniquePayloadWithWindowKey(t *testing.T) {
 	for latest, duplicate := range map[bool]pgqueue.Disposition{false: pgqueue.Reused, true: pgqueue.Replaced} {
 		e := e.newNamespace()
 		client, send := e.client(t), pgqueue.Define("send", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: latest})
-		old := e.window("old", time.Hour) // a request without an active key, as earlier client releases sent it
+		old := e.window("old", time.Hour) // a request without the active key that UniquePayload adds, as older clients sent it
 		old.Payload = json.RawMessage("1")
 		e.create(t, old)
 		for _, c := range []struct {

@@ -79,7 +79,8 @@ func TestRunNow_Combined(t *testing.T) {
 			if got := e.runNow(t, 0, 1, ids[1])[ids[1]]; got.WaitsFor == nil || !got.RunAfter.Equal(due) {
 				t.Errorf("a due task lost its position: %+v", got)
 			}
-			// run_now orders by ID, and IDs from the same millisecond sort randomly
+			// Sort the tasks by ID, as run_now does when it spreads their due times, so that ids[1] is due now and ids[2] later. They may
+			// not be in that order yet, because IDs from the same millisecond sort randomly.
 			slices.SortFunc(ids[1:], func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) })
 			e.runNow(t, time.Hour, 2, ids[1:]...)
 			if e.task(t, ids[2]).WaitsFor != nil {

@@ -65,8 +65,9 @@ func TestSearch_Filters(t *testing.T) {
 	wantMatches(t, c, filter{ResourceKey: "tenant:35"}, ids[0])
 	wantMatches(t, c, filter{ResourceKey: "tenant:*"}, ids[0], ids[1])
 
-	// For backward compatibility, Error matches only the whole error, with # in place of numbers, and Payload matches only a literal
-	// substring of the stored JSON text.
+	// The filters Error and Payload keep their strict matching, for backward compatibility. Error matches only the whole error, with # in
+	// place of numbers. Payload matches only a literal substring of the jsonb text, which has a space after each colon. So only "HTTP #"
+	// finds tasks here.
 	wantMatches(t, c, filter{Error: "connection refused"})
 	wantMatches(t, c, filter{Error: "HTTP 503"})
 	wantMatches(t, c, filter{Error: "HTTP #"}, failed[1], retrying[0])
@@ -159,7 +160,7 @@ func TestSearch_History(t *testing.T) {
 	}
 
 	e.insertTasks(t, 900, "(array['READY', 'FAILED', 'READY', 'SUCCESSFUL'])[1 + i % 4]")
-	e.failWith(t, 1, "HTTP 500") // not archived
+	e.failWith(t, 1, "HTTP 500") // a failed task that is still in task_live, unlike those that toHistory archived
 	for condition, filter := range map[string]pgqueue.TaskFilter{
 		"true":                             {},
 		"status = 'FAILED'":                {Statuses: []pgqueue.TaskStatus{pgqueue.Failed}},

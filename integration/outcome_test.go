@@ -177,7 +177,7 @@ func TestReapSurvivesBadRow(t *testing.T) {
 }
 
 // L6: the worker that ran a LOST task's last attempt can still record the outcome, but a call with any other lease number cannot. If a
-// newer task has taken the active key in the meantime, it keeps the key. See Case20.
+// newer task has taken the active key in the meantime, it keeps the key. See Case20 in docs/cases.md.
 func TestLostExecutionReportsLate(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -187,7 +187,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 			return gen.TaskStatusSuccessful
 		},
 		"failure": func(c gen.ClaimedTask) gen.TaskStatus {
-			// Not READY: a LOST task is never retried automatically.
+			// The task becomes FAILED instead of READY, because a LOST task is never retried automatically.
 			e.fail(t, e.pool, c, gen.TaskStatusFailed)
 			return gen.TaskStatusFailed
 		},
@@ -216,7 +216,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 }
 
 // L7: if a task is retried manually after a newer task has taken its active key, both tasks run. The result of retry identifies the key's
-// holder. See Case19.
+// holder. See Case19 in docs/cases.md.
 func TestRetryWithNewerHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -122,7 +122,7 @@ func wantInstalled(t *testing.T, dir, folder string) {
 
 func installPython(t *testing.T, source string) {
 	app := t.TempDir()
-	// pip builds with Debian's setuptools, and uses no index.
+	// Run pip without a package index. It builds the wheel with the setuptools that Debian has installed.
 	pip := func(args ...string) {
 		outputIn(t, app, debianPython, append([]string{"-m", "pip", "--quiet", "--no-cache-dir"}, append(args, "--no-index")...)...)
 	}
@@ -232,8 +232,8 @@ func checkOldExamplesWithCurrentWorkers(t *testing.T) {
 	}
 }
 
-// libraryTests runs the Python or Node package's own test suite with the command name, and checks that it succeeds and runs at least one
-// test.
+// libraryTests runs the Python or Node package's own test suite, using the command given by name and args. It checks that the suite
+// succeeds and runs at least one test.
 func libraryTests(t *testing.T, language, name string, args ...string) {
 	cmd := osexec.CommandContext(t.Context(), name, args...)
 	cmd.Dir, cmd.Env = "../examples/"+language, newExampleEnv(t, "").env
