@@ -1,7 +1,7 @@
--- Makes a FAILED, LOST or DISCARDED task READY again. No other function may do that. The task reacquires its active key, rejoins its
--- sequence and keeps its dependencies. Its failure task, which was enqueued to handle the failure, is withdrawn (see
--- _withdraw_failure_task). The caller must then call _advance_groups. Returns null if the task cannot be revived. Otherwise it returns the
--- task's ID, whether the task holds its active key and, if not, which task does.
+-- Makes a FAILED, LOST or DISCARDED task READY again. No other function may do that. The task rejoins its sequence and keeps its
+-- dependencies. It also reacquires its active key, unless another pending task holds that key. Its failure task, which was enqueued to
+-- handle the failure, is withdrawn (see _withdraw_failure_task). The caller must then call _advance_groups. Returns null if the task cannot
+-- be revived. Otherwise it returns the task's ID, whether the task holds its active key and, if not, which task does.
 --
 -- p_cause is one of:
 -- - 'RETRIED': an operator retries this task.
@@ -9,9 +9,9 @@
 -- - 'MEMBER SUCCEEDED': the task was discarded for the same reason, and the member has since succeeded or is pending again. No operator is
 --   involved, so the task is not revived if a newer task holds its active key.
 --
--- p_ignore_members, p_ignore_failure_task, p_ignore_expiry: the options of the public function `retry`. A task is not revived if it has
--- expired (unless p_ignore_expiry), if its failure task may have run (unless p_ignore_failure_task), or if its failure task is running. For
--- 'RETRIED', these three cases raise an error instead of returning null.
+-- A task is not revived if it has expired (unless p_ignore_expiry), if its failure task may have run (unless p_ignore_failure_task), or if
+-- its failure task is running. For 'RETRIED', these three cases raise an error instead of returning null.
+-- p_ignore_members: if true, the revived task no longer waits for the members of its group.
 create or replace function pgqueue._revive(
 	p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
 	p_ignore_failure_task boolean default false, p_ignore_expiry boolean default false)

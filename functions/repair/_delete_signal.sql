@@ -1,7 +1,9 @@
--- Deletes the signal p_name, or the row that records its timeout, from a task that the caller has locked. Returns false if there is no such
--- row. It also deletes the steps that received this signal, and an await_signal step that timed out waiting for it. An await_any_signal
--- step that timed out is kept; it differs from an await_signal step in that s.signals is not null. A step that is still waiting is kept
--- too, with its deadline.
+-- Deletes the signal p_name of a task that the caller has locked. If await_signal timed out before the signal arrived, the row in the table
+-- `signal` records that timeout instead, and the function deletes that row. Returns false if there is no row.
+--
+-- If there was a row, the function also deletes the steps that received the signal, and an await_signal step that timed out waiting for it.
+-- It keeps steps that are still waiting, and await_any_signal steps that timed out. The column step.signals tells the two kinds of step
+-- apart: it is null for await_signal.
 -- p_generation: the ID under which the task's signals are stored, as returned by _lock_for_repair.
 create or replace function pgqueue._delete_signal(p_namespace text, p_task_id uuid, p_generation uuid, p_name text)
 returns boolean

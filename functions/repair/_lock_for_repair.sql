@@ -23,9 +23,11 @@ begin
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
-	-- Write a new row version. A REPEATABLE READ or SERIALIZABLE transaction whose snapshot does not include the caller's changes then
-	-- cannot lock the row, and so cannot claim the task. Setting t.generation has a second purpose: if it is not null, _complete_and_delete
-	-- also deletes the task's rows in other tables, such as signal and task_copy.
+	-- Write a new row version. PostgreSQL then refuses to let a REPEATABLE READ or SERIALIZABLE transaction with an older snapshot lock the
+	-- row. So a transaction that cannot see the caller's changes, such as a deleted step, cannot claim the task.
+	--
+	-- The update also makes t.generation non-null. That tells _complete_and_delete that the task may have rows to delete in other tables,
+	-- such as signal and task_copy.
 	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end

@@ -73,9 +73,9 @@ begin
 		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. The task cannot keep waiting,
-			-- because only due tasks may wait for a key, and it may not be due after this change. Its queue, priority and start time also
-			-- determine the order in which waiting tasks are woken.
+			-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. There are two reasons. Only due
+			-- tasks are allowed to wait for a key, and this change might postpone the task. Also, a key's waiting tasks are ordered by
+			-- queue, priority and start time, which are the columns that change here.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

@@ -40,8 +40,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	elsif copy_task.options is not null then
-		-- Validate the options before looking up the task, with a placeholder task name. A caller can then check its options without naming
-		-- an existing task.
+		-- Validate the options before looking up the task, so that a caller can check its options by passing an ID that no task has. The
+		-- error "unknown task" then means that the options are valid. The name "t" is a placeholder, because a request needs a task name.
 		v_request := pgqueue._parse_item(jsonb '{"task_name": "t"}' || (jsonb_strip_nulls(copy_task.options) - 'delay_at_most'), 1);
 		v_receipt := coalesce(v_request.refusal, pgqueue._argument_error(v_namespace, v_request));
 		if v_receipt.error_code is not null then
@@ -95,7 +95,7 @@ begin
 	if v_copy_id <> copy_task.task_id then -- the IDs are equal if on_duplicate LATEST replaced the original's payload
 		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
 		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
-		on conflict do nothing; -- if the row was committed after our snapshot, this raises a serialization failure, not a unique violation
+		on conflict do nothing; -- above READ COMMITTED, a concurrent insert then causes a serialization failure, not a unique violation
 	end if;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',
