@@ -195,8 +195,9 @@ func isLockTimeout(err error) bool {
 	return server != nil && server.Code == codeLockTimeout
 }
 
-// addRemedy adds advice to the error of an application's first database call. If the schema is missing or incomplete, the advice is to run
-// the migrations. If role lacks a privilege, the advice is to call the SQL function named by grant. Other errors are returned unchanged.
+// addRemedy adds advice to an error that is caused by an incomplete setup, and returns other errors unchanged. If the schema is missing or
+// incomplete, the advice is to run the migrations. If the database role lacks a privilege, the advice is to call the SQL function that the
+// parameter grant names, such as "grant_worker".
 func addRemedy(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {

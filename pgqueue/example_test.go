@@ -44,7 +44,7 @@ func Example() {
 
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
 		Queues:        []string{"billing"},
-		Concurrency:   4,    // at most the pool's size, if handlers use the pool
+		Concurrency:   4,    // if handlers use the pool, it needs at least this many connections
 		ExitWhenEmpty: true, // otherwise Run continues until ctx ends
 	})
 	pgqueue.Handle(worker, sendInvoice, func(_ context.Context, t *pgqueue.Task[SendInvoice]) error {

@@ -119,9 +119,11 @@ func (w *Worker) execute(r *run) {
 	})
 }
 
-// finish queues a run's outcome, after the handler and middleware have returned, panicked or called runtime.Goexit. It queues nothing if
-// the watchdog has detached the run, if the task must run again in another batch, or if the handler failed after a shutdown or a lost lease
-// cancelled its context.
+// finish queues a run's outcome, after the handler and middleware have returned, panicked or called runtime.Goexit. It queues nothing in
+// three cases:
+//   - The watchdog (see stuck.go) has detached the run as stuck.
+//   - The task must run again in another batch.
+//   - The handler failed, and its context was cancelled because of a shutdown or a lost lease.
 func (w *Worker) finish(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)

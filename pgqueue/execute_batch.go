@@ -39,7 +39,7 @@ type batchRound struct {
 	w           *Worker
 	batchType   *batchType
 	start       time.Time
-	stackMarker *run // a dummy run, whose address identifies the handler's goroutine in a stack dump
+	stackMarker *run // a dummy run that marks the batch handler's goroutine in stack dumps; see run.invoke
 
 	joined chan *batchMember
 	left   chan *run     // receives each run that has finished, or that was detached as stuck (see Worker.detach)
@@ -184,7 +184,8 @@ func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 func (m *batchMember) cause() error { return cmp.Or(context.Cause(m.ctx), context.Cause(m.run.ctx)) }
 
 // call calls the batch handler with the members whose context has not ended. Each of the other members gets its context's cause as its
-// error. call then closes every member's ready channel, so that join can read the result, and finally closes the channel returned.
+// error. call then closes every member's ready channel, so that join can read the result. Finally it closes the channel "returned", which
+// tells batchRound.execute that the call is over.
 func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 	defer func() {
 		for _, m := range all {
@@ -248,14 +249,15 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	}
 }
 
-// afterReturn runs after the batch handler has returned. If one task's cancellation or timeout interrupted the handler, the errors of the
-// other tasks may be due to that interruption, so afterReturn marks those that have an error for a repeat. took is the duration of the
-// call.
+// afterReturn runs after the batch handler has returned. If one task's cancellation or timeout interrupted the handler, other tasks may
+// have failed only because of that interruption. afterReturn therefore marks the other failed tasks to run again. The parameter took is the
+// duration of the handler's call.
 func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		// Middleware may set a deadline for each task separately, so equal timeouts expire at slightly different times. Wait for each
-		// failed task whose deadline is nearly due to time out as well. Otherwise that task would be repeated with almost no time left, and
-		// its timeout would interrupt the next call of the handler too.
+		// Middleware may set a deadline for each task separately, so equal timeouts expire at slightly different times. If a failed task's
+		// deadline is nearly due, wait until it has passed, so that the task counts as timed out too. Otherwise only the task with the
+		// earliest deadline would time out, and the others would be repeated. Each of them could then cost another call that lasts the
+		// whole timeout.
 		const tolerance = 20 // "nearly due" is at most 1/20 of the call's duration after ctx's deadline
 		limit := deadline.Add(took / tolerance)
 		for _, m := range members {
@@ -310,8 +312,8 @@ func (b *batchRound) repeat(members []*batchMember) {
 		switch {
 		case committed[m.run]:
 			m.err = nil
-		// If endedRuns failed, it is unknown whether the transaction passed to CompleteTx committed, so a task with run.completed is not
-		// repeated. Its error is reported instead, and the database ignores that report if the transaction did commit.
+		// Repeat the task, unless its handler called CompleteTx and endedRuns failed, so that it is unknown whether the transaction
+		// committed. Such a task matches neither case and keeps its error. The database ignores that error if the transaction did commit.
 		case err == nil || !m.run.completed:
 			m.repeat = true
 		}
