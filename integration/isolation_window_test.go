@@ -55,9 +55,9 @@ var windowSituations = map[string]situation{
 	"expired, pruned after":     {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).expire), after: (*isolationEnv).pruneAll},
 }
 
-// I8: if the transaction's snapshot contains a window that has not expired by the server's clock, an enqueue returns that window's task.
-// Above READ COMMITTED, the enqueue gets the race error if another transaction created, replaced or removed the window after the snapshot.
-// In no case does one window get a second task.
+// I8: an enqueue has the expected result in every cell of windowIsolationTable, and one window never gets a second task. Above READ
+// COMMITTED, the enqueue gets the race error if another transaction has created, replaced or removed the window and committed after the
+// snapshot. Otherwise it returns the window's task, or creates a task if there is no window or it has expired by the server's clock.
 func TestI8_Windows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

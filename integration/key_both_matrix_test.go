@@ -127,8 +127,9 @@ func (s *composition) keys(t *testing.T) string {
 		|| ' / ' || coalesce((select string_agg(w::text, '; ' order by key) from pgqueue.unique_window w where namespace = $1::text), '')`, s.e.ns)
 }
 
-// checkAfter checks the database after the enqueue has committed. The arguments tasks and keys are the task count and the result of s.keys
-// from before the enqueue. If the enqueue opened a window, checkAfter also checks that repeating the request returns the task id.
+// checkAfter checks the database after the enqueue has committed. The argument id is the ID of the task that the enqueue returned. The
+// arguments tasks and keys are the task count and the result of s.keys from before the enqueue. If the enqueue opened a window, checkAfter
+// also checks that repeating the request returns the same task.
 func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys string) {
 	t.Helper()
 	if s.result == "CREATED" {

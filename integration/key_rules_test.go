@@ -181,7 +181,7 @@ func newCollatedEnv(t *testing.T) *env {
 	return nil
 }
 
-// K2: invalid Unicode never reaches the function, and nothing is written.
+// K2: PostgreSQL itself rejects a key that has invalid UTF-8 or a NUL byte, before the enqueue function runs, so nothing is written.
 func TestK2_InvalidUnicode(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -59,7 +59,7 @@ var at = time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC)
 // requestFields lists, for each field of a request, functions that set the field to different values. The resulting requests must all count
 // as different from each other and from the unmodified request.
 var requestFields = map[string][]func(*request){
-	"payload": { // Case30: {} does not match an object that contains it; Case31: 1 and 1.0 differ
+	"payload": { // Case30: {} and {"f": 1} differ, although one contains the other; Case31: 1 and 1.0 differ
 		func(r *request) { r.Payload = json.RawMessage(`{}`) },
 		func(r *request) { r.Payload = json.RawMessage(`{"f": 1}`) },
 		func(r *request) { r.Payload = json.RawMessage(`{"f": 1.0}`) },

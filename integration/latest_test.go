@@ -38,8 +38,8 @@ func (e *env) wake(t testing.TB) {
 	}
 }
 
-// stopMethods has a function for each way in which a running task can stop running. The parameter again is the status to expect in the
-// cases that normally lead to a retry: READY, or DISCARDED if a newer task with the same key supersedes this one.
+// stopMethods has a function for each way in which a running task can stop running. Some of these ways normally lead to a retry. For those,
+// the last parameter, "again", is the status to expect: READY, or DISCARDED if a newer task with the same key supersedes this one.
 var stopMethods = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
 	"complete": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) { e.complete(t, e.pool, task) },
 	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus) { e.fail(t, e.pool, task, again) },
@@ -61,8 +61,8 @@ var stopMethods = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, ag
 }
 
 // F1, F2, F3, O30, O32: an enqueue with on_duplicate LATEST replaces the payload of a READY holder. If the holder is running, the enqueue
-// creates a second task, the follower, whose payload later enqueues replace. The follower starts once the running task has stopped, and the
-// stopped task is not retried.
+// creates a second task, the follower. Further LATEST enqueues replace the follower's payload. The follower starts once the running task
+// has stopped, and the stopped task is not retried.
 func TestF2_OneRunsOneWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -216,8 +216,9 @@ func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 	e.wantRenewal(t, lease, true)
 }
 
-// A21: _lockable makes SKIP LOCKED queries skip a task that an uncommitted claim has updated, because the claim may commit at any moment.
-// It does not exclude a task that is only locked FOR KEY SHARE, by _pin_tasks.
+// A21: _lockable returns false for a task that an uncommitted claim has updated. If that claim committed during a SKIP LOCKED query, the
+// query would otherwise lock the row's new version, and keep the lock although the task is now RUNNING. _lockable returns true after the
+// claim has rolled back, and for a task that _pin_tasks has only locked FOR KEY SHARE.
 func TestA21_RowsOfAnOpenClaim(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test reads system columns")

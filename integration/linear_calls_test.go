@@ -76,8 +76,8 @@ func (r modelRequest) String() string {
 	return fmt.Sprint(text, " max ", r.max)
 }
 
-// enqueueNote returns the history entry for an enqueue whose receipt is got. If the reply was lost, got is empty, and the model assumes
-// that the enqueue may have created any task that no other call reports as created.
+// enqueueNote returns the history entry for an enqueue of r. The parameter got is the enqueue's receipt, or the zero value if the reply was
+// lost. In that case, the model assumes that the enqueue may have created any task that no other call reports as created.
 func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
 	ids := k.unreportedTasks

@@ -161,7 +161,8 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 	return err == nil
 }
 
-// linearError classifies a call's error: a rejection with a code, an unknown outcome, or a call that was never sent.
+// linearError classifies a call's error. sent is false if the call never reached the server. Otherwise code is the SQLSTATE with which the
+// server rejected the call, or "" if the outcome is unknown, for example because the connection was lost.
 func linearError(err error) (code string, sent bool) {
 	var server *pgconn.PgError
 	var connecting *pgconn.ConnectError
