@@ -1,6 +1,8 @@
--- Sets the replica identity of task_live to FULL if a publication needs it (see _root_publications). The schema does not always use FULL,
--- because it makes every update also write the old row to the WAL. Returns false only if the change is needed but the table could not be
--- locked. The caller must then postpone archiving, or the subscriber would keep the rows that archiving deletes from task_live.
+-- Sets the replica identity of task_live to FULL if a publication needs it (see _root_publications). FULL is not the default, because it
+-- makes every update also write the old row to the WAL.
+--
+-- Returns false only if the change is needed but the table could not be locked. The caller must then postpone archiving, because the
+-- subscriber could not apply archiving's deletes from task_live, and would keep those rows.
 create or replace function pgqueue._ensure_replica_identity()
 returns boolean
 language plpgsql
@@ -12,9 +14,9 @@ begin
 	if not exists (select from pgqueue._root_publications()) then
 		return true;
 	end if;
-	-- Leave task_live unchanged on Citus. Also leave it unchanged if a publication has a column list for task_live or its parent table,
-	-- because PostgreSQL rejects every update of a table that has both a column list and the identity FULL. The function `diagnose` reports
-	-- the missing replica identity.
+	-- Leave the replica identity unchanged in two cases: on Citus, and if a publication has a column list for task_live or its parent
+	-- table. With a column list and the identity FULL, PostgreSQL would reject every update of the table. In both cases, pgqueue.diagnose
+	-- warns the operator that the publication needs the identity FULL.
 	if pgqueue._distributed()
 		or exists (select from pgqueue._publication_limits() l where l.listed is not null and l.id::text ~ '\.task(_live)?$') then
 		return true;

@@ -1,6 +1,7 @@
 -- Part of _resolve. Expands the key templates of the task type (see _template_keys) with the request's payload, and returns the request
--- with the resulting fairness key and resource keys. A fairness key that the request already has is kept, and its resource keys are merged
--- with the type's. If a template yields no valid key, the request's field `refusal` is set to an error receipt.
+-- with the resulting fairness key and resource keys. If the request already has a fairness key, that key is kept. If the request already
+-- has resource keys, the type's keys are added to them. If a template yields no valid key, the request's field `refusal` is set to an error
+-- receipt.
 --
 -- The resource keys are sorted, because their order affects the hash that identifies a repeated request (see _fingerprint).
 create or replace function pgqueue._apply_templates(p_request pgqueue._request, p_type pgqueue.task_type)

@@ -1,5 +1,5 @@
--- Validates the expiry of a request. Returns the error message, or null if the expiry is valid. An expires_at in the past is accepted, so
--- that a request that was valid when first sent is still valid if the client repeats it after that time.
+-- Validates the expiry of a request. Returns the error message, or null if the expiry is valid. An expires_at in the past is accepted,
+-- because a client may resend a request, for example after a lost reply, when its expires_at has already passed.
 create or replace function pgqueue._expiry_error(p_expires_at timestamptz, p_expires_after interval, p_run_after timestamptz)
 returns text
 language plpgsql

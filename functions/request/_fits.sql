@@ -1,6 +1,8 @@
--- Whether the text form of a JSON value has at most p_max_bytes. Returns null if p_value is SQL NULL. A value whose binary form has up to
--- 4000 bytes is simply converted to text, which is cheaper than calling _size_error. A larger value goes to _size_error, which guards
--- against numbers that are short in binary but huge as text, such as 1e100000.
+-- Whether the text form of a JSON value has at most p_max_bytes. Returns null if p_value is SQL NULL.
+--
+-- A number such as 1e100000 is short as jsonb but huge as text, so converting a value with many such numbers to text is expensive. A value
+-- of more than 4000 bytes as jsonb is therefore passed to _size_error, which checks for these numbers first. A smaller value cannot hold
+-- many of them, so it is converted directly, which saves the function call.
 create or replace function pgqueue._fits(p_value jsonb, p_max_bytes integer)
 returns boolean
 language sql
