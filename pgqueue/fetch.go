@@ -102,8 +102,8 @@ const gatherTime = 2 * time.Millisecond
 // awaitSlots waits until the worker has a free slot for a handler, and returns false if ctx ends. If no slot becomes free within
 // prefetchTimeout, it returns the prefetched tasks to the queue and continues to wait.
 //
-// more means that further tasks may be due. In that case, awaitSlots also waits up to gatherTime for the other slots to become free,
-// because claiming many tasks costs little more than claiming one.
+// The caller sets the more parameter if further tasks may be due. In that case, awaitSlots also waits up to gatherTime for the other slots
+// to become free, because claiming many tasks costs little more than claiming one.
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()

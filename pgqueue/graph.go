@@ -42,9 +42,9 @@ func Chain(requests ...Request) *Graph {
 	return g
 }
 
-// Add adds a task that starts after all the tasks in after have succeeded. If one of them does not succeed, the added task is discarded.
-// Retrying the unsuccessful task makes the added task wait again. The added task's handler can read the results of the tasks in after with
-// [GroupResults].
+// Add adds a task that depends on the given nodes: it starts after all their tasks have succeeded. If one of them does not succeed, the
+// added task is discarded. Retrying the unsuccessful task makes the added task wait again. The added task's handler can read the results of
+// its dependencies with [GroupResults].
 func (g *Graph) Add(r Request, after ...Node) Node { return g.add(r, after, true) }
 
 // Finally adds a task that starts after the given tasks have ended, whether or not they succeeded. Its handler reads their outcomes with

@@ -28,8 +28,9 @@ func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Reque
 
 // EnqueueGroupTx is EnqueueGroup in the caller's transaction. If the server rejects a task, the transaction is aborted.
 //
-// If the active key of last matches an existing task (Reused), that task's group is unchanged and no member is enqueued. Members cannot
-// have their own GroupID. For more members than EnqueueMany accepts, use OpenGroup and enqueue the members in several batches.
+// If the final task's active key matches an existing task (Reused), the existing task's group is unchanged and no member is enqueued.
+// Members cannot have their own GroupID. For more members than EnqueueMany accepts, use OpenGroup and enqueue the members in several
+// batches.
 func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, members []Request, options GroupOptions) (Receipt, error) {
 	if err := checkBatchSize("members", len(members)); err != nil {
 		return Receipt{}, err
@@ -54,12 +55,12 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 	return group, c.SealGroupTx(ctx, tx, group.TaskID, options)
 }
 
-// OpenGroup enqueues last as the final task of a new group. The task waits for the group's members, which join with [Request.GroupID] or
-// WithGroup until SealGroup is called. If all members are known in advance, use EnqueueGroup. A group without members works as an approval
-// step: the final task starts when the group is sealed.
+// OpenGroup enqueues the given request as the final task of a new group. The task waits for the group's members, which join with
+// [Request.GroupID] or WithGroup until SealGroup is called. If all members are known in advance, use EnqueueGroup. A group without members
+// works as an approval step: the final task starts when the group is sealed.
 //
-// If last has a GroupID, the final task is itself a member of that other group. If last replaces an existing task (Replaced), that task
-// keeps its members, and its group is reopened and must be sealed again.
+// If the request has a GroupID, the final task is itself a member of that other group. If the request replaces an existing task (Replaced),
+// that task keeps its members, and its group is reopened and must be sealed again.
 func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 	return c.withMiddlewareOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		return receiptOrError(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))

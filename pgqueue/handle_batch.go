@@ -165,8 +165,8 @@ func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
 		if err != nil {
 			return wrap(err)
 		}
-		// This can happen only if tx is not a transaction. The locks that guardTasks took were then released immediately, and a task has
-		// been reclaimed since.
+		// guardTasks has locked the tasks, so one can be lost here only if tx is not a transaction. In that case the locks were released
+		// immediately, and the task may have been reclaimed between the two calls.
 		if len(lost) > 0 {
 			return ErrLeaseLost
 		}

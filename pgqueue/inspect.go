@@ -28,8 +28,8 @@ func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 
 // TaskExplanation describes what prevents a task from running, other than its start time.
 type TaskExplanation struct {
-	// WaitsFor lists everything that blocks the task. Each entry has the format of TaskInfo.WaitsFor, which holds only the first entry. For
-	// a finished task, WaitsFor lists the conditions that would have to be checked again if the task were retried.
+	// WaitsFor lists everything that blocks the task, whereas TaskInfo.WaitsFor holds at most one reason. Both use the same format. For a
+	// finished task, WaitsFor lists the conditions that would have to be checked again if the task were retried.
 	WaitsFor []string
 	// SupersededBy is the ID of the newer task that caused this task to be discarded (see TaskOptions.Latest), or nil. Retrying a
 	// superseded task runs it with its own, outdated payload.
@@ -115,7 +115,7 @@ type TaskFilter struct {
 	Queue    string
 	// ActiveKey matches the key that a task was enqueued with. ExplainKey finds the current holder faster.
 	ActiveKey string
-	// Error matches the whole error of the last attempt, in the form that Client.Errors returns, in which # replaces numbers and IDs.
+	// Error matches the whole error of the last attempt. Write the error as Client.Errors returns it, with # in place of numbers and IDs.
 	Error string
 	// Payload matches a substring of the payload's text.
 	Payload string
@@ -144,8 +144,8 @@ type TaskFilter struct {
 }
 
 // FindTasks returns a page of matching task IDs, newest first. limit is the page size, from 1 to 10,000. Each call scans a bounded number
-// of tasks, so a page can be short or empty. For the first page, before must be nil. For each later page, pass the previous page's NextID.
-// A nil NextID marks the last page.
+// of tasks, so a page can be short or empty. The before parameter is a cursor: pass nil for the first page, and the previous page's NextID
+// for each later page. A nil NextID marks the last page.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
