@@ -11,7 +11,7 @@ from (
 	select
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
-		-- ';' is the character after ':', so all keys of the class tenant:* sort before 'tenant;'.
+		-- ';' is the character after ':', so every key that matches the pattern tenant:* sorts before 'tenant;'.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- This ORDER BY makes the planner use task_wait_idx.
 	limit p_max

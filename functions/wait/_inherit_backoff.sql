@@ -2,8 +2,8 @@
 -- the same active key, enqueued with on_duplicate = LATEST (see _supersede).
 --
 -- If p_task_id is FAILED or LOST, or was discarded in favor of the follower, the function copies its count of consecutive failures and its
--- backoff_until to the follower. It also delays the follower until that time. Otherwise, each follower would start immediately, and failing
--- work would be repeated without a backoff for as long as new requests arrive.
+-- backoff_until to the follower. It also delays the follower until backoff_until. Without this delay, each follower would start
+-- immediately, and failing work would be repeated without a backoff for as long as new requests arrive.
 create or replace function pgqueue._inherit_backoff(p_namespace text, p_task_id uuid, p_follower_id uuid)
 returns void
 language plpgsql

@@ -2,20 +2,20 @@
 --
 -- Every task that stops waiting for a key leaves a dead entry in task_wait_idx, in front of the tasks that still wait. While an old
 -- snapshot exists, these entries cannot be removed. Floors let scans skip them. A floor is the due time at which to start scanning for the
--- waiting tasks of one key, queue and priority. If a key has floors, scans also skip the queues and priorities that have none.
+-- waiting tasks of one key, queue and priority. If a key has floors, scans also skip the queues and priorities that have no floor.
 --
 -- The function moves a floor in two ways:
---   - It lowers the floor to the earliest due time of the claim's tasks, if that is earlier. This happens if p_blocked is true, and also on
---     every fourth write of the key's state.
---   - On every fourth write, it computes a higher floor: the earliest due time among the waiting tasks and the claim's tasks, or one second
---     ago if there are no such tasks. This value is stored in next_due, and takes effect only four writes later.
+--   - If one of p_tasks is due before the floor, it lowers the floor to that due time. This happens if p_blocked is true, and also on every
+--     fourth write of the key's state.
+--   - On every fourth write, it computes a higher floor: the earliest due time among the waiting tasks and p_tasks, or one second ago if
+--     there are no such tasks. This value is stored in next_due, and takes effect only four writes later.
 --
--- Raising is delayed because a concurrent claim that cannot lock the key makes its tasks wait without lowering the floor. Raising the floor
--- immediately could hide those tasks from scans. If a task still ends up below its floor, maintenance finds it, because _wake_step
--- periodically searches without floors.
+-- Raising is delayed because a concurrent claim that cannot lock the key makes its tasks wait without lowering the floor. Until that claim
+-- commits, this function cannot see that those tasks wait, so it could raise the floor past them and hide them from scans. If a task still
+-- ends up below its floor, maintenance finds it, because _wake_step periodically searches without floors.
 --
 -- p_capacities: the keys' states, read before _save_holders incremented their write counters.
--- p_tasks: the claim's tasks.
+-- p_tasks: the tasks that the calling claim has picked.
 -- p_blocked: whether the claim has made some of those tasks wait for a resource key.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_capacities pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)

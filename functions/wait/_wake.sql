@@ -2,7 +2,8 @@
 -- only makes a task claimable: the next claim checks the key's limits and decides whether the task starts. Tasks that another transaction
 -- has locked are skipped, and maintenance wakes them later.
 -- p_slots: for each element of p_keys, how many tasks to wake per queue. The default is 1.
--- p_exhaustive: if true, scan all of a key's entries in task_wait_idx, instead of starting at the saved positions (see _move_floors).
+-- p_exhaustive: if true, scan a key's entries in task_wait_idx from the beginning. By default, if the key has floors (saved due times that
+-- let a scan skip dead entries; see _move_floors), the scan starts there.
 create or replace function pgqueue._wake(
 	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
 returns setof text
