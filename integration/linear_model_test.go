@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// linearCall is what one call did to one key, as its caller saw it.
+// linearCall is a call's effect on one partition of the history (a linearKey), together with the result that the caller saw.
 type linearCall struct {
 	what string
 	// result is the call's result, or empty if no reply arrived. A call without a reply may take effect at any time after it was made, or
@@ -30,16 +30,18 @@ type linearOutcome struct {
 	after  *linearState
 }
 
-// linearState is the model of one key. Maintenance runs continuously and may skip any row, so it is not modeled as a call. Instead, at any
-// time a finished task may have been pruned, and one with an expired lease may have been reclaimed.
+// linearState is the modeled state of one partition of the history (a linearKey). Maintenance runs continuously and may skip any row, so it
+// is not modeled as a call. Instead, the model assumes that at any time a finished task may have been pruned, and a task with an expired
+// lease may have been reclaimed.
 type linearState struct {
 	model
 
-	key string // encoding of the state, used to compare states; set by sealed
+	key string // encoding of the state, used to compare states; set by finalize
 }
 
-// linearizable is the model that porcupine checks one key's history against. There must be an order of the calls, each taking effect
-// between its start and end, in which the model gives the same results.
+// linearizable is the model that porcupine checks the history of one linearKey against. The history passes if its calls can be put in an
+// order in which the model returns the results that the callers saw. In that order, each call must take effect between its start and its
+// end.
 var linearizable = (&porcupine.NondeterministicModel{
 	Init: func() []any { return []any{(&linearState{}).clone().finalize()} },
 	Step: func(state, input, _ any) (after []any) {
@@ -81,7 +83,7 @@ func (s *linearState) clone() *linearState {
 	return c
 }
 
-// finalize computes the state's key. The state must not change afterwards.
+// finalize encodes the state in s.key, by which states are compared, and returns s. The state must not change afterwards.
 func (s *linearState) finalize() *linearState {
 	slices.SortFunc(s.tasks, func(a, b *modelTask) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var key []byte
@@ -97,7 +99,7 @@ func (s *linearState) finalize() *linearState {
 	return s
 }
 
-// position returns how many pending tasks with the same key are ahead of this one.
+// place returns how many pending tasks with the same active key are ahead of t. It returns 0 if t is not pending.
 func (s *linearState) place(t *modelTask) (position byte) {
 	for _, other := range s.tasks {
 		if t.pending() && other.pending() && other.key == t.key && other.turn < t.turn {
@@ -159,12 +161,13 @@ func (s *linearState) forget(id uuid.UUID) {
 	s.tasks = slices.DeleteFunc(s.tasks, func(t *modelTask) bool { return t.id == id })
 }
 
-// leaseMayBeExpired reports whether the task's lease may have expired.
+// leaseMayBeExpired reports whether t is running under a short lease, which may expire at any time. linearLease marks such a lease with a
+// zero expiry time.
 func (t *modelTask) leaseMayBeExpired() bool {
 	return t.status == gen.TaskStatusRunning && t.lease.expires.IsZero()
 }
 
-// sharing returns the pending tasks with the given active key: the holder, and any others that share its key.
+// sharing returns the IDs of the pending tasks that have the given active key. It returns nil if key is empty.
 func (s *linearState) sharing(key string) (ids []uuid.UUID) {
 	for _, t := range s.tasks {
 		if key != "" && t.key == key && t.pending() {
@@ -211,7 +214,7 @@ func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 	}
 }
 
-// claimed models a claim that atomically took some of the key's tasks.
+// claimed models a claim that atomically took the tasks with the given IDs.
 func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		for _, c := range s.possible(ids...) {
@@ -228,7 +231,8 @@ func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutc
 	}
 }
 
-// maybeClaimed models a claim without a reply, which may have taken up to two tasks.
+// maybeClaimed models a claim that got no reply. The test claims at most two tasks at a time, so any one or two READY tasks may have been
+// claimed.
 func maybeClaimed(lease *modelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		for i, first := range s.tasks {

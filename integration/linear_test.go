@@ -84,7 +84,8 @@ func TestLinearizable_Restarts(t *testing.T) {
 func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	t.Helper()
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
-	// A prefix of a linearizable history is also linearizable, so binary search works.
+	// Find the earliest reply at which the history stops being linearizable. Binary search works because, once a prefix of the history is
+	// not linearizable, no longer prefix is.
 	n, _ := slices.BinarySearchFunc(history, porcupine.Illegal, func(last porcupine.Operation, _ porcupine.CheckResult) int {
 		if porcupine.CheckOperationsTimeout(linearizable, historyUntil(history, last.Return), waitTimeout) == porcupine.Illegal {
 			return 1

@@ -128,8 +128,8 @@ func TestM6_BadBatches(t *testing.T) {
 	}
 }
 
-// diagnose does not report that maintenance is not running while another session, a substitute, does the work of a stalled one (see
-// _lock_job).
+// If a maintenance session stalls while it has locked a job, another session does that job as a substitute (see _lock_job). diagnose must
+// then report the stalled session, but not the blocked tasks that the substitute is about to wake.
 func TestDiagnoseDetectsSubstituteMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

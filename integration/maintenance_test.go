@@ -140,7 +140,7 @@ func TestMaintainAll(t *testing.T) {
 	}
 }
 
-// L11, Case42: a client's clock being an hour ahead or behind changes nothing: delays, leases and windows use the server's clock.
+// L11, Case42: delays, leases and windows use the server's clock, so they work even if the client's clock is far off.
 func TestServerTime(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -115,7 +115,8 @@ func TestCase59_EveryFunctionOnce(t *testing.T) {
 	}
 }
 
-// An older binary connects to a database that a newer one has migrated.
+// Migrate leaves a database with a newer schema unchanged. It succeeds, unless one of the newer versions made a breaking change, in which
+// case it returns ErrSchemaTooNew.
 func TestMigrateNewerDatabase(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -270,7 +271,8 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	}
 }
 
-// The installed schema does not refer to types or functions that shadow built-in ones in the migrating session's search path.
+// The migrating session's search path has types and functions that shadow built-in ones. The installed schema must still refer to the
+// built-in ones.
 func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

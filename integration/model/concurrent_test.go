@@ -137,8 +137,10 @@ func (c *concurrent) run(who *client, next *call) response {
 	return a
 }
 
-// await sends a call, commits or rolls back any transactions that block it, and returns its result. An autocommit call is wrapped in a
-// transaction too. That keeps its effects invisible while end checks the state that each blocking transaction leaves behind.
+// await sends a call, commits or rolls back any transactions that block it, and returns its result.
+//
+// An autocommit call is wrapped in a transaction too. When concurrent.end finishes a blocking transaction, it checks the committed state,
+// and the call that has just been unblocked must not change that state during the check.
 func (c *concurrent) await(who *client, statements string) response {
 	if who.level == "" {
 		statements = "begin; " + statements

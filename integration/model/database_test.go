@@ -130,7 +130,7 @@ type session struct {
 	conn *pgx.Conn
 }
 
-// send returns the results of those statements that return rows.
+// send runs the statements and returns one response for each that is a query or a DELETE.
 func (s session) send(statements string) ([]response, error) {
 	results, err := s.conn.PgConn().Exec(s.ctx, statements).ReadAll()
 	var responses []response

@@ -77,7 +77,7 @@ func (s *turns) weight(key string) int {
 // noteWaitingLanes updates turns.passed to track only the lanes that are certain to start a task in their turn. A lane may lose its turn if
 // one of its due tasks has a resource key (J4), is paused, or is restricted after a worker crash (task.suspect).
 func (m *model) noteWaitingLanes() {
-	if m.now.Sub(m.turns.since) > 29*day { // after 30 idle days, _prune_rotations deletes the record of whose turn it is
+	if m.now.Sub(m.turns.since) > 29*day { // _prune_rotations forgets whose turn it is after 30 idle days, so reset the counts before then
 		clear(m.turns.passed)
 		m.turns.since = m.now
 	}

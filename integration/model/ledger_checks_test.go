@@ -48,7 +48,7 @@ func (l *ledger) checkRows(events []event, before view) {
 		if r == nil {
 			same("L10 pending task deleted", e.id, isPending(was) && e.result == 0 && prune < 0, false)
 			e.erased = e.erased || was != "" && prune >= 0 && (events[prune].strict || isPending(was) && e.result == 0)
-			if isPending(was) && e.next != nil { // one maintain call can discard e in favor of e.next and then delete e
+			if isPending(was) && e.next != nil { // one maintain call can discard e as superseded by e.next and also prune e, so that SupersededBy is never seen
 				e.followers = append(e.followers, e.next)
 			}
 			e.ended = l.now
@@ -133,9 +133,9 @@ func (l *ledger) checkWaitReasons() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayMissOutcome reports whether a group may have missed the outcome of its member e, a limitation described in docs/groups.md. That can
-// happen if e is pruned above READ COMMITTED while it joins the group. It can also happen if on_duplicate LATEST replaces a member with a
-// task that is deleted before the join commits.
+// mayMissOutcome reports whether a group may not know the outcome of its member e. docs/groups.md describes this limitation, which has two
+// cases. In the first, a prune above READ COMMITTED deletes e, and does not see that e joined the group after the prune's snapshot. In the
+// second, on_duplicate LATEST supersedes a member with a newer task, which is deleted before the enqueue that adds the member commits.
 func (l *ledger) mayMissOutcome(e *entry) bool {
 	return e.erased || l.view[e.id] == nil && e.key.latest
 }
