@@ -111,8 +111,8 @@ func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, 
 	return found.Fit > 0, err
 }
 
-// addOffers adds a button for each action that f.Remedy suggests. It returns false if f is obsolete, which is the case if f.Remedy suggests
-// resuming a queue, task type or fairness key that is not in paused.
+// addOffers adds a button for each action that f.Remedy suggests. It returns false if f is obsolete, meaning that f.Remedy suggests
+// resuming a queue, task type or fairness key that is no longer paused. The argument paused lists the current pauses.
 func (f *finding) addOffers(paused pauses) bool {
 	var taskName string
 	for _, statement := range parse.CodeSpan.FindAllString(text(f.Remedy), -1) {

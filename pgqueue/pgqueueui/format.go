@@ -17,7 +17,7 @@ func number[T int | int64](n T) string {
 	return text
 }
 
-// rate formats a per-minute rate, with one decimal if it rounds to less than 10.
+// rate formats a per-minute rate. Rates between 0 and 10 get one decimal place, as in "2.5", and all others are rounded to an integer.
 func rate(r float64) string {
 	if r > 0 && r < 9.95 {
 		return strconv.FormatFloat(r, 'f', 1, 64)

@@ -56,7 +56,8 @@ func (p period) steps() int {
 	return int(p.length / p.step)
 }
 
-// Format returns the label of the time bucket that starts at the given time. Days are in UTC, and shorter buckets in local time.
+// Format returns the label of the time bucket that starts at the given time. The label uses UTC if each bucket is one day long, and local
+// time otherwise.
 func (p period) Format(at time.Time) string {
 	if p.step == day {
 		return at.UTC().Format(p.Layout)
