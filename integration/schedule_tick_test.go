@@ -143,7 +143,8 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 	}
 	if !everyHour {
 		local := from.Add(-20 * time.Hour).In(zone)
-		// wall-clock time, kept in UTC so that no minute is skipped or repeated
+		// clock steps through the zone's wall-clock times. It is stored as a UTC time, so that a daylight saving change neither skips nor
+		// repeats a minute.
 		clock := time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), 0, 0, time.UTC)
 		for end := clock.Add(to.Sub(from) + 40*time.Hour); clock.Before(end); clock = clock.Add(time.Minute) {
 			if !cronMatches(cron, clock) {
@@ -188,7 +189,8 @@ func cronFieldMatches(field string, minimum, value int) bool {
 	return false
 }
 
-// T8: next_tick agrees with the function due on the day-of-month and day-of-week fields, over ten years.
+// T8: over ten years, next_tick interprets the day-of-month and day-of-week fields in the same way as the reference implementation,
+// cronMatches.
 func TestT8_Days(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

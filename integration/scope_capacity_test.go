@@ -47,7 +47,7 @@ func TestS1_ConcurrentClaims(t *testing.T) {
 	e := newEnv(t)
 	for name, end := range map[string]struct {
 		end  func(t *testing.T, first *pgx.Conn)
-		left int // how many of the two slots are free after end
+		left int // how many of the two slots are free once the first transaction has ended
 	}{
 		"commit":   {func(t *testing.T, first *pgx.Conn) { exec(t, first, "commit") }, 1},
 		"rollback": {func(t *testing.T, first *pgx.Conn) { exec(t, first, "rollback") }, 2},

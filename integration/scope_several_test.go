@@ -156,8 +156,9 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Errorf("the task still waits: %s", show(e.task(t, both)))
 }
 
-// S8, S9: a slot that is reserved for a long-waiting task with several resource keys can still be taken by a task of higher priority. Such
-// tasks are woken first, so if they had to respect the reservation, no task would start and both keys would be idle.
+// S8, S9: a slot that is reserved for a long-waiting task with several resource keys can still be taken by a task of higher priority. In
+// each queue, a freed slot wakes only the waiting task with the highest priority. If the reservation blocked that task, the slot would stay
+// unused, because the task that reserved it has not been woken.
 func TestS9_HigherPriorityTakesReservedSlot(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -30,8 +30,8 @@ func TestS2_OnlyRunningTasksUseSlots(t *testing.T) {
 }
 
 // S6, Case80, Case98: waiting for a resource key does not use an attempt. The task keeps its lease number, due time and position in the
-// queue, and is listed as READY with the key that it waits for. Its row is written only once, however often workers poll. An outcome
-// reported under its old lease number is still rejected.
+// queue, and is listed as READY with the key that it waits for. Its row is written only once, however often workers poll. Although the
+// lease number is unchanged, another outcome for the previous attempt is rejected, because the task is not RUNNING.
 func TestS6_WaitingUsesNoAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

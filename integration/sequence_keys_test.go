@@ -7,8 +7,9 @@ import (
 	"github.com/google/uuid"
 )
 
-// Z1: a task that waits for both its group and its turn in a sequence starts when both waits are over, in either order. Its sequence key is
-// stored in a wait reason, and must not be mistaken for the words that end the wait reasons of groups.
+// Z1: a task that waits for both its group and its turn in a sequence starts when both waits are over, in either order. A group's wait
+// reason ends in "open", "success" or "end". The test uses sequence keys that end in the same words, because a wait reason such as
+// "sequence ticket open" must not be mistaken for a group's.
 func TestZ1_KeyResemblesAWaitReason(t *testing.T) {
 	t.Parallel()
 	database := newEnv(t)

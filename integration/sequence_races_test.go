@@ -117,8 +117,8 @@ func TestZ9_Producers(t *testing.T) {
 	scenarios(t, cases)
 }
 
-// Z9: if a sequence has changed so that the producer's snapshot no longer shows where to append, the enqueue is rejected with SQLSTATE
-// 40001. It never puts the task in the wrong order.
+// Z9: at REPEATABLE READ, a producer's snapshot may no longer show the current end of a sequence. The enqueue is then rejected with
+// SQLSTATE 40001. It never inserts the task at the wrong position.
 func TestZ9_Snapshots(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -51,8 +51,8 @@ func startOwnServer(t *testing.T, settings map[string]string) (*devserver.Server
 	return server, conn
 }
 
-// A server in recovery may read stale rows, so it rejects every enqueue, even a duplicate. The test always uses the local binaries, because
-// it must restart the server as a standby.
+// A standby rejects every enqueue. It could detect a duplicate without writing, but the answer might be based on stale rows. The test
+// always uses the local binaries, because it must restart the server as a standby.
 func TestStandby(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

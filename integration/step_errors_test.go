@@ -68,7 +68,9 @@ func TestE9_WaitAgainForAnySignal(t *testing.T) {
 		t.Helper()
 		s.want("select concat_ws(' ', state, signal, value) from pgqueue.await_any_signal(@, '"+name+"', '{cancelled,paid}', '1 hour', $1)", want)
 	}
-	await("paid", "WAITING") // this wait is named after a signal, but its timeout must not prevent sending that signal later
+	// Give the wait the same name as one of its signals, "paid". After the wait has timed out, it must still be possible to send that
+	// signal.
+	await("paid", "WAITING")
 	s.suspend(s.pool)
 	s.want("select waits_for from pgqueue.list_tasks(array[#::uuid], $1)", "signal cancelled or paid")
 	clock.forward(t, time.Hour)

@@ -173,7 +173,7 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 			if !suspended {
 				s.awaitPaid(s.pool, "WAITING")
 			}
-			s.suspend(s.pool) // must not block, even if the task is already suspended
+			s.suspend(s.pool) // The producer's signal is still uncommitted. This call must not block on it, whether or not the task is already suspended.
 			s.wantNotDue()
 			exec(t, producer, end)
 			clock.forward(t, time.Second)

@@ -24,9 +24,9 @@ const largeMessage = 64 << 10
 // A message at which the proxy can freeze is called a point. Its name consists of the statement, the direction and, for client messages,
 // the type: "claim>E" is the client's Execute message for a claim, and "claim<" is the first message of the response.
 //
-// Later messages of a response are points only if they are large, because the server cannot detect that a small message was not read. Parse
-// is not a point, because freezing before it just leaves the session idle. Describe is not a point, because it does not change the
-// session's state.
+// Later messages of a response are points only if they are large. A small message fits in the socket buffers, so the server behaves the
+// same whether or not it is read. Parse is not a point, because freezing before it just leaves the session idle. Describe is not a point,
+// because it does not change the session's state.
 type proxy struct {
 	freezeAt string
 	frozen   chan struct{}

@@ -184,8 +184,9 @@ func (c *openCase) want(t *testing.T, what, query string) {
 	}
 }
 
-// checkHealthyWorker verifies that the lease {healthy} can be renewed and its tasks completed. It skips a task if the stalled call both
-// received the task's ID as an argument and updated its row.
+// checkHealthyWorker verifies that the stalled transaction does not keep another worker from renewing its lease and completing its tasks.
+// That worker's lease is {healthy}, a placeholder that c.Fill replaces. A task is skipped if the stalled call both received its ID as an
+// argument and updated its row, because the call is allowed to keep such a row locked.
 func (c *openCase) checkHealthyWorker(t *testing.T) {
 	t.Helper()
 	c.want(t, "heartbeat", `select (pgqueue.renew_lease('{healthy}', '{ns}')).renewed`)

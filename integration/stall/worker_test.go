@@ -111,7 +111,9 @@ func (c *openCase) checkRunningWorker(t *testing.T) {
 		return nil
 	})
 	c.Names["running"], c.Names["running2"] = ids[0], ids[1]
-	if c.Function == "await_children" { // it needs the step "children", which only the fixture's own task has so far
+	// The scenario's await_children call waits for the child tasks of a step named "children". The Go worker's task has no such step yet,
+	// so create it.
+	if c.Function == "await_children" {
 		exec(t, c.other, c.Fill(`select pgqueue.spawn_children('{running}', 1, 'children', '[{"task_name": "t"}]', namespace => '{ns}')`))
 	}
 	exec(t, c.stalled, c.Fill(c.Call))
