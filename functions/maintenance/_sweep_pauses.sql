@@ -72,8 +72,9 @@ begin
 	end if;
 	chore := c;
 	if p_searching and not unfinished then
-		-- Unblock the tasks that are still blocked by a pause that has ended. The scan above can miss such a task in two ways: the task was
-		-- locked when the scan reached it, or a transaction that still saw the pause blocked the task after the scan had read it.
+		-- Unblock the tasks that are still blocked by a pause that has ended. The scan above can miss such a task in two ways. The task may
+		-- have been locked when the scan reached it. Or another transaction, whose snapshot still included the pause, may have blocked the
+		-- task after the scan had read it.
 		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
 		if v_reasons <> '{}' then
 			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._paused_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);

@@ -72,8 +72,9 @@ begin
 	-- Choose the time until the next step, which is normally one second. It is shorter in three cases:
 	-- - Work or resource keys remain to be processed.
 	-- - A resource key that is blocked by its rate limit or by close_scope becomes available sooner (opens_at).
-	-- - This step unblocked tasks. Normally the transaction that records an outcome does that, but it can miss a task, for example one that
-	--   is being enqueued concurrently. If that has just happened, it is likely to happen again soon.
+	-- - This step found a task to unblock: a LATEST follower, a suspended task, the next task of a sequence or a task that waits for a
+	--   resource key. Normally the transaction that ends the wait unblocks the task, but it can miss one, for example one that is being
+	--   enqueued concurrently. If that has just happened, it is likely to happen again soon.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

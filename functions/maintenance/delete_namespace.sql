@@ -40,7 +40,8 @@ begin
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;
 	delete from pgqueue.sequence_lock l where l.namespace = v_namespace;
 	delete from pgqueue.lease l where l.namespace = v_namespace and (l.expires_at > v_now) is not true;
-	-- Two passes, because the first misses a task that concurrently moves to the other partition.
+	-- Delete twice, because the first DELETE misses a task that another transaction concurrently moves between the partitions task_live and
+	-- task_history. The move inserts a new row, which only a later statement's snapshot includes.
 	for v_pass in 1 .. 2 loop
 		delete from pgqueue.task t where t.namespace = v_namespace;
 		get diagnostics v_deleted = row_count;

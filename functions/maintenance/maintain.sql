@@ -22,9 +22,9 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	-- The max_steps argument for wake_step. In a chain of tasks that each depend on the previous one, discarding the first discards all the
-	-- others, and v_steps is enough to do that for a chain of max_tasks tasks. One step discards 200 tasks of a chain, because it allows
-	-- _advance_groups 1000 units of work and each task costs 5.
+	-- The max_steps argument for wake_step. If tasks form a chain in which each depends on the previous one, discarding the first discards
+	-- all the others. v_steps is enough steps to do that for a chain of max_tasks tasks. One step discards 200 of them: it gives
+	-- _advance_groups a budget (p_budget) of 1000, and each task of a chain uses 5.
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin

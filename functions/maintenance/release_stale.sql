@@ -46,8 +46,8 @@ begin
 		)
 		select array_agg(l.row_id) into v_ctids
 		from free f
-		-- LIMIT 1 forces an index lookup for each key, and collecting the ctids in v_ctids lets the rows be deleted without a join. Without
-		-- table statistics, the planner could choose a join that scans a table for each key.
+		-- The lateral subquery with LIMIT 1 forces one index lookup per key. It returns ctids, so that the later DELETE needs no join
+		-- either. With a plain join and no table statistics, the planner could choose to scan the whole table once per key.
 		cross join lateral (
 			select u.ctid as row_id
 			from pgqueue.unique_lock u

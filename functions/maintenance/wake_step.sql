@@ -18,8 +18,8 @@ declare
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step record;
 	v_next interval;
-	-- Whether a READY task may be blocked. Deferred cleanup indicates an old snapshot, under which the query below would read many dead
-	-- index entries. It is then cheaper to assume true.
+	-- Whether any READY task may be blocked. The query below normally finds that out. But while an old snapshot prevents vacuuming, which
+	-- is what _cleanup_deferred reports, the query would read many dead index entries. In that case, skip it and assume true.
 	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
 	if not v_waiting then

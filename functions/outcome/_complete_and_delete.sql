@@ -36,8 +36,9 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				-- A LOST task may be deleted only after the statistics have recorded it as LOST (t.counted). When a worker reports a late
-				-- success for a LOST task, the function "complete" first calls _reopen, which records that.
+				-- Delete a LOST task only if the statistics already include its LOST outcome (t.counted), because this statement counts
+				-- only the success. When a worker reports a late success for a LOST task, pgqueue.complete first calls _reopen, which
+				-- counts the LOST outcome.
 				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted)
 				and pgqueue._size_error('result', u.result) is null
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
@@ -54,7 +55,8 @@ begin
 						order by w.task_id limit 1) is not null))
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
-			-- Unlike FOR NO KEY UPDATE, this lock also skips a task that another transaction is adding to a group (_pin_tasks).
+			-- A transaction that is adding a task to a group locks the task FOR KEY SHARE (see _pin_tasks). FOR UPDATE conflicts with that
+			-- lock, so such a task is skipped. The weaker FOR NO KEY UPDATE would not skip it.
 			for update skip locked
 		) c
 	), deleted as (

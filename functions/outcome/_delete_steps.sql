@@ -27,8 +27,9 @@ begin
 	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
 	if v_groups is not null then
 		perform pgqueue._delete_groups(p_namespace, v_groups);
-		-- An archived child is protected from pruning while its kept_for column holds its parent's ID, so clear that column. Maintenance
-		-- (_release_kept) clears it only after the parent has finished, but a parent that is retried with start_over is pending again.
+		-- Allow the archived children to be pruned, by clearing their kept_for column, which holds the parent's ID. This cannot be left to
+		-- maintenance (_release_kept), which clears the column only if the parent is not pending. A parent that is retried with start_over
+		-- is pending, but no longer needs its old children.
 		update pgqueue.task_history t
 		set kept_for = null
 		where t.namespace = p_namespace and t.ctid = any (array(

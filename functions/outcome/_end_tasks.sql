@@ -110,9 +110,10 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- Treat a superseded task as a group member even if t.grouped is not set, because a task can join a group before that flag is set
-		-- (see UNTRACKED in _insert_members). _on_ended then updates the task's groups, in which the superseding task must replace it. That
-		-- replacement must happen before the superseding task can finish.
+		-- If a newer task has superseded this one, the newer task must replace it in its groups. _on_ended does that only for tasks that
+		-- are reported as group members here. So report every superseded task as one, because t.grouped can still be unset for a task that
+		-- has just joined a group (see UNTRACKED in _insert_members). The replacement cannot be left to maintenance, because the newer task
+		-- could finish and be deleted first.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

@@ -34,7 +34,8 @@ begin
 			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end), v_type);
 		error := (request.refusal).error_message;
 	exception when data_exception or undefined_object or program_limit_exceeded then
-		-- PostgreSQL raises undefined_object if a JSON path that the type uses to derive a key refers to a jsonpath variable.
+		-- undefined_object is caught because the type derives keys from the payload with JSON paths. PostgreSQL raises that error if such a
+		-- path uses a variable, such as $x, since pgqueue defines none.
 		error := sqlerrm;
 	end;
 	if error is not null then

@@ -1,7 +1,8 @@
--- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended calls this function if it could not
--- delete the unique_lock row of every key. That happens if other pending tasks have the same key, in which case the column
--- unique_lock.beside lists them. It also happens if the key is held by a "follower": a newer task that was enqueued with on_duplicate =>
--- 'LATEST' and waits for the ended one.
+-- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended normally just deletes the
+-- unique_lock row of an ended task's key. It calls this function if a row remains, as it does in these cases:
+-- - The key is held by a "follower": a newer task that was enqueued with on_duplicate => 'LATEST' and waits for the ended one.
+-- - Several pending tasks share the key, for example because an operator retried an old task while a newer one held the key. Only one of
+--   them is the holder, and the column unique_lock.beside lists the others.
 --
 -- The function first removes the ended tasks from unique_lock.beside. It then transfers each key that an ended task holds to the first
 -- pending task in that list. Finally, it unblocks the ended tasks' followers. It skips locked rows.
