@@ -209,8 +209,10 @@ func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 	}
 }
 
-// When a worker cleans up a lease that it has replaced, the database closes the lease if all of its outcomes are committed. The worker may
-// not have processed the last commit yet, and then tries to renew the closed lease. It must not log that failed renewal as a lost lease.
+// A worker must not log "lease lost" for a lease that it has closed itself. After replacing a lease, the worker calls close_lease, and asks
+// it to keep the old lease open for the tasks that the worker considers unfinished. In this test, the only task's outcome is already
+// committed, but the Written hook keeps the worker from noticing. So the database closes the lease, and the worker's next renewal of it
+// fails.
 func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	t.Parallel()
 	committed, notice := make(chan struct{}), make(chan struct{})
@@ -222,8 +224,8 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx) }()
 	<-committed
-	r.ReplaceLease(ctx) // makes the worker close the first lease
-	r.ReplaceLease(ctx) // makes the worker try to renew the closed lease
+	r.ReplaceLease(ctx) // the worker also calls close_lease for the first lease
+	r.ReplaceLease(ctx) // the worker first renews all its leases, including the closed one
 	close(notice)
 	stop()
 	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {
@@ -267,9 +269,9 @@ func TestHandBackPassesALockedTask(t *testing.T) {
 	observer.Wait()
 }
 
-// L17: the tasks that a claim prefetches are limited to 4 MiB in total (maxPrefetchBytes). The test makes the first claim request 1,600
-// tasks in addition to one for each of the 100 slots, as a worker would after running many small tasks. Each task here has about 50 kB of
-// metadata, so only a few of the 1,600 fit.
+// L17: a claim prefetches at most 4 MiB of tasks (maxPrefetchBytes). A prefetched task is one that is claimed before a slot is free for it.
+// The test makes the first claim ask for 1,600 tasks to prefetch, in addition to one task for each of the 100 slots. Each task has about 50
+// kB of metadata, so only 83 may be prefetched.
 func TestPrefetchIsBoundedInBytes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -50,8 +50,8 @@ type Client struct {
 	awaiter    *awaiter
 }
 
-// NewClient creates a client. The caller remains responsible for closing the pool. It returns [ErrStandby] for a standby server,
-// and [ErrSchema] if the schema is missing or older than this package. The error messages say how to fix the problem.
+// NewClient creates a client. It returns [ErrStandby] for a standby server, and [ErrSchema] if the schema is missing or older than this
+// package. The error messages say how to fix the problem. The caller remains responsible for closing the pool.
 func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client, error) {
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")

@@ -40,8 +40,8 @@ func wholeMilliseconds(d time.Duration) time.Duration {
 // Name returns the type's name in the database.
 func (t *TaskType[T]) Name() string { return t.name }
 
-// Enqueue enqueues a task and commits it. If one of its keys matches an existing task, it returns that task instead, which is not
-// an error: check [Receipt.Disposition].
+// Enqueue enqueues a task and commits it. If the task's active key or window key matches an existing task, Enqueue returns a receipt for
+// the existing task instead. That is not an error: check [Receipt.Disposition].
 func (t *TaskType[T]) Enqueue(ctx context.Context, c *Client, args T, options ...EnqueueOption) (Receipt, error) {
 	return c.Enqueue(ctx, t.Request(args, options...))
 }

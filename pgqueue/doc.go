@@ -65,8 +65,8 @@
 // A task can have either kind of key, or both:
 //
 //   - An active key ([TaskOptions.UniqueWhileActive], [TaskOptions.UniquePayload]) deduplicates against waiting and running
-//     tasks, and is released when its task finishes. With [TaskOptions.Latest] the newest payload wins, which with
-//     [TaskOptions.Delay] debounces.
+//     tasks, and is released when its task finishes. With [TaskOptions.Latest], the newest duplicate's payload is the one
+//     that runs. To debounce, also set [TaskOptions.Delay]: each duplicate then postpones the task again.
 //   - A window key ([TaskOptions.UniqueRequest]) is an idempotency key that lasts for [TaskOptions.Window], whatever happens
 //     to the task. Using it for a different request fails with [ErrConflict].
 //

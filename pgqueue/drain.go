@@ -61,7 +61,9 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 			return true, nil
 		}
 		d.pause(ctx)
-	case errors.Is(err, errNoLease) || errors.Is(err, ErrInvalidState): // the next claim handles the lost lease
+	// The worker's lease has expired or is being replaced. That does not count as failed maintenance, because the worker opens a new lease
+	// and then claims again.
+	case errors.Is(err, errNoLease) || errors.Is(err, ErrInvalidState):
 		d.pause(ctx)
 	default:
 		if d.failures++; !conn.Unavailable(err) {

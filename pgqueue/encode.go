@@ -43,6 +43,7 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 	}
 	o := &t.options
 	// Arguments with only unexported fields are allowed if the type has key functions, because the fields may exist only to compute keys.
+	// They are never allowed with UniquePayload, because all tasks would have the payload {} and be duplicates of each other.
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
 	if string(payload) == "{}" && (o.UniquePayload || !keysReadArgs) && onlyUnexported(args) {
 		return nil, invalidArgument("%T has only unexported fields, so its payload is always {}: export them or implement json.Marshaler", args)
