@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// parentEnv is a running task whose children each have a queue of their own.
+// parentEnv is a fixture for tests of child tasks. It has one running task, the parent. Its spawn method puts each child in a separate
+// queue, so that a test can claim the children individually.
 type parentEnv struct {
 	*stepEnv
 

@@ -162,7 +162,8 @@ func (w *syncBuffer) await(t *testing.T, text string, times int) {
 	})
 }
 
-// eventually polls until the condition holds, for at most waitTimeout.
+// eventually polls until reached() returns true. If that takes longer than waitTimeout, it fails the test with the message from
+// otherwise().
 func eventually(t *testing.T, reached func() bool, otherwise func() string) {
 	t.Helper()
 	for deadline := time.Now().Add(waitTimeout); !reached(); time.Sleep(10 * time.Millisecond) {

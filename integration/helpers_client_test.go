@@ -38,7 +38,7 @@ func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
 		t.Fatal(err)
 	}
 	h := &clientEnv{Client: client, db: db}
-	if os.Getenv(pgtest.PoolerURLEnv) != "" { // notifications do not pass through a pooler
+	if os.Getenv(pgtest.PoolerURLEnv) != "" { // LISTEN does not work through a transaction pooler, so give the workers a direct connection for it.
 		if h.listen, err = pgx.ParseConfig(db.URL()); err != nil {
 			t.Fatal(err)
 		}
@@ -46,8 +46,8 @@ func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
 	return h
 }
 
-// conn is a session for a test's own statements. It is READ COMMITTED whatever the database's default, because workers update the same rows
-// concurrently.
+// conn opens a connection for a test's own statements. It uses READ COMMITTED regardless of the database's default. At a stricter level, a
+// statement would fail with a serialization error if a worker updated the same row concurrently.
 func (h *clientEnv) conn(t *testing.T) *pgx.Conn {
 	t.Helper()
 	return h.db.Conn(t, atLevel(readCommitted))
@@ -77,8 +77,8 @@ func logTo(t testing.TB, log *syncBuffer) func(*pgqueue.WorkerConfig) {
 	}
 }
 
-// withShortLease sets a lease short enough that the worker renews it during the test. A worker renews its lease after a third of its
-// length, here 2 seconds.
+// withShortLease sets a lease short enough that the worker renews it during the test. A worker renews its lease after a third of the
+// lease's length, so this 6-second lease is renewed every 2 seconds.
 func withShortLease(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second }
 
 // withMediumLease is like withShortLease, but sets a longer lease, for tests in which the lease must not expire even on a slow machine.

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// enqueueItems enqueues the items of a JSON array and returns their tasks.
+// enqueueItems enqueues one task for each element of items, a JSON array in the format of enqueue_many, and returns the tasks' IDs.
 func (e *env) enqueueItems(t testing.TB, items string) []uuid.UUID {
 	t.Helper()
 	var parsed []map[string]any

@@ -134,7 +134,7 @@ func show(v any) string {
 	return string(text)
 }
 
-// wantError returns the server's error, which must have the SQLSTATE.
+// wantError checks that err is a PostgreSQL error whose SQLSTATE equals state, and returns that error.
 func wantError(t testing.TB, err error, state string) *pgconn.PgError {
 	t.Helper()
 	var failed *pgconn.PgError
@@ -262,7 +262,7 @@ func (e *env) startBlockedEnqueue(t testing.TB, conn *pgx.Conn, r request) <-cha
 	return done
 }
 
-// wait receives a result that must arrive without further action by the test.
+// wait returns the next value from done. It fails the test if none arrives within waitTimeout.
 func wait[T any](t testing.TB, done <-chan T) T {
 	t.Helper()
 	select {

@@ -69,7 +69,8 @@ func (q expiryEnv) wantExpired(t *testing.T, ids ...uuid.UUID) {
 	}
 }
 
-// call runs a function with the ID and lease number of a claimed task as its first arguments.
+// call calls the named SQL function in the schema pgqueue. It passes the task's ID and lease number, then the SQL expressions in arguments,
+// and then the namespace.
 func (q expiryEnv) call(t *testing.T, function string, task gen.ClaimedTask, arguments string) {
 	t.Helper()
 	exec(t, q.pool, fmt.Sprintf("select pgqueue.%s($1::uuid, $2::integer, %s, namespace => $3::text)", function, arguments),

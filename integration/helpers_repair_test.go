@@ -20,7 +20,7 @@ type repairEnv struct {
 	c *pgqueue.Client
 }
 
-// repairCases runs each case in its own namespace of one database, and then checks its invariants.
+// repairCases runs each case in its own namespace of one database, and checks that namespace's invariants after the case.
 func repairCases(t *testing.T, cases map[string]func(*testing.T, repairEnv)) {
 	t.Helper()
 	wrapped := map[string]func(*testing.T, expiryEnv){}

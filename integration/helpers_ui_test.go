@@ -113,7 +113,8 @@ func (a uiResponse) wantText(t *testing.T, texts ...string) {
 	}
 }
 
-// postAction posts an action for a task.
+// postAction submits the web UI's form that performs an action on a task. The parameter do names the action, such as "retry" or "discard".
+// If change is set, it can modify the request first.
 func (s uiEnv) postAction(t *testing.T, do string, id uuid.UUID, change func(*http.Request)) uiResponse {
 	t.Helper()
 	return s.send(t, http.MethodPost, "/operate", url.Values{"do": {do}, "id": {id.String()}}, change)
