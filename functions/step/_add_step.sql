@@ -1,6 +1,8 @@
--- Inserts a step of a running task, and returns true. The caller must lock the task's row at some point before the transaction commits. If
--- a step with this name exists, it returns false, unless that step is a stored error (state FAILED), which it replaces. Raises an error if
--- the name belongs to another kind of step or wait, or if the task would exceed the limits on steps.
+-- Inserts a step of a running task, and returns true. If the task already has a step with this name, it returns false instead, unless that
+-- step is a stored error (state FAILED), which it replaces. Raises an error if the name belongs to another kind of step or wait, or if the
+-- task would exceed the limits on steps.
+-- This function does not check that the task is still running under p_lease_number. The caller must check that and lock the task's row (see
+-- _lock_for_steps), either before or after this call, in the same transaction.
 create or replace function pgqueue._add_step(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_state pgqueue.step_state,
 	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null, p_group_id uuid default null,

@@ -1,9 +1,10 @@
 -- Evaluates a wait for children from a single snapshot. The output "met" is true if the condition p_until holds or no child is pending. The
 -- output "outcomes" is the result that the wait stores if it ends now.
 --
--- In that result, "first" is the item number of the child that met a FIRST or FIRST_SUCCESS condition. "others" has the ID, status and
--- error of each child that has not succeeded, by item number. Successful children need no copy, because their outcome cannot change. The
--- errors are truncated to 1,000,000 characters in total.
+-- That result identifies each child by its 1-based position in the items passed to spawn_children. "first" is the position of the child
+-- that met a FIRST or FIRST_SUCCESS condition. "others" has the ID, status and error of each child that has not succeeded, by position.
+-- Successful children are omitted, because their outcome cannot change and can be read later. The errors are truncated to 1,000,000
+-- characters in total.
 create or replace function pgqueue._child_outcomes(
 	p_namespace text, p_group_id uuid, p_until pgqueue.child_condition, out met boolean, out outcomes jsonb)
 returns record

@@ -11,7 +11,8 @@ begin
 		and t.suspended_in = p_lease_number
 	for no key update skip locked;
 	if not found then
-		-- SKIP LOCKED can keep a lock on a row that was claimed concurrently and no longer matches. Rolling back releases that lock.
+		-- If the task was claimed concurrently, SKIP LOCKED may have locked its row before finding that the row no longer matches. Raising
+		-- an error rolls back this block's subtransaction, which releases that lock. The exception handler below then returns false.
 		raise lock_not_available;
 	end if;
 	return true;

@@ -1,5 +1,6 @@
--- Returns the ID of the task that receives the signals sent to an active key. That is the key's holder or, if the holder is settled,
--- deleted or expired, the first pending task that shares the key (unique_lock.beside). Returns null if there is none.
+-- Returns the ID of the task that receives the signals sent to an active key, or null if there is none. That task is normally the key's
+-- holder. If the holder is settled, deleted or expired, it is the first pending, unexpired task in unique_lock.beside. That column lists
+-- older tasks with the same key that an operator retried while the holder was pending.
 create or replace function pgqueue._signalled_holder(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

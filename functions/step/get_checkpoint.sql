@@ -1,4 +1,5 @@
--- This function writes nothing, but is volatile so that it sees a task that the calling statement has just claimed.
+-- This function writes nothing, but is declared volatile so that it sees a task that the calling statement has just claimed. A stable
+-- function would use that statement's snapshot, in which the task is not yet RUNNING.
 create or replace function pgqueue.get_checkpoint(
 	task_id uuid,
 	lease_number integer,

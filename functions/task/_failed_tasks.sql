@@ -2,9 +2,9 @@
 -- then discarded instead of retried (see _unretried_failure). p_since, p_task_name and p_queue are optional filters. The output "truncated"
 -- is true if more tasks match.
 --
--- The function first reads the FAILED and LOST tasks in task_live, and the archived ones that are kept for a group. It divides what remains
--- of p_limit equally among the combinations of queue, type and status in task_history, so that a type with many failures cannot hide the
--- others. It reads the smallest combinations first, and any share that they leave unused goes to the larger ones.
+-- The function first reads the FAILED and LOST tasks in task_live, and the archived ones that are exempt from pruning (task.kept_for). It
+-- divides what remains of p_limit equally among the combinations of queue, type and status in task_history, so that a type with many
+-- failures cannot hide the others. It reads the smallest combinations first, and any share that they leave unused goes to the larger ones.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],
 	out truncated boolean)
@@ -25,8 +25,8 @@ begin
 		from (
 			select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_live o where o.namespace = p_namespace
 			union all
-			-- Archived tasks that are kept for a pending group (kept_for) are read here, because the index that the loop below uses omits
-			-- them.
+			-- Archived tasks that are exempt from pruning (kept_for is set) are read here, because the loop below uses
+			-- task_history_age_idx, which omits them.
 			(select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_history o
 			where o.namespace = p_namespace and o.kept_for is not null order by o.kept_for offset 0)
 		) t

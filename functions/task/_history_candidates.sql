@@ -54,8 +54,8 @@ begin
 		order by t.finished_at
 	) h;
 	if cardinality(v_ids) < v_tasks then
-		-- The query above found fewer tasks than _archived counts. Its index omits the tasks that are kept for a pending group (kept_for),
-		-- so read those separately.
+		-- The query above found fewer tasks than _archived counts. It uses task_history_age_idx, which omits the tasks that are exempt from
+		-- pruning (kept_for is set), so read those separately.
 		v_ids := v_ids || array(
 			select t.id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for is not null and t.queue = any (v_queues) and t.name = any (v_names)
