@@ -19,8 +19,8 @@ func runChild(_ context.Context, task *pgqueue.Task[int]) error {
 	return task.SetResult(task.Args)
 }
 
-// finishInMemory ends the children of a step as runChild would, and returns true. If it was already called for that step, it does nothing
-// and returns false.
+// finishInMemory ends the children that the named step spawned, and returns true. args has each child's argument, which decides its outcome
+// as described at generatedChild. If finishInMemory was already called for that step, it does nothing and returns false.
 func (w *world) finishInMemory(task *pgqueuetest.Task[int], step string, args []int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -38,9 +38,9 @@ func (w *world) finishInMemory(task *pgqueuetest.Task[int], step string, args []
 	return true
 }
 
-// spawning returns a statement that spawns a child for each of args, waits for the children in the way that until selects (see
-// awaitChildren), and then runs a step named after the wait's error. Each child's ID is recorded as a side effect, so the test detects
-// children that are spawned twice.
+// spawning returns a statement that spawns a child for each of args and waits for the children. The parameter until selects the kind of
+// wait (see awaitChildren). The statement then runs a step whose name includes the kind of error that the wait returned.
+// Each child's ID is recorded in world.effects. Children that are wrongly spawned twice get new IDs, and so show up there as extra entries.
 func spawning(until string, args ...int) statement {
 	return statement{text: fmt.Sprint(until, " of ", args), run: func(x *execution, name string) (string, error) {
 		requests := generatedChild.Requests(args)

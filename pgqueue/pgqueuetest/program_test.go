@@ -184,9 +184,9 @@ func classify(x *execution, err error) string {
 func fallback(outage error, then statement) statement {
 	return statement{fmt.Sprintf("on %q {%s}", outage, then.text), then.duration, func(x *execution, name string) (string, error) {
 		outage := outage
-		// Avoid throttledError in the branches of parallel, whose names contain "/". A step in another goroutine can store this error
-		// before classify has called errors.Is on it. The stored copy would then lack the match with errDeclined, which is a documented
-		// limitation.
+		// Replace throttledError if this statement runs in a goroutine started by parallel, in which case name contains "/". throttledError
+		// matches errDeclined only through its Is method, so its stored copy matches only if errors.Is was called before the error was
+		// stored. A step in another goroutine can store the error before classify makes that call. docs/steps.md documents this limitation.
 		if inGoroutine := strings.Contains(name, "/"); inGoroutine && errors.Is(outage, throttledError{}) {
 			outage = fmt.Errorf("throttled: %w", errDeclined)
 		}
@@ -208,7 +208,8 @@ func fallback(outage error, then statement) statement {
 }
 
 // retried returns a statement whose first step fails once. The statement runs a second step that simulates reporting the error, and then
-// returns the error, formatted with verb (such as %w). The next attempt must therefore run the first step again.
+// returns the error, formatted with verb (such as %w). Because the handler returns the step's error, pgqueue must run that step again
+// instead of replaying the stored error.
 func retried(verb string) statement {
 	return statement{text: "retry with " + verb, run: func(x *execution, name string) (string, error) {
 		_, failure := call(x, name, 0, errDeclined, "")

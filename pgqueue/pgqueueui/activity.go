@@ -68,8 +68,7 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 }
 
 // arrange builds an activity from the rows of Client.Activity, for the period p that ends at the time "at". Each row is either a time
-// bucket or a total: of a queue, of a task type or of all tasks. It also computes the rates, which are valid only if p is the one-hour
-// period.
+// bucket or a total: of a queue, of a task type or of all tasks. The rates in the result are valid only if p is the one-hour period.
 func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	first := p.start(at)
 	a := &activity{Steps: make([]pgqueue.Activity, p.steps()), rates: map[string]rates{}}
