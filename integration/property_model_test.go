@@ -15,7 +15,8 @@ import (
 // model is a minimal in-memory queue that predicts the results of the real one. It has no equivalent of the table unique_lock. Instead, the
 // holder of an active key is the pending task with that key whose latest enqueue or manual retry is the oldest.
 type model struct {
-	// for each suspect (a task whose worker crashed), the most suspects that a lease may run along with it, itself included; see L18
+	// crashLimits has an entry for each suspect, which is a task whose worker crashed. A lease that runs the task may run at most that many
+	// suspects at once, including the task itself; see L18 in docs/guarantees.md.
 	crashLimits map[uuid.UUID]int
 	now         time.Time
 	tasks       []*modelTask // the tasks that have not been pruned, in ID order

@@ -49,7 +49,7 @@ func requestPaths(ctx context.Context, e *env) map[string]requestPath {
 	}
 }
 
-// requestSamples has, for each field of Request, a request in which that field changes what is stored.
+// requestSamples has, for each field of Request, a request that sets the field. Except where noted, the field changes what is stored.
 var requestSamples = map[string]pgqueue.Request{
 	"TaskName":         {TaskName: "named"},
 	"Payload":          {Payload: json.RawMessage(`{"a": "<1.0>"}`)},
@@ -144,8 +144,8 @@ func TestA16_NoWaitOnEveryPath(t *testing.T) {
 	exec(t, other, "begin")
 	enqueue(t, other, e.active("k"))
 	for name, path := range requestPaths(t.Context(), e) {
-		// NoWait does not apply to the schedule paths. A scheduled enqueue never waits for a lock anyway, and these paths enqueue through
-		// RunScheduleNow, which is meant for operators and not for producers.
+		// Skip the schedule paths too. They send the request with RunScheduleNow, an operator's action that ignores NoWait. A schedule does
+		// not need NoWait, because its regular runs never wait for a lock.
 		if slices.Contains(path.rejects, "NoWait") || strings.HasPrefix(name, "Schedule") {
 			continue
 		}

@@ -39,9 +39,9 @@ func (p cronParsers) next(t *testing.T, schema, cron, zone string, after time.Ti
 	return at, err
 }
 
-// compare checks that the current parser either rejects the input with SQLSTATE 22023 or returns a time later than after. If the released
-// parser accepts the input, both must return the same time. compare returns the current parser's result, and whether the released parser
-// accepted the input.
+// compare calls both parsers for the first tick that follows the time "after". The current parser must either return a later time or reject
+// the input with SQLSTATE 22023. If the released parser accepts the input, both must return the same time. compare returns the current
+// parser's result, and whether the released parser accepted the input.
 func (p cronParsers) compare(t *testing.T, cron, zone string, after time.Time) (at time.Time, released bool) {
 	t.Helper()
 	got, err := p.next(t, "pgqueue", cron, zone, after)

@@ -225,7 +225,7 @@ func TestT7_Errors(t *testing.T) {
 	}
 }
 
-// T7: a key that an open transaction holds delays only its own schedule.
+// T7: if an open transaction holds the active key of a schedule's task, that schedule's run is delayed, but other schedules still run.
 func TestT7_BusyKey(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

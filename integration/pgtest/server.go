@@ -56,8 +56,8 @@ func chooseServer(ctx context.Context) (server, error) {
 	if os.Getenv("PGBIN") != "" {
 		return local, nil
 	}
-	// Use an image with the same major version as the local binaries, because the local pg_dump rejects a newer server, and an older server
-	// cannot restore all of its dumps.
+	// Use an image with the same major version as the local binaries. The local pg_dump rejects a newer server, and it can write dumps that
+	// an older server cannot restore.
 	s, err := startIfPresent(ctx, fmt.Sprintf("postgres:%d", programs.Major))
 	if err != nil {
 		s = local

@@ -64,8 +64,8 @@ type scan struct {
 	reason string
 }
 
-// scans lists the functions that are meant to read a whole namespace, or a batch of more than filled rows. Their reads must still be linear
-// in the number of rows.
+// scans lists the functions that may exceed maxRows, because they are meant to read a whole namespace or a large batch. Their reads must
+// still be linear in the number of rows.
 var scans = map[string]scan{
 	"check_invariants":        {60, "checks every row against each rule"},
 	"diagnose":                {40, "counts pending tasks, and samples up to 5,000 rows for each check"},
@@ -105,8 +105,8 @@ var scans = map[string]scan{
 	"maintain":                {24, "runs every maintenance step"},
 }
 
-// states maps each test case to the statement that populates the tables before ANALYZE. The rows of scenario.fixture and scenario.fill are
-// added after ANALYZE, so the statistics do not include them.
+// states maps each test case to the statement that populates the tables before ANALYZE. The tasks that the measured calls act on are added
+// only after ANALYZE, so the statistics do not include them.
 var states = map[string]string{
 	"empty": `select`,
 	"one task": `select pgqueue.complete(
@@ -223,7 +223,8 @@ func (s *session) measure(t *testing.T, c scenario.Scenario, names scenario.Name
 }
 
 // counters returns the session's read counts for each table and index, from the pg_stat_get_xact functions.
-// The row count includes only live rows, because transactions in other databases affect how soon scans can skip dead index entries.
+// The row count includes only live rows. A count that included dead index entries would vary between runs, because scans can skip a dead
+// entry only after older transactions have ended, including those of parallel tests in other databases.
 // The page count is for indexes only. It excludes three pages per scan, insert and update, which is the allowance for descending the
 // B-tree.
 func (s *session) counters(t *testing.T) map[string]reads {

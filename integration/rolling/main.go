@@ -32,7 +32,7 @@ func main() {
 
 func run(role, url string) error {
 	ctx := context.Background()
-	pool, err := pgxpool.New(ctx, url) // pgx prepares and caches every statement
+	pool, err := pgxpool.New(ctx, url) // pgx caches prepared statements, which must stay valid across the upgrade
 	if err != nil {
 		return err
 	}

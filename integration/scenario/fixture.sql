@@ -84,8 +84,8 @@ begin
 	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
 	perform scenario.add(ns, jsonb_build_object('active_key', k, 'group_id', open_group)) from unnest('{reused,held}'::text[]) k;
 
-	-- Two parent tasks: spawner is suspended and waits for its children, which are the running tasks "mine" and "theirs". The other parent
-	-- is still running.
+	-- Two parent tasks. The task spawner is suspended and waits for its children, which are the running tasks with the active keys "mine"
+	-- and "theirs". The task with the key "mine" (the variable running) also spawns a child, but keeps running.
 	perform pgqueue.await_children(spawner, 1, 'first', 'children', '1 day', 'FIRST', ns), pgqueue.snooze(spawner, 1, '1 day', ns);
 	perform pgqueue.spawn_children(running, 1, 'children', '[{"task_name": "t", "queue": "shared"}]', namespace => ns);
 
