@@ -4,7 +4,8 @@ import "time"
 
 const (
 	// prefetchTarget is the time within which all tasks of one claim should have started, measured from when the claim returns. If they
-	// take longer, the prefetch size is halved. It bounds how long a task waits in one worker while another worker is idle.
+	// take longer, the prefetch size is halved. The target is short because a prefetched task waits for a slot in this worker even if
+	// another worker is idle.
 	prefetchTarget = 20 * time.Millisecond
 	// initialPrefetch is the size at which prefetching starts, before it doubles.
 	initialPrefetch = 50
@@ -43,11 +44,12 @@ func (a *prefetcher) sawFreeSlot() {
 	}
 }
 
-// nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked
-// for.
+// nextSize returns the prefetch size for the claim that begins now. The caller sets the parameter more if prefetching is enabled and the
+// last claim returned as many tasks as it asked for, all of them safe to prefetch. If more is false, the size is 0.
 func (a *prefetcher) nextSize(more bool) int {
-	// The new size depends on how long the last claim query ran (claiming), and on how long its tasks then took to start (took). The limit
-	// for claiming is higher than the target for took, because prefetching saves the most time when claim queries are slow.
+	// The new size depends on two durations: claiming is how long the last claim query ran, and took is how long its tasks then needed to
+	// start. The size is halved if either is too long, and doubled if both are short. The limit for claiming (prefetchTimeout) is higher
+	// than the limit for took (prefetchTarget), because prefetching saves the most time when claim queries are slow.
 	a.sawFreeSlot()
 	claiming, took := a.claimEnd.Sub(a.claimStart), a.slotFreed.Sub(a.claimEnd)
 	a.claimStart = time.Now()

@@ -13,9 +13,11 @@ import (
 // reconcile runs until ctx ends. After each failover, it repairs the effects of lost commits. A commit is lost if the new primary was an
 // asynchronous standby and had not received it.
 //
-// If an outcome was lost, its task is RUNNING under a live lease, but no handler is running it. reconcile therefore stops claims under the
-// existing leases, and wakes leases.maintain to return such tasks to the queue. If a claim was lost, a handler is running a task that this
-// worker does not hold, so reconcile cancels that handler.
+// If the commit of an outcome was lost, the task is RUNNING again although its handler has returned. Nobody would reclaim that task,
+// because this worker keeps renewing its lease. reconcile therefore stops claims under the existing leases, and wakes leases.maintain to
+// return such tasks to the queue.
+//
+// If the commit of a claim was lost, a handler is running a task that this worker does not hold, so reconcile cancels that handler.
 func (l *leases) reconcile(ctx context.Context) {
 	for {
 		select {

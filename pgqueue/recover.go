@@ -21,7 +21,9 @@ const (
 // own goroutines can call them safely.
 type frozenError struct {
 	text, kind string
-	directives []error // copies of the Snooze, Discard and RetryAfter errors in the original, with any resource keys that they block
+	// directives holds copies of the wrapped errors that tell the worker how to end the attempt: those made by Snooze, Discard and
+	// RetryAfter, and any request to close resource keys (see the type closes).
+	directives []error
 	original   error
 }
 

@@ -107,7 +107,8 @@ func checkText(what, text string) error {
 	return nil
 }
 
-// CopyOptions describe how a copy differs from its original. With neither Payload nor Patch, it has the same payload.
+// CopyOptions describe how the copy that [Client.CopyTask] makes differs from the original task. If neither Payload nor Patch is set, the
+// copy has the original's payload.
 type CopyOptions struct {
 	// Payload replaces the payload.
 	Payload json.RawMessage
@@ -116,8 +117,8 @@ type CopyOptions struct {
 	// Options is a JSON object that overrides the original's options. It has the fields of a pgqueue.enqueue_many item, such as
 	// {"queue": "mail"}.
 	Options json.RawMessage
-	// DiscardOriginal discards a READY, FAILED or LOST original in the same transaction. That frees its active key for the copy,
-	// which also takes the original's position in its sequence.
+	// DiscardOriginal discards the original task in the same transaction, if it is READY, FAILED or LOST. That frees the original's active
+	// key for the copy. If the original is in a sequence, the copy takes its position there.
 	DiscardOriginal bool
 }
 

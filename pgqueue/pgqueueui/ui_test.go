@@ -121,8 +121,8 @@ func TestNeutralize(t *testing.T) {
 	}
 }
 
-// A finding's remedy is SQL text, from which withOffers builds buttons. A name in that SQL, such as a queue's, must appear intact in the
-// button's URL, even if it contains quotes, backslashes or what looks like a function call.
+// withOffers builds buttons from the SQL calls in Finding.Remedy, the suggested fix for a diagnosed problem. A name in that SQL, such as a
+// queue's, must appear intact in the button's URL, even if it contains quotes, backslashes or what looks like a function call.
 func TestOffersKeepNames(t *testing.T) {
 	const name, literal = "it's `pgqueue.retry(` \\", "E'it''s `pgqueue.retry(` \\\\'"
 	escaped := url.QueryEscape(name)
