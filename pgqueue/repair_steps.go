@@ -17,9 +17,11 @@ func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) 
 	}))
 }
 
-// DeleteSignal deletes a task's signal, so that the signal can be sent again; see pgqueue.delete_signal. If the task's wait for that signal
-// is past its deadline, it deletes the record of that wait. deleted is false if there was nothing to delete. It returns [ErrUnknownTask] if
-// the task does not exist, or [ErrInvalidState] if the task is RUNNING or SUCCESSFUL.
+// DeleteSignal deletes a task's signal, so that the signal can be sent again; see pgqueue.delete_signal. If the task's [AwaitSignal] call
+// for that signal is past its deadline, DeleteSignal also deletes that timeout, so that the handler waits again when it next runs.
+//
+// The result deleted is false if there was nothing to delete. DeleteSignal returns [ErrUnknownTask] if the task does not exist, or
+// [ErrInvalidState] if the task is RUNNING or SUCCESSFUL.
 func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -45,9 +47,9 @@ func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, valu
 	})
 }
 
-// DeleteStep deletes one of a task's [Client.Steps], so that the handler runs it again; see pgqueue.delete_step. deleted is false
-// if there is no such step. It returns [ErrUnknownTask], or [ErrInvalidState] if the task is RUNNING or SUCCESSFUL or the step has
-// spawned children.
+// DeleteStep deletes one of a task's [Client.Steps], so that the handler runs that step again; see pgqueue.delete_step. The result deleted
+// is false if there is no such step. DeleteStep returns [ErrUnknownTask] if the task does not exist. It returns [ErrInvalidState] if the
+// task is RUNNING or SUCCESSFUL, or if the step has spawned children.
 func (c *Client) DeleteStep(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err

@@ -16,8 +16,8 @@ type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
-	// Unique derives the active key from the task name, queue and payload. It has no effect if ActiveKey is set. If WindowKey is set, it
-	// has an effect only together with Latest.
+	// Unique derives the active key from the task name, queue and payload. It is ignored if ActiveKey is set, or if WindowKey is set
+	// without Latest.
 	Unique bool
 	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
 	// characters.
@@ -84,8 +84,8 @@ type Request struct {
 // bind copies the fields of a.requests to the arguments of an SQL call. Each line below names three possible destinations for a field: a
 // key in a JSON item, an argument of a single enqueue, and an array argument of a batch. a.form selects which one is used.
 //
-// The callers handle GroupID, NoWait and, for a single enqueue, Unique, because these fields select the SQL function or apply to the whole
-// call.
+// bind leaves GroupID and NoWait to its callers, because they apply to a whole call and not to each request in it. For a single enqueue,
+// the caller also handles Unique, which selects the SQL function: try_enqueue_unique instead of try_enqueue.
 func (a *arguments) bind() {
 	one, many := &a.single, &a.arrays
 	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
@@ -204,8 +204,8 @@ type TaskOptions[T any] struct {
 	Priority int
 	// MaxAttempts defaults to 10.
 	MaxAttempts int
-	// Backoff is the delay before the first retry. It doubles with each retry, up to MaxBackoff. The defaults are 5
-	// s and 1 h.
+	// Backoff is the delay before the first retry, and defaults to 5 seconds. It doubles with each retry up to MaxBackoff, which defaults
+	// to 1 hour.
 	Backoff, MaxBackoff time.Duration
 	// Timeout limits each attempt by cancelling its context. Defaults to none.
 	Timeout time.Duration
@@ -219,8 +219,9 @@ type TaskOptions[T any] struct {
 	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
 	// that task.
 	UniqueWhileActive func(args T) string
-	// UniquePayload derives the active key from name, queue and payload. It cannot be combined with UniqueWhileActive. Arguments
-	// with invalid UTF-8 are rejected, because JSON would make different strings equal.
+	// UniquePayload derives the active key from the task name, queue and payload. It cannot be combined with UniqueWhileActive. If it is
+	// set, an enqueue rejects arguments that contain invalid UTF-8. JSON encoding replaces all invalid bytes with U+FFFD, so different
+	// arguments could otherwise get the same key.
 	UniquePayload bool
 	// UniqueRequest returns the window key, an idempotency key. For the duration Window after the first request is accepted, repeating that
 	// request returns the same task, and a different request with that key fails with ErrConflict.

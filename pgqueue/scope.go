@@ -17,9 +17,9 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 	return err
 }
 
-// CloseScope prevents tasks with a resource key from starting for the duration delay. key can also be a class of keys, such as "api:*".
-// Running tasks continue. If the key is already closed, the later of the two end times applies, except that a delay of 0 reopens the key.
-// Handlers can close keys with Snooze and RetryAfter.
+// CloseScope prevents tasks with the given resource key from starting until delay has elapsed. The key can also be a class of keys, such as
+// "api:*". Running tasks continue. If the key is already closed, it stays closed until the later of the old and the new end time, except
+// that a delay of 0 reopens it immediately. Handlers can close keys with Snooze and RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
