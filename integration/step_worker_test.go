@@ -148,7 +148,8 @@ func TestE5_SignalRaces(t *testing.T) {
 	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		race := &races[task.Args.N]
-		// the first run may not have lease number 1, because the worker can claim a task and release it unstarted
+		// Use a sync.Once to detect the handler's first run. Testing for lease number 1 would not work, because the worker can claim a task
+		// and release it unstarted.
 		race.started.Do(func() { close(race.waiting) })
 		received, err := pgqueue.AwaitSignal[bool](ctx, task, "go", race.timeout)
 		if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {

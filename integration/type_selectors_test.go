@@ -122,7 +122,8 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 
 // D1: if the selector finds a string, that string is the key. For a number or boolean, the key is its JSON text. For an object or array,
 // the key is the SHA-256 of its canonical JSON.
-// Case31: 1 and 1.0 are different keys. The rules for explicit keys (K1, K2, K4) also apply to selected keys.
+// Case31: the numbers 1 and 1.0 give different keys, because their JSON texts differ. The rules for explicit keys (K1, K2, K4) also apply
+// to selected keys.
 func TestD1_K4_SelectedValues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -41,8 +41,8 @@ func uiRoutes(t *testing.T) (routes []string) {
 	return routes
 }
 
-// populate creates one of each kind of object that the web UI shows in the namespace. It uses word for names and keys, and marker for
-// contents such as payloads and errors. It returns the ID of a task that is waiting to be retried.
+// populate creates, in e's namespace, one of each kind of object that the web UI shows. Most names and keys contain the argument word, and
+// contents such as payloads and errors contain the argument marker. It returns the ID of a task that is waiting to be retried.
 func (e *env) populate(t *testing.T, word, marker string) string {
 	t.Helper()
 	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace

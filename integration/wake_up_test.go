@@ -91,8 +91,9 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 }
 
 // I9: while a worker waits for a notification, an enqueue sends NOTIFY, which makes PREPARE TRANSACTION fail. With pgqueue.notify off, the
-// transaction can be prepared, and the worker finds the task by polling. This holds even if the session has run LISTEN, and even if a role
-// has been granted access to a single namespace.
+// transaction can be prepared, and the worker finds the task by polling.
+// The test also runs LISTEN and grants a role access to a single namespace. With such a grant, the authorization check runs an UNLISTEN
+// (see _reject_restricted_operation), which must not prevent PREPARE TRANSACTION in a listening session.
 func TestI9_PreparedEnqueue(t *testing.T) {
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
@@ -130,7 +131,8 @@ func TestI9_PreparedEnqueue(t *testing.T) {
 	}
 }
 
-// A polling worker suppresses notifications only for workers that can run the same tasks.
+// While a worker actively polls a queue, enqueues normally send no notification. They must still send one if another worker is waiting for
+// that queue and handles a task type that the polling worker does not.
 func TestNotificationsForOtherTypes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

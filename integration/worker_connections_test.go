@@ -70,7 +70,7 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	h.awaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
 	h.awaitStatus(t, lost, pgqueue.Ready)
-	// The worker learns of a cancellation only from a lease renewal.
+	// The worker learns of a cancellation only when it renews its lease, so this checks that it can still renew the lease.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}

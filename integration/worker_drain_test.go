@@ -64,7 +64,9 @@ func TestL30_DrainArchivesAndPrunes(t *testing.T) {
 	h.enqueue(t, 1)
 	drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
 	h.wantCount(t, "pgqueue.task_history", 1)
-	h.exec(t, "select pgqueue.prune_step()") // postpones periodic pruning, so the test shows that RunUntilEmpty prunes by itself
+	// After this call, prune_step does nothing for a few seconds. That keeps the worker's periodic maintenance from pruning, so the test
+	// shows that RunUntilEmpty prunes by itself.
+	h.exec(t, "select pgqueue.prune_step()")
 	h.enqueue(t, 2)
 	drainWith(t, h.noopWorker())
 	h.wantCount(t, "pgqueue.task", 0)

@@ -234,7 +234,9 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 	network := &lossyNetwork{}
 	w := h.withLossyNetwork(t, network).newWorker(withShortLease)
 	network.mu.Lock()
-	network.killOn = "commit\x00" // set after NewClient, which also sends COMMIT if the default isolation level is stricter
+	// Set killOn only now that the client exists. If the database's default isolation level is stricter than READ COMMITTED, NewClient also
+	// sends a COMMIT, which would trigger the fault too early.
+	network.killOn = "commit\x00"
 	network.mu.Unlock()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(context.Context, pgx.Tx) (int, error) { return 1, nil })

@@ -174,7 +174,8 @@ func TestL28_OutcomesThatDoNotWait(t *testing.T) {
 		t.Errorf("locked: %v, %v", locked, err)
 	}
 	due := e.task(t, ids[1]).RunAfter
-	// Call hand_back on another session, which also shows that list_locked has left no lock behind in tx.
+	// Call hand_back on another session while tx is still open. The call does not wait for locks, so its success also shows that
+	// list_locked has left no task locked in tx.
 	lost, err := gen.HandBack(ctx, e.session(t, readCommitted), gen.HandBackParams{TaskIDs: ids, LeaseNumbers: []int{7, 1}, Wait: no, Namespace: &e.ns})
 	if task := e.task(t, ids[1]); err != nil || len(lost) != 1 || lost[0] != ids[0] || task.Status != gen.TaskStatusReady || task.Attempt != 0 || !task.RunAfter.Equal(due) {
 		t.Errorf("lost %v, %v; task %s", lost, err, show(task))

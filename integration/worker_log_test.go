@@ -44,8 +44,8 @@ func TestL16_OutageInLog(t *testing.T) {
 	cut(true)
 	network.each(func(w *lossyConn) { w.Close() })
 	close(finish) // so that an outcome waits to be written
-	// The worker normally logs the outage immediately. If it has already logged one in the last minute, which a slow server can cause, this
-	// line can be delayed by ten seconds.
+	// The worker normally logs the outage immediately. On a slow server, it may already have seen another outage within the last minute.
+	// Its log is rate-limited, so it can then take ten seconds to report this one.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
 	eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)

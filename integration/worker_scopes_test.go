@@ -181,7 +181,8 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		switch task.Args.N {
 		case 1:
-			return pgqueue.RetryAfter(time.Hour, busy, "api:acme", "no\nkey") // an invalid key does not block the rest of the outcome
+			// the second key is invalid, but the worker must still record the failure and close the first
+			return pgqueue.RetryAfter(time.Hour, busy, "api:acme", "no\nkey")
 		case 2:
 			return pgqueue.Snooze(time.Hour, "api:other")
 		}
@@ -238,8 +239,9 @@ func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	return tx, reaped
 }
 
-// S13: after Guard succeeds, the task cannot be reclaimed until the transaction ends. If the task was already reclaimed, Guard fails, so
-// the handler's writes roll back. CompleteTx also fails for a LOST task with resource keys, because other tasks may have taken its slots.
+// S13: after Guard or CompleteTx succeeds in a transaction, the task cannot be reclaimed until that transaction ends. If the task was
+// already reclaimed, Guard fails, so the handler's writes roll back. CompleteTx can still complete a LOST task, unless the task has
+// resource keys, because other tasks may have taken its slots.
 // Each start of a task with the same resource key gets a higher Task.Fence.
 func TestS13_Guard(t *testing.T) {
 	slow.Test(t)
@@ -249,7 +251,7 @@ func TestS13_Guard(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		guard func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error
-		// The final status of a task without resource keys that was reclaimed on its last attempt, if the handler commits.
+		// lost is the expected final status of a task that has no resource keys, and that has become LOST before its handler calls guard.
 		lost pgqueue.TaskStatus
 	}{
 		{"Guard", func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error { return task.Guard(ctx, tx) }, pgqueue.Lost},
