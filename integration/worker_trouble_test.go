@@ -39,7 +39,7 @@ func TestWorkerDrains(t *testing.T) {
 	receive(t, running, "the start of a task")
 	receive(t, running, "the start of the other")
 	cancel()
-	log.await(t, "msg=draining", 1) // wait, or a claim still in flight could take the task enqueued below
+	log.await(t, "msg=draining", 1) // Wait until the worker has stopped claiming. Otherwise a claim that is still in flight could take the task enqueued below.
 	later := h.enqueue(t, 3)
 	// A worker learns of a cancellation only when it renews its lease, so this checks that the draining worker still renews it.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {

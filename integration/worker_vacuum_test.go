@@ -54,8 +54,8 @@ func (r vacuumEnv) pool(t *testing.T, role string) *pgxpool.Pool {
 	return pool
 }
 
-// wantVacuum calls DB.Vacuum as role, with a threshold of 100 rows, and checks that it vacuums task_live only if want is true. when labels
-// a failure.
+// wantVacuum calls DB.Vacuum as the given role, with a threshold of 100 rows. It checks that the call vacuums task_live if and only if want
+// is true. The argument when describes the situation in the failure message.
 func (r vacuumEnv) wantVacuum(t *testing.T, when, role string, want bool) {
 	t.Helper()
 	db, err := conn.Open(t.Context(), r.pool(t, role))

@@ -9,8 +9,9 @@ comment on table pgqueue.schema_migration is
 comment on table pgqueue.schema_compatibility is
 'The default value of the column breaking_version is the number of the newest migration that older programs cannot work with. The default is authoritative, and the table''s row holds a copy for older programs.';
 
--- A publication with publish_via_partition_root sends the changes of both partitions under the replica identity of this parent table. This
--- setting adds nothing to the WAL, where each partition's own replica identity applies.
+-- Logical replication needs a replica identity to replicate updates and deletes. A publication with publish_via_partition_root sends the
+-- changes of task_live and task_history as changes of their parent table, task, so the parent needs one too. It has no primary key, so use
+-- FULL. This adds nothing to the WAL, where each partition's own replica identity applies.
 alter table pgqueue.task replica identity full;
 
 alter table pgqueue.task_type add column policy jsonb;

@@ -34,9 +34,11 @@ comment on column pgqueue.resource_state.floors is
 'Where to start scanning task_wait_idx for the tasks that wait for this key; see _move_floors. Null unless an old snapshot keeps dead entries in that index.';
 
 -- Collect no statistics on the first index column of these tables, so that the planner keeps using index scans. Queries on them read an
--- index backward and stop at the newest row. While an old snapshot prevents vacuuming, the tables have few live rows in many pages. If the
--- planner knew that the column correlates with the physical row order, it would expect an index scan to read a fraction of all those pages.
--- It would then prefer to fetch every version of the row and sort.
+-- index backward and stop at the newest row.
+-- With statistics, the planner would see that the column correlates with the physical row order. It would then estimate the cost of an
+-- index scan from the table's number of pages, instead of from the number of matching rows. While an old snapshot prevents vacuuming, the
+-- tables have few live rows in many pages, so that estimate would be far too high. The planner would then choose to fetch every version of
+-- the row and sort.
 -- Citus rejects SET STATISTICS on a distributed table unless DDL propagation is off. New shards copy the setting from the coordinator. For
 -- existing shards, docs/citus.md has a command.
 do $$

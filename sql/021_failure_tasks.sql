@@ -1,4 +1,5 @@
--- This migration adds failure tasks: a task type can name another type, of which a task is enqueued when one of its own tasks fails.
+-- This migration adds failure tasks. If a task's type sets on_failure and the task fails permanently, the database enqueues a task of the
+-- type that on_failure names.
 -- It also lets a follower inherit the retry backoff of the task that it follows. A follower is the task that an enqueue in LATEST mode
 -- creates while the holder of its active key is running (see docs/uniqueness.md).
 -- The new columns of task_type have no default, because a default would make every enqueue 2% slower.

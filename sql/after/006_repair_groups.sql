@@ -49,9 +49,9 @@ begin
 			where t.namespace = v_namespace and t.id = v_id and t.lease_number > 0 and t.scheduled_at > greatest(t.run_after, v_now);
 		elsif v_progress.pending then
 			-- The task has pending members but is not waiting for its group, so add that wait. In schema 4 this could happen in two ways:
-			-- - An enqueue in LATEST mode made the task wait for another task, and lost its "after" dependencies. These need success by
-			--   default.
-			-- - seal_group or a retry unblocked the task too early. It now waits until its members have ended.
+			-- - An enqueue in LATEST mode made the task wait for an older task, and dropped the wait for its "after" dependencies. Its
+			--   first wait is then of the kind 'task'. Make it wait for the members to succeed, which is the default for "after".
+			-- - seal_group or a retry unblocked the task too early. Make it wait for the members to end, successfully or not.
 			perform pgqueue._set_waits(v_namespace, v_id,
 				v_waits || pgqueue._group_wait(v_id, case when pgqueue._is_wait(v_waits[1], 'task') then 'success' else 'end' end));
 		end if;

@@ -1,6 +1,8 @@
--- Repairs one namespace per call. A task that is not READY must not wait for a resource key, so its waits_for is cleared.
--- The step also fills in resource_start.last_at. Each row there counts the task starts in one time bucket of a rate limit, and started_at
--- is the end of the bucket. If that is in the future, last_at is set to now, so that the starts are not treated as future ones.
+-- Makes two repairs, in one namespace per call:
+-- - It clears waits_for of the tasks that wait for a resource key although they are not READY.
+-- - It fills in the new column resource_start.last_at. Each row of that table counts the task starts in one time bucket of a rate limit.
+--   While last_at is null, the rate limit assumes that they happened at started_at, the end of the bucket. If that time is still in the
+--   future, the repair sets last_at to now, because the starts cannot have happened any later.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;

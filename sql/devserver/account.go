@@ -100,8 +100,8 @@ func (a account) mkdir(dir string) error {
 	return nil
 }
 
-// canEnter checks that the account can traverse the path to dir. If the account is this process's own, it checks nothing, because using the
-// directory will then fail with the system's own error.
+// canEnter checks that the account can traverse the path to dir. It skips the check if this process already runs as the account. In that
+// case, an inaccessible directory makes this process's own file operations fail with a permission error anyway.
 func (a account) canEnter(dir string) error {
 	if !a.switchUser {
 		return nil

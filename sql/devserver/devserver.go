@@ -55,7 +55,7 @@ func (m StopMode) String() string {
 // from the environment.
 func socketURL(folder string, port int) string {
 	query := url.Values{"host": {folder}, "port": {strconv.Itoa(port)}, "user": {superuser}}
-	// Neither pgx nor libpq decodes a plus sign as a space.
+	// Encode writes a space as a plus sign, which neither pgx nor libpq decodes, so use %20 instead.
 	return "postgres:///" + superuser + "?" + strings.ReplaceAll(query.Encode(), "+", "%20")
 }
 

@@ -20,7 +20,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// helperEnv makes the test binary act as an application that uses the package.
+// helperEnv names an environment variable. If it is set, the test binary runs no tests and acts as an application that uses this package.
+// The value selects what the application does; see TestMain.
 const helperEnv = "PGQUEUE_DEVSERVER_HELPER"
 
 func TestMain(m *testing.M) {
@@ -305,8 +306,8 @@ func TestOpenRecovers(t *testing.T) {
 
 func TestOpenConcurrently(t *testing.T) {
 	slow.Long(t)
-	// Directory names with special characters must be quoted correctly in URLs, shell commands and server settings. The last two names are
-	// unusable in a socket path, so Open must put the socket in another directory.
+	// Directory names with special characters must be quoted correctly in URLs, shell commands and server settings. A socket path cannot
+	// contain a comma or be very long, so for the last two names Open must put the socket in another directory.
 	for _, name := range []string{"it's `\"a\"` $HOME b+c", "a, b", strings.Repeat("d", 90)} {
 		dir := filepath.Join(sharedDir(t), name)
 		var group sync.WaitGroup

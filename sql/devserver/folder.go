@@ -16,8 +16,9 @@ import (
 	"time"
 )
 
-// temporaryBase returns the parent directory for a temporary server: wanted or, if that is empty, the first usable system directory for
-// temporary files. The server's account must be able to enter it, and its path must be short enough for a socket.
+// temporaryBase returns the parent directory for a temporary server. The directory must be accessible to the server's account, and its path
+// must be short enough for a socket. If the argument wanted is not empty, it is the only candidate. Otherwise temporaryBase returns the
+// first usable one of the system's directories for temporary files.
 func temporaryBase(wanted string, user account) (string, error) {
 	candidates := []string{wanted}
 	if wanted == "" {

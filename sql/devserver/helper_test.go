@@ -110,7 +110,8 @@ func openQueryClose(dir string) error {
 	return errors.Join(err, h.Close())
 }
 
-// sharedDir returns a directory that the server's account can access. When the test runs as root, t.TempDir is not one.
+// sharedDir returns a temporary directory that the server's account can access. t.TempDir would not do: if the test runs as root, the
+// server runs under another account, which cannot enter that directory.
 func sharedDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "devserver-test-")

@@ -94,8 +94,8 @@ func (p *process) stop(ctx context.Context, mode StopMode) error {
 	return nil
 }
 
-// command returns a Cmd that runs a server binary as user, in the working directory dir, which user must be able to enter. The child gets
-// its own process group, so that Ctrl-C in the terminal does not reach it.
+// command returns a Cmd that runs a server binary under the given account. That account must be able to enter the working directory, dir.
+// The child gets its own process group, so that Ctrl-C in the terminal does not reach it.
 func command(ctx context.Context, user account, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
