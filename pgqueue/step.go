@@ -140,11 +140,11 @@ func AwaitSignal[R, T any](ctx context.Context, task *Task[T], name string, time
 	return signal, err
 }
 
-// AwaitAnySignal waits for any of 1 to 100 signals, and returns the name and value of the one that was sent first. It suspends
-// the task as [AwaitSignal] does, but name identifies the wait and not a signal.
+// AwaitAnySignal waits for any of 1 to 100 signals, and returns the name and value of the one that was sent first. It suspends the task as
+// [AwaitSignal] does. The name argument identifies the wait itself, and the signals argument lists the names of the signals to wait for.
 //
-// Unlike with AwaitSignal, the signals can still be sent after a timeout, and a later wait receives them. Receiving a signal does
-// not remove it.
+// Unlike with AwaitSignal, the signals can still be sent after a timeout, and a later wait receives them. Receiving a signal does not
+// remove it, so a later wait for the same signal receives it again.
 func AwaitAnySignal[R, T any](
 	ctx context.Context, task *Task[T], name string, timeout time.Duration, signals ...string,
 ) (signal string, value R, err error) {
@@ -179,7 +179,7 @@ func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) 
 	return signal, value, err
 }
 
-// Steps lists a task's steps, sleeps and signals; see pgqueue.list_steps.
+// Steps lists a task's steps, sleeps and signals; see the SQL function pgqueue.list_steps.
 func (c *Client) Steps(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {
 		return gen.ListSteps(ctx, db, gen.ListStepsParams{TaskID: id, Namespace: &c.namespace})

@@ -95,8 +95,9 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	if s.progressErr != nil {
 		return s.progressErr
 	}
-	// errors.As could not restore a stored error, so the handler may have taken the wrong branch. Ignore its result, delete the stored
-	// errors and run it again without using an attempt.
+	// If s.unrestored is set, the handler called errors.As on a step error that an earlier run stored, and the requested type could not be
+	// rebuilt from the stored form. The handler may therefore have taken the wrong branch. Ignore its result, delete all stored step
+	// errors, and run it again without using an attempt.
 	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil {
 		s.warn("failed steps run again", "reason", *unrestored)
 		return cmp.Or(s.deleteFailures(ctx, nil), Snooze(0))
@@ -131,7 +132,8 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 			names = append(names, failure.name)
 		}
 	}
-	// An error that mentions no step, such as "3 of 10 uploads failed", may have been caused by any of the failed steps.
+	// An error that mentions no step, such as "3 of 10 uploads failed", may have been caused by any of the failed steps. In that case names
+	// is nil, which makes deleteFailures delete all stored errors.
 	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return wrapsOrMentions(err, cause) })
 	if names != nil || unexplained && s.hasStoredFailures() {
 		if failed := s.deleteFailures(ctx, names); failed != nil {

@@ -146,8 +146,8 @@ func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(conte
 }
 
 // onAnyPool runs f on the client's pool, and falls back to the worker's own pool if it cannot get a connection in time. The fallback is
-// needed because handlers may hold all of the client's connections. If s.purpose is not conn.Handler, it skips the client's pool. Only one
-// such call at a time uses the worker's pool.
+// needed because handlers may hold all of the client's connections. If s.purpose is not conn.Handler, onAnyPool goes directly to the
+// worker's pool. It holds handlerConnMu while it uses that pool, so all handlers together take at most one of the pool's connections.
 func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, started := s.run.worker, false
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())

@@ -163,9 +163,9 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
-	// report_stuck returns only the task IDs of force-canceled runs, which is ambiguous if two runs of one task are stuck. The ID then
-	// refers to the older run, because the task was claimed again only after an operator had canceled that run. Sort the runs oldest first,
-	// so that the loop below matches the ID to the older run.
+	// Two runs of one task can both be stuck: an operator force-cancels the first and retries the task, and this worker claims it again.
+	// report_stuck returns the task ID of each force-canceled run, without saying which run it means. Sort the runs oldest first, so that
+	// the loop below matches the ID to the older run, which is the one that was canceled first.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	// report_stuck accepts at most maxConcurrency tasks. More can be stuck, because a batch handler runs many tasks in one slot.
 	stuck = stuck[:min(len(stuck), maxConcurrency)]

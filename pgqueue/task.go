@@ -56,8 +56,10 @@ func (t *Task[T]) currentRun() *run {
 // Result returns the last value passed to SetResult, as JSON.
 func (t *Task[T]) Result() json.RawMessage { return t.currentRun().result }
 
-// Progress returns the last value stored by [Task.SetProgress] in this or an earlier attempt, as JSON. If that value cannot be
-// read, Progress returns nil, the handler's context is cancelled and the attempt fails. To avoid repeating an effect, use [Step].
+// Progress returns the last value stored by [Task.SetProgress] in this or an earlier attempt, as JSON. If that value cannot be read,
+// Progress returns nil, the handler's context is cancelled and the attempt fails.
+//
+// To keep a later attempt from repeating a side effect, use [Step] rather than stored progress.
 func (t *Task[T]) Progress() json.RawMessage {
 	r := t.currentRun()
 	if r.progress != nil || t.LeaseNumber <= 1 || r.steps.Load() == nil && (r.completed || r.phase.Load() == phaseReturned) {
@@ -249,7 +251,7 @@ func RetryAfter(delay time.Duration, err error, closed ...string) error {
 }
 
 // closes wraps a handler's error, and asks the worker to close the given resource keys, so that no task with one of them starts until delay
-// has passed. The name of this type appears in traces as the attribute error.type.
+// has passed. Renaming this type would change users' traces, which show its name in the attribute error.type.
 type closes struct {
 	error
 
