@@ -21,8 +21,8 @@ const (
 // dueTimer ends an idle worker's pause when its next scheduled task is due. It caches the due time until a claim returns tasks, the worker
 // is woken or the due time passes, so most polls of an idle queue need no extra query.
 type dueTimer struct {
-	// query returns the time until the next task is due. since is how long ago the last claim began, and the result is 0 if a task became
-	// due in that period. A nil query disables the timer.
+	// query returns the time until the next task is due. Its parameter "since" is how long ago the last claim began, and the result is 0 if
+	// a task became due in that period. A nil query disables the timer.
 	query func(ctx context.Context, since time.Duration) time.Duration
 	at    time.Time // the cached due time of the next task; zero if unknown
 	// batchWait is the shortest nonzero BatchConfig.Wait of the worker's batch handlers, or 0 if there is none. An idle worker must query
@@ -32,8 +32,9 @@ type dueTimer struct {
 
 func (d *dueTimer) forget() { d.at = time.Time{} }
 
-// wait blocks until wake is notified, limit has passed, a task is due or ctx ends, and reports whether wake was notified. claimed is when
-// the last claim began. Unless a later due time is cached, wait queries the due time once the worker has been idle briefly.
+// wait blocks until wake is notified, limit has passed, a task is due or ctx ends, and reports whether wake was notified. The parameter
+// "claimed" is when the last claim began. A cached due time is used only if it is after that moment. Otherwise wait queries the due time
+// once the worker has been idle briefly.
 func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, limit time.Duration) (woken bool) {
 	end := time.Now().Add(limit)
 	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))
@@ -69,8 +70,8 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	}
 }
 
-// nextDue returns the time until the worker's next task or partial batch is due. since is how long ago the last claim began. If a task or
-// batch became due in that period, the result is 0.
+// nextDue returns the time until the worker's next task or partial batch is due. The parameter "since" is how long ago the last claim
+// began. If a task or batch became due in that period, the result is 0.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
 	start := time.Now()
 	left := w.queryNextDue(ctx, gen.NextDueParams{Since: &since})
@@ -96,7 +97,7 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	p.LeaseID, p.Namespace = held.id, &w.client.namespace
 	left, err := callFor(queryCtx, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(queryCtx, db, p) })
 	if err != nil {
-		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease (ErrInvalidState)
+		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // ErrInvalidState means a lost lease, which the next claim or heartbeat reports
 			w.warn("find the next due task", err)
 		}
 		return w.config.PollInterval

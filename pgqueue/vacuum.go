@@ -7,7 +7,8 @@ import (
 
 const (
 	// vacuumRows is how many tasks must be inserted into task_live, the partition that holds unarchived tasks, before a worker vacuums it
-	// again. With 1 kB payloads, that many tasks occupy 70 MB, which fits in the default shared_buffers.
+	// again. A task's enqueue, claim and outcome each write a version of its row. With 1 kB payloads, that many tasks therefore occupy
+	// about 70 MB, which fits in the default shared_buffers of 128 MB.
 	vacuumRows = 25_000
 	// vacuumCheckTasks is how many tasks a worker runs before it checks again whether a vacuum is due, so that idle workers never check.
 	vacuumCheckTasks = 100
@@ -18,8 +19,9 @@ const (
 )
 
 // vacuum runs VACUUM on task_live after every vacuumRows tasks or more (see conn.DB.Vacuum), until ctx ends. Autovacuum is not enough,
-// because by default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. A vacuum
-// then has to flush the WAL every few pages and takes minutes, during which the table keeps growing.
+// because by default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. VACUUM
+// reads uncached pages into a small ring of buffers, and must flush the WAL before it can reuse a buffer that it has modified. It then
+// takes minutes, during which the table keeps growing.
 //
 // vacuum is not one of the jobs of runPeriodically, for two reasons. The timeout of those jobs would cancel a long vacuum and waste its
 // work. And a worker with ExitWhenEmpty waits for those jobs before it exits, but has no need to wait for a vacuum.

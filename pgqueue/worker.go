@@ -55,8 +55,8 @@ type WorkerConfig struct {
 	ListenConfig *pgx.ConnConfig
 	// NoListen disables LISTEN, so the worker relies on polling.
 	NoListen bool
-	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but after a
-	// crash only the tasks that were running lose an attempt.
+	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but after a crash only the
+	// tasks that were running lose an attempt. With prefetching, tasks that were claimed but had not started lose one too.
 	NoPrefetch bool
 	// ExitWhenEmpty makes Run return once the worker is idle and no task that it can run is due. Before that it reclaims tasks
 	// from expired leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts
@@ -353,7 +353,8 @@ func (w *Worker) queues() []string {
 	return queues
 }
 
-// drain waits for running handlers until draining ends, then cancels them, and abandons those that are still running after abandonTimeout.
+// drain waits for the running handlers to return. If the context "draining" ends first, drain cancels the handlers' contexts and waits for
+// up to abandonTimeout more. It then returns, even if some handlers are still running.
 func (w *Worker) drain(draining context.Context) {
 	w.log.Debug("draining", "running", w.slots.taken())
 	if w.slots.await(draining, w.config.Concurrency) {

@@ -83,8 +83,8 @@ func (o *outcomeWriter) addNow(runs []*run) {
 	o.signal.notify()
 }
 
-// flush tells the writer to stop once the queued outcomes are written, and waits until it has stopped. It gives up waiting when draining
-// has ended and flushTimeout has also passed.
+// flush tells the writer to stop once the queued outcomes are written, and waits until it has stopped. It gives up when the context
+// "draining" ends or flushTimeout after the call, whichever is later.
 func (o *outcomeWriter) flush(draining context.Context) {
 	o.mu.Lock()
 	o.flushing = true
