@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// legacyVersion is a released schema version whose tables differ from what migrations 001 to 003 create. script/legacy.sql converts such a
-// database when it is upgraded.
+// legacyVersion is the schema version of an early release whose migration files were later replaced. A database installed by that release
+// therefore differs from what today's migrations 001 to 003 create. script/legacy.sql converts such a database when it is upgraded.
 const legacyVersion = 3
 
 var statement = regexp.MustCompile(`(?m)^(?:create|comment on) (?:--.*|'[^']*'|[^;'])*;`)

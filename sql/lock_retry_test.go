@@ -29,7 +29,8 @@ func setUpBlockedUpgrade(t *testing.T) (s testDB, next []migration, reader *pgx.
 	return s, nextRelease(t, loaded), reader
 }
 
-// waitBehind blocks until waiter is waiting for a lock that other holds or is queued for. It polls on the connection monitor.
+// waitBehind blocks until the session "waiter" is waiting for a lock that the session "other" holds or is queued for. It polls
+// pg_blocking_pids in a third session, "monitor".
 func waitBehind(t *testing.T, monitor, waiter, other *pgx.Conn) {
 	t.Helper()
 	behind := fmt.Sprintf("select %d = any (pg_blocking_pids(%d)) from pg_sleep(0.005)", other.PgConn().PID(), waiter.PgConn().PID())

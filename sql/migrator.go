@@ -94,7 +94,7 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	}
 	err := m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
 	if err == nil || m.conn.IsClosed() {
-		return err // a leftover barrier blocks no calls, and the next upgrade removes it
+		return err // a closed connection cannot remove the barrier, but the barrier alone blocks no calls, and the next upgrade removes it
 	}
 	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()

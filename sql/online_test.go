@@ -301,7 +301,8 @@ func TestMigrateUnderAPublication(t *testing.T) {
 		s := newDatabase(t)
 		conn := s.connect(t)
 		mustMigrate(t, conn, mustLoad(t)[:from])
-		// Releases up to schema 4 left this table without a replica identity, so recreate that state.
+		// Recreate the state that releases up to schema 4 left, in which schema_migration has no replica identity. The table has no primary
+		// key, so the setting "default" gives it none.
 		execute(t, conn, "alter table if exists pgqueue.schema_migration replica identity default")
 		execute(t, s.as("postgres").connect(t), "create publication everything for all tables")
 		if from == 2 {

@@ -106,7 +106,8 @@ func TestU2_LogicalReplica(t *testing.T) {
 			if found := problems(t, r.from, "replication") + problems(t, r.to, "replication"); found != "" {
 				t.Error(found)
 			}
-			// Replica identity FULL writes more WAL, so task_live has it only if the publication uses publish_via_partition_root.
+			// A publication with publish_via_partition_root needs task_live to have the replica identity FULL. With any other publication,
+			// task_live must not have it, because it writes more WAL.
 			wantResult(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
 				fmt.Sprint(strings.Contains(publication, "root")))
 			execute(t, subscriber.connect(t), "select pgqueue.renew_grants()")

@@ -115,7 +115,7 @@ func (s *Server) makeDirs(base string) (err error) {
 
 // writeConfig writes the configuration file. settings can override any default except listen_addresses and unix_socket_directories.
 func (s *Server) writeConfig(settings map[string]string) error {
-	// GMT is the only time zone that needs no time zone file.
+	// Default to GMT, the only time zone that PostgreSQL can use without a time zone file, which this machine may lack.
 	all := map[string]string{
 		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "timezone": "GMT", "log_timezone": "GMT",
 	}
