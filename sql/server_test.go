@@ -88,7 +88,8 @@ func (l *localServer) start(ctx context.Context) error {
 }
 
 // relocate mirrors the PostgreSQL installation under l.dir, so that tests get an extension directory that they can write to. Most files are
-// symlinks. The server binary is a real copy, because it resolves symlinks to itself and then finds all other files relative to that path.
+// symlinks, but the postgres binary is a real copy. The server finds its directories relative to the real path of its binary, so a symlink
+// would lead it back to the original installation.
 func (l *localServer) relocate(ctx context.Context, installed devserver.Programs) error {
 	dirs := map[string]string{}
 	for _, name := range []string{"bindir", "sharedir", "pkglibdir"} {
@@ -114,8 +115,8 @@ func (l *localServer) relocate(ctx context.Context, installed devserver.Programs
 	)
 }
 
-// linkAll creates the directory to, and fills it with a symlink to each entry of the directory from. It skips the entry whose name is
-// except.
+// linkAll creates the directory "to", and fills it with a symlink to each entry of the directory "from". The parameter "except" names one
+// entry to skip.
 func linkAll(from, to, except string) error {
 	entries, err := os.ReadDir(from)
 	if err := errors.Join(err, os.MkdirAll(to, 0o755)); err != nil {

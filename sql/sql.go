@@ -136,8 +136,9 @@ func (s server) check() error {
 	return nil
 }
 
-// createSchema creates the schema pgqueue if it is missing. It checks first, because the owner of an existing schema may lack the privilege
-// to create schemas. If the schema exists but has no version table yet, it checks that the current role owns the schema.
+// createSchema creates the schema pgqueue if it is missing. It avoids "create schema if not exists", which needs the CREATE privilege on
+// the database even if the schema exists. The schema's owner may lack that privilege. If the schema exists but has no version table yet,
+// createSchema checks that the current role owns the schema.
 func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	var exists, noVersionTable bool
 	err := conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass($1) is null`, VersionTable).Scan(&exists, &noVersionTable)
@@ -154,8 +155,8 @@ func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkOwner returns an error unless the current role owns the schema pgqueue. A migration by another role would create functions with a
-// different owner, and functions with different owners could not call each other.
+// checkOwner returns an error unless the current role owns the schema pgqueue. If another role migrated, it would own the new functions.
+// The existing functions run with the privileges of the schema's owner (SECURITY DEFINER), who would not be allowed to call the new ones.
 func checkOwner(ctx context.Context, conn *pgx.Conn) error {
 	var owner, user string
 	err := conn.QueryRow(ctx, `select pg_catalog.pg_get_userbyid(n.nspowner)::pg_catalog.text, current_user::pg_catalog.text

@@ -14,8 +14,8 @@ type Contents struct {
 	Running int64
 }
 
-// LookInside counts a database's tasks. The result installed is false if there is no pgqueue schema. If the schema exists but lacks the
-// task table, as in a partial installation, installed is true and the counts are zero.
+// LookInside counts a database's tasks, and reports whether the pgqueue schema exists. If the schema exists but lacks the task table, as in
+// a partial installation, it returns true and zero counts.
 func LookInside(ctx context.Context, conn *pgx.Conn) (found Contents, installed bool, err error) {
 	var table bool
 	err = conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass('pgqueue.task') is not null`).
@@ -32,7 +32,7 @@ func LookInside(ctx context.Context, conn *pgx.Conn) (found Contents, installed 
 // statement, which fails if other objects depend on the schema.
 func UninstallScript() (string, error) { return script{}.render("uninstall.sql") }
 
-// Uninstall removes the pgqueue schema and all tasks. The result left lists objects that remain because another role owns them. If other
+// Uninstall removes the pgqueue schema and all tasks. It returns a list of the objects that remain because another role owns them. If other
 // sessions hold locks that block the removal, Uninstall retries until ctx is done. It reports those sessions to notify, or to slog if
 // notify is nil.
 func Uninstall(ctx context.Context, conn *pgx.Conn, notify func(text string)) (left []string, err error) {

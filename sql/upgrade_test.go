@@ -99,8 +99,8 @@ func TestUpgradeMethodsGiveTheSameSchema(t *testing.T) {
 	})
 }
 
-// Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise the functions would have
-// different owners, and could not call each other.
+// Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise new functions would belong
+// to another role. The existing functions run as the schema's owner, who would have no privilege to call the new ones.
 func TestMigrateByAnotherRole(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()

@@ -35,8 +35,9 @@ begin
 		return;
 	end if;
 {{- template "sequential" }}
-	-- Block the functions that grant and revoke privileges, which take this same lock. Granting a privilege on a function updates its
-	-- pg_proc row, which would conflict with replacing the function below.
+	-- Block the pgqueue functions that grant and revoke privileges, which take this same lock. The loop below replaces every public
+	-- function, and so updates its pg_proc row. A concurrent GRANT or REVOKE would update the same row, and one of the two updates would
+	-- fail.
 	lock table pgqueue.role_grant in share row exclusive mode;
 	create function pgqueue._upgrade_barrier() returns void language plpgsql as 'begin end';
 	revoke all on function pgqueue._upgrade_barrier from public;
@@ -102,8 +103,8 @@ $$;
 {{ end }}
 
 {{- define "close barrier" }}
--- Do not validate function bodies. Validation would make this transaction hold its locks longer, and would reject uses of the enum values
--- that it adds.
+-- Do not validate function bodies, because that would make the upgrade hold its locks longer. Validation would also reject a function that
+-- uses an enum value added by the upgrade, since PostgreSQL allows a new value to be used only after its transaction has committed.
 set local check_function_bodies = off;
 do $$
 declare

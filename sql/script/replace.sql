@@ -17,9 +17,9 @@ begin
 {{- end }}
 		) f (name, arguments, types, defaults, result, is_set, is_procedure) on f.name = p.proname
 		where p.pronamespace = 'pgqueue'::regnamespace and case
-			-- The new version has no function of this name. Drop it only if it is internal (its name starts with _), except for retired
-			-- functions and those that track the steps in sql/after. Any other name belongs to the user, because no release removes a
-			-- public function.
+			-- The new version has no function of this name. If the name starts with _, the function is an obsolete internal one, so drop
+			-- it. The exceptions are retired functions, which are dropped later, and the functions that track the steps in sql/after. A
+			-- function whose name does not start with _ must be the user's own, because no release removes a public function, so keep it.
 			when f.name is null then p.proname ~ '^_' and p.proname !~ '^(_retired_.*{{ range .After }}|{{ .Function }}{{ end }})$'
 			else (f.is_set = p.proretset and f.is_procedure = (p.prokind = 'p') and f.defaults >= p.pronargdefaults
 				and (f.result = '' or to_regtype(nullif(f.result, '')) = p.prorettype)

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// edit is a test case that replaces the text from with the text to in a fixture. want is a substring of the incompatibility that must then
-// be reported, or "" if the change is compatible.
+// edit is a test case that changes a fixture by replacing the string "from" with the string "to". want is a substring of the
+// incompatibility that must then be reported, or "" if the change is compatible.
 type edit struct{ name, from, to, want string }
 
 func testEdits(t *testing.T, fixture string, read func(*testing.T, string) surface, edits []edit) {

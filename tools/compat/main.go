@@ -2,9 +2,9 @@
 //
 //	compat ROOT
 //
-// It builds each commit of releases.txt from the git history of ROOT and compares it with the working tree, so there is no
-// snapshot to update. It creates one database for each, on the server that psql's environment variables name; .ci/compat
-// starts a temporary one.
+// It builds each commit listed in releases.txt from the git history of ROOT and compares it with the working tree, so there is no snapshot
+// to update. It installs each version's schema in a new database, using psql, so PGHOST and the other libpq environment variables select
+// the server. The script .ci/compat starts a temporary server for this.
 package main
 
 import (

@@ -1,5 +1,6 @@
-// Command nosql finds SQL in Go source. All SQL of this project lives in functions/ and in the generated client. The only SQL allowed in
-// the given directories is for connection settings and LISTEN, and each such line needs a marker:
+// Command nosql finds SQL in Go source. Queue logic belongs in functions/, and Go code must call it through the generated client. The only
+// SQL allowed in the given directories concerns the connection itself, such as its settings, its transactions or LISTEN. Each such line
+// needs a marker:
 //
 //	_, err := conn.Exec(ctx, "listen "+channel) //sql:connection
 //
@@ -132,8 +133,8 @@ func abbreviate(text string) string {
 	return strconv.Quote(text)
 }
 
-// statements are patterns for the start of a SQL statement, which isSQL matches against the lowercased text. It does so only if the text's
-// first word is all lowercase or all uppercase, because a capitalized word starts an English sentence ("Select a queue").
+// statements are lowercase patterns for the start of a SQL statement. isSQL tries them only on text whose first word is all lowercase or
+// all uppercase, because a capitalized word starts an English sentence ("Select a queue").
 var statements = func() []*regexp.Regexp {
 	const name = `["\w]+(?:\.["\w]+)*`
 	lower := []string{
