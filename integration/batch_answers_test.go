@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -47,9 +46,10 @@ func TestB1_InputOrder(t *testing.T) {
 				all = append(all, batchItem{request: both})
 			}
 			got := e.enqueueMany(t, e.pool, all)
-			// The IDs of a batch's tasks share their first 12 bytes (see _batch).
-			if !bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]) {
-				t.Errorf("tasks %s and %s were inserted separately", got[0].TaskID, got[2].TaskID)
+			// The system column cmin identifies the statement that inserted a row within its transaction.
+			if n := value[int](t, e.pool, "select count(distinct cmin::text) from pgqueue.task_live where namespace = $1::text and id in ($2, $3, $4)",
+				e.ns, got[0].TaskID, got[2].TaskID, got[4].TaskID); n != 1 {
+				t.Errorf("three ordinary tasks were inserted by %d statements, want 1", n)
 			}
 			for _, i := range []int{0, 2, 3, 4, 6, 7} {
 				wantCreated(t, got[i])

@@ -143,8 +143,10 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 		`select pgqueue.enqueue('{type}', active_key => '{held}', queue => '{type}', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', window_key => '{old window}', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', active_key => '{lock}', namespace => '{type} gone')`,
-		// Give maintenance some work: a discarded task, and a running task whose lease has expired.
-		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} stale', namespace => '{ns}')).task_id, '{ns}')`,
+		// Give maintenance some work: a stale active key, whose task does not exist, a discarded task, and a running task whose lease has
+		// expired.
+		`insert into pgqueue.unique_lock (namespace, key, task_id) values ('{ns}', md5('{type} stale key')::uuid, md5('{type}')::uuid)`,
+		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} discarded', namespace => '{ns}')).task_id, '{ns}')`,
 		`select pgqueue.enqueue('{type}', queue => '{type} lost', namespace => '{ns}')`,
 		`select pgqueue.claim(pgqueue.open_lease('{type}', namespace => '{ns}'), array['{type} lost'], namespace => '{ns}')`,
 		`update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = '{ns}' and worker = '{type}'`,

@@ -219,7 +219,8 @@ func TestMigrateScript(t *testing.T) {
 	}
 }
 
-// A conflicting object fails the whole migration, with an error that names it.
+// If an object that a migration creates already exists, Migrate fails and applies no migration. The error names the migration file that
+// failed.
 func TestMigrateFails(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

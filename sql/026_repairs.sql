@@ -295,6 +295,8 @@ comment on table pgqueue.unique_lock is
 'Active keys. The primary key guarantees that each key has at most one holder. A row whose task is settled or deleted is stale: the key is free, and the next enqueue with that key reuses the row.';
 comment on column pgqueue.unique_lock.task_id is
 'The task that holds the key. There is no foreign key, so that pruning tasks need not check this table. A deleted task counts as settled.';
+comment on column pgqueue.unique_lock.beside is
+'Other pending tasks with this key, such as one that an operator retried while the holder was pending, or a running task that the holder superseded. When the holder ends, the first of them that is still pending gets the key.';
 comment on column pgqueue.unique_window.task_status is 'The task''s final status, copied here when the task is deleted.';
 
 {{ .functions }}

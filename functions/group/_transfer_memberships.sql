@@ -34,8 +34,8 @@ begin
 	end if;
 	return v_moved;
 exception when lock_not_available or serialization_failure then
-	-- A concurrent transaction changed these rows of group_member, or added p_follower_id to one of the groups. Maintenance repeats the
-	-- transfer later.
+	-- A concurrent transaction changed these rows of group_member, locked the follower's task row, or added p_follower_id to one of the
+	-- groups. Maintenance repeats the transfer later.
 	return null;
 end
 $$;

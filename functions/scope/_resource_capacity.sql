@@ -29,8 +29,8 @@ left join lateral (
 ) c on true
 cross join lateral (
 	-- Use the first capacity that applies: the key's own, that of its class (see _key_class), 1000 if a rate is set, the default in the row
-	-- of pgqueue.scope whose key is *, and finally 1. The row * exists only after an upgrade from schema version 3, which did not enforce
-	-- the limits of resource keys.
+	-- of pgqueue.scope whose key is *, and finally 1. Schema version 3 did not limit resource keys, so an upgrade from it creates the row *
+	-- with capacity 1000000, to keep keys without a declared limit unrestricted. Other installations have no such row.
 	select coalesce(s.capacity, c.capacity, case when coalesce(s.rate, c.rate) is not null then 1000 end,
 			(select o.capacity from pgqueue.scope o where o.namespace = p_namespace and o.key = '*' limit 1), 1),
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)

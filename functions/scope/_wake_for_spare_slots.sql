@@ -1,6 +1,9 @@
--- Wakes waiting tasks for the slots that a claim left unused, because the claimed tasks were blocked by another key or had to leave the
--- slots to earlier tasks. In each element of p_capacities, the field "asking" lists the tasks that started. Returns the queues to notify,
--- or null if no slot is left.
+-- Wakes tasks that wait for the resource keys in p_capacities, if those keys still have free slots after a claim (see _admit). A key's slot
+-- can stay free because the claimed task that asked for it was blocked by another of its keys, or had to leave the slot to a task that
+-- precedes it in claim order (see _blocking_keys). A reserved slot (first_id, see _reserve_slots) does not count as free.
+--
+-- p_capacities: the keys' states. The caller has removed the blocked tasks from the field "asking", so it lists only those that started.
+-- Returns the queues to notify, or null if no key has a free slot.
 create or replace function pgqueue._wake_for_spare_slots(p_namespace text, p_capacities pgqueue._room[])
 returns text[]
 language plpgsql

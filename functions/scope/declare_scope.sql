@@ -15,7 +15,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
-		-- The scope named *, a default capacity that only an upgrade creates (see _resource_capacity), can be removed but not declared.
+		-- The scope named * holds a default capacity that only an upgrade creates (see _resource_capacity). It can be removed but not
+		-- declared. _scope_error rejects that name, so for a removal (no capacity and no rate), validate only the namespace.
 		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0
 			then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,

@@ -130,7 +130,8 @@ func TestBrowser_SearchContinues(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	rare := s.enqueue("rare", 1)[0]
 	s.enqueue("common", 2000)
-	// Make the database clock advance by 15 ms each time it is read. A search call then reaches its time limit after 500 tasks.
+	// Make the database clock advance by 15 ms each time it is read. find_tasks reads it after every 250 tasks and stops after 20 ms, so
+	// each call searches at most 500 tasks, and finding the rare task takes several calls.
 	s.exec("create sequence public.tick")
 	s.exec(`create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select clock_timestamp() + nextval('public.tick') * interval '15 milliseconds' $$`)
