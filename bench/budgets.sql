@@ -26,9 +26,9 @@ from generate_series(1, 26) n, generate_series(1, case when n <= 6 then 10 else 
 group by n
 order by n;
 
--- The first statement enqueues the tasks whose active keys the duplicate enqueues will match.
--- The second adds enough window keys that no B-tree index grows by a level during the measurement, which would change the instruction
--- counts.
+-- The first statement enqueues tasks that hold active keys, so that later enqueues with the same keys are duplicates.
+-- The second adds enough window keys that no B-tree index grows by a level during the measurement. An extra level would change the
+-- instruction counts.
 select pgqueue.enqueue('keyed', active_key => 'held-' || i) from generate_series(1, 200) i;
 select pgqueue.enqueue('windowed', window_key => 'held-' || i) from generate_series(1, 1000) i;
 

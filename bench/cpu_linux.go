@@ -39,8 +39,8 @@ func cpuOfParent(backend int) (serverCPU, error) {
 	return cpuOf(stat.parent)
 }
 
-// used returns the server's total CPU time, or 0 if its processes are not known. It starts over if the postmaster reaped a child during the
-// reading, because that child's time could be missed or counted twice.
+// used returns the server's total CPU time, or 0 if its processes are not known. If the postmaster reaps a child process while used is
+// reading the CPU times, used reads them all again, because that child's time could have been missed or counted twice.
 func (s serverCPU) used() (time.Duration, error) {
 	if !s.known() {
 		return 0, nil

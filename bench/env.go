@@ -130,7 +130,8 @@ func (e *env) checkpoint(ctx context.Context) error {
 	return err
 }
 
-// instance is a system under test, together with a database in which it is installed.
+// next is the highest number from which a task's key has been derived so far. The workloads W9 and W10 (see README.md) keep their tasks
+// between rounds, so each round continues from this number in order to send new keys.
 type instance struct {
 	system
 	database, url string
@@ -158,7 +159,8 @@ func (e *env) instance(ctx context.Context, s system, label string) (*instance, 
 	return i, i.admin(ctx, s.install)
 }
 
-// emptyQueue truncates the tables in the database that workloads share for the system s, and connects to it. The caller closes the pool.
+// emptyQueue truncates the tables of the system s in its database, which the workloads share, and connects to that database. The caller
+// must close the returned pool.
 func (e *env) emptyQueue(ctx context.Context, s system, connections int) (*instance, *pgxpool.Pool, queue, error) {
 	i, err := e.instance(ctx, s, "")
 	if err != nil {
@@ -262,7 +264,7 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 	rows, _ := e.admin.Query(ctx, `select name, current_setting(name) from pg_settings where name = any($1)`, []string{
 		"fsync", "synchronous_commit", "full_page_writes", "wal_level", "wal_compression", "wal_sync_method", "data_checksums", "shared_buffers",
 		"max_wal_size", "checkpoint_timeout", "autovacuum", "autovacuum_naptime", "jit", "server_version", "max_connections",
-	}) // ForEachRow returns the error
+	}) // An error from Query is returned by ForEachRow below.
 	var name, value string
 	_, err := pgx.ForEachRow(rows, []any{&name, &value}, func() error {
 		info.Settings[name] = value

@@ -70,7 +70,7 @@ begin
 			perform work(lease, case when i = 1 then 248 else 250 end);
 			commit;
 		end loop;
-		-- a warm-up, so that the measured call uses cached query plans
+		-- Claim and complete one task as a warm-up, so that the measured call uses cached query plans.
 		perform pgqueue.complete(id, lease_number) from pgqueue.claim(lease);
 		select format('select pgqueue.complete(%L, %s)', id, lease_number) into query from pgqueue.claim(lease);
 		call measure(format('complete the %s member', place), n, query);

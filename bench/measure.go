@@ -45,9 +45,9 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since takes a new meter reading, and returns a sample for the work done since the earlier reading "before". The arguments "tasks" and
-// "took" are the number of tasks in that work and its duration, which give the sample's rate. The sample's WAL bytes and CPU times are the
-// differences between the two readings, per task.
+// since takes a new meter reading, and returns a sample for the work done since the reading passed as "before". The sample's rate is the
+// number of tasks divided by the duration "took". Its WAL bytes and CPU times are the differences between the two readings, divided by the
+// number of tasks.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

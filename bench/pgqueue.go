@@ -25,7 +25,7 @@ func pgqueueSystem() system {
 }
 
 func pgqueueTables(ctx context.Context, conn *pgx.Conn) ([]string, error) {
-	// CollectRows returns the query's error.
+	// The error of Query can be ignored here, because CollectRows returns it too.
 	rows, _ := conn.Query(ctx, `select c.oid::regclass::text from pg_class c
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and c.relname not like 'schema\_%' and c.relname <> 'retention'`)
 	return pgx.CollectRows(rows, pgx.RowTo[string])

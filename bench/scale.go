@@ -17,7 +17,7 @@ type scale struct {
 	tasks           int                // W5: tasks in the backlog
 	slowTasks       int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
 	latencies       int                // W6: tasks whose latency is measured
-	pending         int                // W7: tasks in the long backlog
+	pending         int                // W7, W18, W27, W28, W29: tasks in the long backlog
 	snapshotTasks   int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
 	history         []int              // W9: the sizes of the history to compare, in tasks
 	pruned          int                // W10: finished tasks to prune

@@ -94,7 +94,7 @@ func systemNamed(name string) (system, error) {
 	return system{}, fmt.Errorf("there is no system %q", name)
 }
 
-// versions returns the versions of the modules that the systems come from.
+// versions returns the version of each Go module that implements a benchmarked system, by module path.
 func versions() map[string]string {
 	found := make(map[string]string)
 	info, ok := debug.ReadBuildInfo()

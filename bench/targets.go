@@ -40,7 +40,8 @@ func evaluateTargets(groups []group) []targetResult {
 	return t.bars
 }
 
-// targetList collects a run's results against its targets.
+// targetList collects the performance targets that have been checked, each with this benchmark run's measurement and whether it met the
+// target.
 type targetList struct {
 	group group // the result table whose targets are being checked
 	bars  []targetResult
@@ -62,7 +63,8 @@ func (t *targetList) atMost(target float64, what string, value float64) {
 	t.add(fmt.Sprintf("at most %g", target), what, value, value <= target)
 }
 
-// ratioTo returns pgqueue's value of m divided by that of the variant named other in the current group, as the median over the rounds.
+// ratioTo compares pgqueue with the variant named other in the current group. For each round, it divides pgqueue's value of m by the other
+// variant's value, and it returns the median of these ratios.
 func (t *targetList) ratioTo(other string, m measure) float64 {
 	return ratio(t.group.samples(pgqueueName), t.group.samples(other), m)
 }

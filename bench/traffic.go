@@ -33,7 +33,7 @@ type traffic struct {
 type point struct {
 	Seconds      float64  `json:"seconds"`
 	Rate         float64  `json:"tasks_per_second"`
-	Pages        *float64 `json:"pages_per_task,omitempty"` // nil if no task started
+	Pages        *float64 `json:"pages_per_task,omitempty"` // database pages accessed per task; nil if no task started
 	P50          *float64 `json:"p50_ms,omitempty"`         // nil if no sampled task started
 	P99          *float64 `json:"p99_ms,omitempty"`
 	TableMB      float64  `json:"table_megabytes"`

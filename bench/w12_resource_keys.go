@@ -93,7 +93,7 @@ func loadOneKey(ctx context.Context, q queue, tasks int) error {
 	return q.load(ctx, tasks, false)
 }
 
-// measureHandoff measures the delay between the end of one task and the start of the next with the same key.
+// measureHandoff measures the delay between the end of one task and the start of the next task with the same resource key.
 func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 	var handler sync.Mutex
 	var ended time.Time

@@ -141,7 +141,7 @@ type claimed struct {
 
 func claimAll(ctx context.Context, pool *pgxpool.Pool, lease string) (all []claimed, err error) {
 	for {
-		// CollectRows returns the error.
+		// An error from Query is also returned by CollectRows, so it is checked there.
 		rows, _ := pool.Query(ctx, "select id::text, lease_number from pgqueue.claim($1, max_tasks => 1000)", lease)
 		some, err := pgx.CollectRows(rows, pgx.RowToStructByPos[claimed])
 		if err != nil || len(some) == 0 {

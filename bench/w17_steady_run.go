@@ -34,7 +34,7 @@ func (e *env) sustain(ctx context.Context, system steadySystem, i *instance, len
 		})
 		load.Go(func() (err error) {
 			defer close(done)
-			s, err = e.record(loading, r, length, max(4, int(length/scrapeInterval))) // about one scrape per interval
+			s, err = e.record(loading, r, length, max(4, int(length/scrapeInterval))) // one point in the timeline per scrapeInterval, but at least 4
 			return err
 		})
 		if err := load.Wait(); err != nil {

@@ -70,9 +70,10 @@ func steadySystems() []steadySystem {
 
 // preload fills the empty tables with finished tasks, and returns the finish time of the oldest. The finish times are spread evenly over a
 // period whose length is about span.
-// That period should end just as preload returns. Otherwise there would be a gap between the preloaded tasks and the run's own, and pruning
-// would be idle when it reached the gap. To predict when it will return, preload inserts the tasks in ten parts and updates its estimate
-// before each.
+//
+// That period should end just as preload returns. Otherwise there would be a gap between the finish times of the preloaded tasks and those
+// of the benchmark run's tasks, and pruning would be idle when it reached the gap. To predict when it will return, preload inserts the
+// tasks in ten parts, and estimates the remaining time before each part from how long the previous one took.
 func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
 	const parts = 10
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {

@@ -148,9 +148,10 @@ func (e *env) shares(claimSize int) variant {
 }
 
 // newKeyDelay returns a variant that measures how long a new task waits behind the backlog of a different fairness key. It enqueues several
-// tasks one at a time, and reports the most single-task claims that any of them needed to start.
-// The backlog's tasks share a resource key with the given capacity, and 5 of them are already running. state appears in the variant's name,
-// and describes whether those 5 exhaust the capacity.
+// tasks one at a time. After each, it counts the claims, of one task each, until the new task starts. It reports the highest count.
+//
+// The backlog's tasks share a resource key with the given capacity, and 5 of them are already running. The parameter state appears in the
+// variant's name, and describes whether those 5 exhaust the capacity.
 func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

@@ -138,8 +138,8 @@ func startEach(n int, f func(number int) error) error {
 	return all.Wait()
 }
 
-// untilComplete waits until the SQL query in pending returns no rows. unhandled counts the tasks whose handlers have not yet returned.
-// Polling starts only when that count has reached 0, so that it does not slow the handlers.
+// untilComplete waits until the SQL query in pending returns no rows. unhandled counts the tasks whose handlers have not yet returned. The
+// query is not run until that count has reached 0, so that polling the database does not slow the handlers.
 func untilComplete(ctx context.Context, pool *pgxpool.Pool, unhandled *atomic.Int64, pending string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()

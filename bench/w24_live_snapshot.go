@@ -83,8 +83,9 @@ func (r *traffic) enqueueAt(ctx context.Context, next func() time.Time, done <-c
 	}
 }
 
-// recordSnapshot first measures the traffic without an old snapshot. It then holds a snapshot in another session, and measures again until
-// length has elapsed. It returns the second sample, with the first measurement prepended to its timeline as a single point.
+// recordSnapshot first measures the traffic without an old snapshot. It then holds a snapshot in another session, and measures again for
+// the duration length. It returns the sample of the second measurement, with the first measurement prepended to its timeline as a single
+// point.
 func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, length time.Duration) (s sample, err error) {
 	if err := pause(ctx, min(liveWarmUp, e.long.baseline)); err != nil {
 		return s, err
@@ -107,8 +108,8 @@ func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, lengt
 	return s, nil
 }
 
-// liveFigures lists the metrics that W24 reports. A metric meets its target if its worst value with the snapshot is at most limit times its
-// value before the snapshot.
+// liveFigures lists the metrics that W24 reports. Each is measured both before and while another session holds a snapshot open. A metric
+// meets its target if its worst value while the snapshot is open, divided by its value beforehand, is at most limit.
 var liveFigures = []struct {
 	name  string
 	of    func(point) float64

@@ -103,8 +103,9 @@ func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 	return holdOneKey(ctx, pool)
 }
 
-// workSequence measures running the first e.serialTasks tasks of a sequence that is preloaded with the given number of tasks. Before
-// measuring, it appends e.serialTasks more, so that the sequence is back at its preloaded length for the next round.
+// workSequence measures running the first e.serialTasks tasks of a sequence that is preloaded with length tasks. Before measuring, it
+// appends e.serialTasks more, so that the sequence has its preloaded length again once the measured tasks have run, ready for the next
+// round.
 func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
 	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
 	if err := e.fill(ctx, h); err != nil {

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 )
 
-// W2: enqueues that find their key held by a pending task.
+// W2: enqueues whose active key is already held by a pending task.
 func workload2() workload {
 	return workload{"W2", "duplicates of pending tasks", func(e *env) []group {
 		var groups []group

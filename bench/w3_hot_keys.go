@@ -108,9 +108,10 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.cleanUp(ctx, false)
 }
 
-// checkHandled returns an error unless the task counts in the database agree with the parameters created and handled. These are the numbers
-// of tasks that were created and run, respectively, after the worker's warm-up.
-// It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect its startup.
+// checkHandled returns an error unless the task counts in the database agree with created and handled: the numbers of tasks that were
+// created and run after the worker's warm-up.
+// It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect that the worker
+// has started.
 func checkHandled(ctx context.Context, q queue, name string, created, handled int) error {
 	found, err := q.count(ctx)
 	if err != nil {

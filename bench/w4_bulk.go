@@ -59,9 +59,9 @@ func prepareBulk(ctx context.Context, q queue) (int, error) {
 	return total, err
 }
 
-// bulkCall returns a call that enqueues one batch. The batch starts with duplicates of pending tasks, as many as the parameter held says,
-// and its other requests have new keys. The duplicates are in ascending key order, so that concurrent batches cannot deadlock in systems
-// that lock the existing rows.
+// bulkCall returns a call that enqueues one batch. The parameter held is the number of requests, at the start of the batch, that duplicate
+// pending tasks. The other requests have new keys. The duplicates are in ascending key order, so that concurrent batches cannot deadlock in
+// systems that lock the existing rows.
 func bulkCall(q queue, held int) call {
 	var next atomic.Int64
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {

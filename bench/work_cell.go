@@ -138,8 +138,9 @@ func (e *env) load(ctx context.Context, q queue, tasks int, delayHalf bool) erro
 	return q.load(ctx, tasks, delayHalf)
 }
 
-// loadCell prepares the tables after the worker's warm-up, and returns the task counts. Unless the tasks to measure come from a backlog, it
-// loads them. It also empties and vacuums the tables, depending on c.keep and c.vacuum.
+// loadCell prepares the tables after the worker's warm-up, and returns the task counts from before the measurement. Unless the tasks to
+// measure come from a backlog, loadCell loads them, after emptying the tables if c.keep is false. It then vacuums the tables if c.keep is
+// false or c.vacuum is true.
 func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (before counts, err error) {
 	if c.backlog == 0 {
 		if !c.keep {

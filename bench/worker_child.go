@@ -22,7 +22,7 @@ type workerSpec struct {
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
 	Warm        int           `json:"warm"`         // how many tasks to run as a warm-up, before the process reports that it is ready
-	Mark        int           `json:"mark"`         // report the start of the first task, and of every Mark-th, as a mark event
+	Mark        int           `json:"mark"`         // send a mark event at the start of the first task and of every Mark-th task
 	Hold        time.Duration `json:"hold"`         // how long a handler takes
 	SampleEvery int           `json:"sample_every"` // if not 0, send a sample event at the start of each task whose payload number is a multiple of this
 	Retention   time.Duration `json:"retention"`

@@ -75,7 +75,7 @@ func TestFoldersHaveNoCycles(t *testing.T) {
 		home[strings.TrimSuffix(path.Base(file), ".sql")] = folder(file)
 	}
 	literal, call := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`pgqueue\.(\w+)\(`)
-	calls := map[string]map[string]string{} // calls[callerFolder][calleeFolder] describes one such call
+	calls := map[string]map[string]string{} // calls[A][B] describes one call from a function in folder A to a function in folder B
 	for file, text := range code {
 		from := folder(file)
 		if calls[from] == nil {

@@ -165,7 +165,7 @@ func (l *label) Scan(source any) error {
 	return l.ScanText(text)
 }
 
-// nullUUID scans a nullable UUID. Given a **uuid.UUID, pgx would convert it through a string, which is slower.
+// nullUUID scans a nullable UUID. If pgx scanned directly into a **uuid.UUID, it would convert the value through a string, which is slower.
 type nullUUID struct{ target **uuid.UUID }
 
 func (n nullUUID) ScanUUID(v pgtype.UUID) error {

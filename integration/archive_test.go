@@ -91,8 +91,8 @@ func TestM5_CountsAreExact(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// want compares the task counts with the string counts, before and after archiving. Each digit of the string is one count, and the
-	// digits form three groups, as in "1111 1111 413":
+	// want checks that the task counts match its argument "counts", both before and after archiving. Each digit of that string is one
+	// count, and the digits form three blocks, as in "1111 1111 413":
 	//   - the stored tasks that are successful, failed, lost and discarded (queue_stats)
 	//   - the cumulative totals of the same four outcomes (counters)
 	//   - the created, successful and unsuccessful tasks (queue_activity)

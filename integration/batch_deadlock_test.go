@@ -155,8 +155,8 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.release_stale(namespace => $1::text)", e.ns)
 	second := e.sendBatch(t, two, e.actives(low, middle, high))
 	exec(t, holdsHigh, "rollback")
-	// The first batch can now take the high key. Wait until it has finished, or is blocked by a different session. It would be blocked if
-	// it had failed to lock the low key, because the second batch would hold that key by now.
+	// The first batch can now take the high key. Wait until that batch has finished, or is blocked by a session other than holdsHigh. The
+	// latter happens only if the first batch failed to lock the low key earlier, in which case the second batch holds that key by now.
 	for {
 		look, err := pgtest.Look(t.Context(), e.pool, one.PgConn().PID())
 		if err != nil {
@@ -228,13 +228,14 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B1, B4: the row of a stale key (one whose task has settled) is deleted while a batch waits for another key. The batch must still take the
-// deleted key, and create exactly one task for it.
+// B1, B4: the unique_lock row of a stale key (one whose task has settled) is deleted while a batch waits for another key. The batch must
+// still take the key whose row was deleted, and create exactly one task for it.
 func TestB4_StaleKeyVanishes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// The busy key precedes the stale key in the lock order. So the batch reads the stale key's row, but blocks before it can lock it.
+	// The busy key, which an open transaction will hold, precedes the stale key in the lock order. So the batch reads the stale key's row,
+	// but blocks on the busy key before it can lock that row.
 	keys := value[[]string](t, e.pool, "select array(select k from unnest('{a,b,c}'::text[]) k order by pgqueue._lock_key('send', k))")
 	busy, stale := keys[0], keys[1]
 	old := e.create(t, e.active(stale))

@@ -37,8 +37,8 @@ const (
 )
 
 func drawItem(t *rapid.T, ns *string, kind string) batchItem {
-	// text, length and number each return either nil or one of the listed values. The probability of a value is 1/often: if often is 4, the
-	// result is nil in three of four cases.
+	// text, length and number each return either nil or one of the listed values. The result is non-nil with probability 1/often: if often
+	// is 4, it is nil in three of four cases.
 	text := func(what string, often int, texts ...string) *string {
 		if i := rapid.IntRange(0, often*len(texts)-1).Draw(t, what); i < len(texts) {
 			return &texts[i]
@@ -185,8 +185,9 @@ func (w *differentialEnv) single(ctx context.Context, db gen.DB, i batchItem) (g
 	return gen.TryEnqueue(ctx, db, gen.TryEnqueueParams(i.request))
 }
 
-// stored returns the namespace's task, key, sequence and group member rows as sorted text. Key hashes are UUIDs, but are equal in both
-// databases and should be compared as they are. They are therefore printed without dashes, so that label does not replace them.
+// stored returns the namespace's task, key, sequence and group member rows as sorted text. Before the rows of the two databases are
+// compared, the label method replaces every UUID in them. Key hashes are UUIDs too, but they are equal in both databases and should be
+// compared unchanged. So stored prints them without dashes, which keeps label from recognizing them.
 func (w *differentialEnv) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
@@ -214,8 +215,8 @@ func (w *differentialEnv) labelled(stored []string) string {
 	return strings.Join(all, "\n")
 }
 
-// before sets up the initial state. It declares the task types, enqueues each items[i], and brings its task into the status states[i]. If
-// grouped is true, it also opens a group.
+// before sets up the initial state. It declares the task types and enqueues each item. If items[i] creates a task, before claims that task
+// if states[i] is RUNNING, and discards it if states[i] is DISCARDED. If grouped is true, before also opens a group.
 func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
 	ctx := t.Context()
 	check := func(_ any, err error) {
@@ -257,8 +258,8 @@ const differentialTypes = `
 	select pgqueue.declare_task('required', active_key_required => true, namespace => $1::text);
 	select pgqueue.declare_task('defaults', queue => 'typed', priority => 3, max_attempts => 4, backoff => '7 s', max_payload_bytes => 10, namespace => $1::text)`
 
-// B1, B2, B3: each public enqueue function behaves like calling _enqueue once per item. The test runs the two in separate databases with
-// the same clock and initial state. The receipts and the stored rows must be equal, except for their IDs.
+// B1, B2, B3: each public enqueue function behaves like calling _enqueue once per item. The test calls the public function in one database
+// and _enqueue in another, with the same clock and initial state. The receipts and the stored rows must be equal, except for their IDs.
 func TestB1_B3_SameReceiptsAsSingleCalls(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -68,7 +68,7 @@ func TestB2_BadInput(t *testing.T) {
 		t.Errorf("%d tasks were written", n)
 	}
 
-	// An empty batch is valid, and so is null for an omitted field.
+	// An empty batch is valid. So is an item that sets its optional fields to null instead of omitting them.
 	if got := e.enqueueMany(t, e.pool, []batchItem{}); len(got) != 0 {
 		t.Errorf("an empty batch answers %s", show(got))
 	}

@@ -158,7 +158,8 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 	}
 }
 
-// B1, A6: a batch sends one notification for each queue in which it created a task and a worker is waiting, and no others.
+// B1, A6: a batch notifies a queue only if it created a task there and a worker is waiting on that queue. It sends one notification per
+// such queue.
 func TestB1_A6_Notifications(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -9,8 +9,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// B1: an item repeats an earlier request that had both a window key and an active key, and whose task has settled. The item is REUSED, even
-// though a later item in the batch creates a new holder for the active key.
+// B1: a batch item repeats an earlier request that had both a window key and an active key. That request's task has settled, but the window
+// key still matches. The item's receipt is therefore REUSED with the settled task, even though a later item in the batch creates a new
+// holder for the active key.
 func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -87,8 +88,8 @@ func TestB4_GroupBatchRacesRetry(t *testing.T) {
 	}
 }
 
-// B1: an item repeats an earlier request that had both a window key and an active key, and whose task has settled. The item is rejected if
-// a preceding item in the batch has created a new holder for the active key.
+// B1: a batch item repeats an earlier request that had both a window key and an active key. The earlier request's task has settled. The
+// item is rejected if a preceding item in the same batch has created a new holder for the active key.
 func TestB1_ReplayAfterNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -119,7 +120,8 @@ func TestB1_DependentItemKeepsInputOrder(t *testing.T) {
 	}
 }
 
-// W2: a batch's window does not begin before the batch has stopped waiting for its keys.
+// W2: if a batch has to wait for another transaction that holds one of its active keys, the validity period of the batch's window key
+// starts after that wait.
 func TestW2_BatchWindowBeginsAfterTheWait(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -143,8 +143,8 @@ func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 		`select pgqueue.enqueue('{type}', active_key => '{held}', queue => '{type}', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', window_key => '{old window}', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.enqueue('{type}', active_key => '{lock}', namespace => '{type} gone')`,
-		// Give maintenance some work: a stale active key, whose task does not exist, a discarded task, and a running task whose lease has
-		// expired.
+		// Give maintenance three things to clean up: a stale active key (its task does not exist), a discarded task, and a running task
+		// whose lease has expired.
 		`insert into pgqueue.unique_lock (namespace, key, task_id) values ('{ns}', md5('{type} stale key')::uuid, md5('{type}')::uuid)`,
 		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} discarded', namespace => '{ns}')).task_id, '{ns}')`,
 		`select pgqueue.enqueue('{type}', queue => '{type} lost', namespace => '{ns}')`,
@@ -242,8 +242,8 @@ func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. The result held lists the calls that succeeded. A call
-// can fail because of an earlier one. It is then rolled back and listed in the result left, to be run in another transaction.
+// callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. It returns the calls that succeeded in "held". If a
+// call fails, which an earlier call can cause, the failed call is rolled back and returned in "left", to be run in another transaction.
 func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
 	t.Helper()
 	for _, call := range calls {
@@ -281,8 +281,8 @@ func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges b
 	for i, p := range others {
 		all.Go(func() {
 			for _, f := range functions {
-				// Calls that change privileges wait for each other, even across namespaces. So only the first bystander makes them, and
-				// only if holder's transaction is not expected to block them.
+				// Calls that change privileges wait for each other, even across namespaces. So only the first bystander makes these calls,
+				// and only if the parameter "privileges" is false. If it is true, holder's transaction is expected to block them.
 				if !changesPrivileges(f.Name) || !privileges && i == 0 {
 					callAndRollBack(t, sessions[i], f, p.calls(f))
 				}

@@ -13,7 +13,7 @@ import (
 )
 
 // Case24: reclaiming tasks from expired leases is a plain function call, which needs no task, key or leader election of its own. If a call
-// is interrupted, the next call does all its work.
+// is interrupted, the next call reclaims all the tasks that the interrupted one would have reclaimed.
 func TestReaperIsNotATask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -122,8 +122,8 @@ func TestLockTableStaysSmall(t *testing.T) {
 	}
 }
 
-// L7, L10: if a task is pruned while a manual retry waits for it, the retry fails with PQ008 (unknown task), not with an error about the
-// task's status.
+// L7, L10: if a task is pruned while a manual retry waits to lock its row, the retry fails with PQ008 (unknown task), not with an error
+// about the task's status.
 func TestL7_RetryOfAPrunedTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -25,7 +25,7 @@ const deadTasks = 3000
 type oldSnapshotEnv struct{ fairnessEnv }
 
 // newOldSnapshotEnv creates an oldSnapshotEnv in a new namespace. fields is a SQL expression for a jsonb object with extra enqueue options
-// for the tasks that it runs. The expression may use i, the task's number.
+// for the deadTasks tasks that this function enqueues and completes. The expression may use i, the task's number.
 func newOldSnapshotEnv(t *testing.T, base fairnessEnv, fields string) oldSnapshotEnv {
 	t.Helper()
 	q := oldSnapshotEnv{base.inNewNamespace(t)}
@@ -149,7 +149,7 @@ func TestL32_PositionSkipsALockedTask(t *testing.T) {
 }
 
 // L32: when a saved claim position (see deadTasks) expires while the old snapshot is still open, claims postpone the full index scan that
-// would rebuild it. The test covers 30 minutes.
+// would rebuild the position. The test advances the clock by 30 minutes, and claims once after each minute.
 func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	notOnCitus(t, "a claim sees only the snapshots of the node that it calls")
 	slow.Test(t)
@@ -197,9 +197,9 @@ func TestL33_LateCommit(t *testing.T) {
 	q.wantTurns(t, q.pool, "late", 1)
 }
 
-// L33: a claim finds the tasks of a batch enqueue that waited an hour for a window key's lock. They are easy to miss, because claims search
-// for new tasks by the timestamps in their IDs, and the batch generated its IDs before the wait. The batch also has no transaction ID while
-// it waits, so claims do not see it as in progress.
+// L33: a claim finds the tasks of a batch enqueue that waited an hour for a window key's lock. These tasks are easy to miss: a claim that
+// uses a saved position (see deadTasks) searches for new tasks by the timestamps in their IDs, and the batch generated its IDs before the
+// wait. The batch also has no transaction ID while it waits, so claims do not see it as in progress.
 func TestL33_BatchThatWaited(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -245,8 +245,8 @@ func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	}
 }
 
-// L33: a claim at REPEATABLE READ saves no claim position (see deadTasks). Saving one could conflict with a position that was saved after
-// the claim's snapshot, and would omit the tasks that the snapshot cannot see.
+// L33: a claim at REPEATABLE READ saves no claim position (see "Positions" in functions/README.md). The write could conflict with a
+// position that was saved after the claim's snapshot was taken. The new position would also omit the tasks that this snapshot cannot see.
 func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -290,8 +290,8 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	}
 }
 
-// L33: after a random series of calls, claim and next_due return the same results with a saved claim position (see deadTasks) as without
-// one.
+// L33: after a random series of calls, claim and next_due return the same results whether or not they use a saved claim position. The
+// comment on deadTasks explains positions.
 func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -311,7 +311,8 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 				pick("delay => null", "delay => null", "delay => '200 ms'", "run_after => timestamptz '2000-01-01' + $2::integer * interval '1 s'"),
 				options)+" where $2::integer >= 0", q.ns, random.IntN(1000))
 		}
-		// change calls the SQL function in call on a random unlocked task with the given status, if there is one.
+		// change picks a random unlocked task with the given status, if there is one, and calls a SQL function on it. The parameter call is
+		// the start of the SQL call: the function's name and its arguments, without the namespace and the closing parenthesis.
 		change := func(db gen.DB, status, call string) {
 			task := value[*uuid.UUID](t, db, `select (select id from pgqueue.task_live where namespace = $1 and status::text = $2 and name <> 'dead'
 				and (lock_key is null or not $4) -- a LATEST enqueue may wait for its key's task

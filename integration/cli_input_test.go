@@ -18,7 +18,7 @@ func windowsText(text string) string {
 }
 
 // cliFileForms checks that enqueue --ndjson accepts variants of its input, such as a JSON array, UTF-16 or SQL parameter names. Each
-// variant must create the same tasks as the canonical input, the constant clean.
+// variant must create the same tasks as the canonical input, which is in the constant named "clean".
 func cliFileForms(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	const (
@@ -45,7 +45,8 @@ func cliFileForms(t *testing.T, bin string) {
 		if got := stored(name); got != want {
 			t.Errorf("%s gives\n%s, want\n%s", name, got, want)
 		}
-		// The canonical input must match the tasks that the variant created: the first by its active key, and the second by its window key.
+		// Enqueue the canonical input into the same namespace. Its two requests must be duplicates of the tasks that the variant created:
+		// the first by its active key, and the second by its window key.
 		if got := lines(s.run(t, clean, "enqueue", "--ndjson", "-", "--namespace", name)); got[0][0] != "REPLACED" || got[1][0] != "REUSED" || len(got[1]) != 4 {
 			t.Errorf("the clean form after %s prints %q", name, got)
 		}

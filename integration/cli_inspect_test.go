@@ -152,8 +152,8 @@ func cliGroups(t *testing.T, bin string) {
 	shows("RETRIED "+ids[1].String()+": awaited by 1 task\n", "retry", ids[1].String())
 }
 
-// cliCauses checks that pgqueue errors groups similar error messages into one line, and that retry --error retries the tasks of one such
-// line.
+// cliCauses checks that the command "pgqueue errors" groups similar error messages into one line, and that "pgqueue retry --error" retries
+// the tasks of one such line.
 func cliCauses(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	if out := s.run(t, "", "errors"); out != "" {

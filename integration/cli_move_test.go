@@ -23,7 +23,8 @@ import (
 
 var movedTasks = flag.Int("move-tasks", 2600, "tasks in TestMoveWhileWorkersRun, at least 2600; try 1000000")
 
-// Moving tasks shows progress, can be interrupted and repeated, and loses or duplicates none while workers serve both queues.
+// Moving tasks to another queue with "pgqueue change" shows its progress, and can be interrupted and run again. No task is lost or
+// duplicated, although workers are running tasks from both queues during the move.
 func TestMoveWhileWorkersRun(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test holds the command with a trigger")

@@ -49,7 +49,8 @@ func (s cliEnv) onTerminal(t *testing.T, answer string, args ...string) string {
 // erasedProgressBar matches a progress bar that a slow command drew and then erased.
 var erasedProgressBar = regexp.MustCompile(`.*\x1b\[2K\r`)
 
-// cliTerminal: on a terminal the CLI prompts, its tables fit, and a task's text cannot inject control sequences.
+// cliTerminal tests the CLI on a terminal: it asks for confirmation, its tables fit the terminal's width, and a task's text cannot inject
+// control sequences.
 func cliTerminal(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	long := strings.Repeat("漢字-long-", 15)

@@ -72,8 +72,9 @@ func TestF7_LatestWithDependencies(t *testing.T) {
 	})
 }
 
-// F2, F3, G5: a LATEST enqueue creates a follower task if the key's holder is running. If the holder would then become READY again, it is
-// discarded as superseded. It must not block other tasks, and the follower replaces it in its groups.
+// F2, F3, G5: a LATEST enqueue creates a follower task if the key's holder is running. If the holder would later become READY again, it is
+// instead discarded as superseded. The superseded task must not block other tasks, and the follower takes its place in any group of which
+// it is a member.
 func TestF2_Superseded(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

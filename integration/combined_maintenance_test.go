@@ -45,7 +45,7 @@ func TestG13_BoundedCascade(t *testing.T) {
 	scenarios(t, map[string]func(*testing.T, *env){"chain": cascade(func(i int) int { return i + 1 }), "fan-out": cascade(func(int) int { return 1 })})
 }
 
-// G2, G14: without workers, diagnose reports a group that needs maintenance, and maintain releases it.
+// G2, G14: when no worker runs, diagnose reports a task whose group is waiting for a check by maintenance, and maintain unblocks that task.
 func TestG14_NoMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -62,8 +62,8 @@ func TestG14_NoMaintenance(t *testing.T) {
 	e.wantDue(t, ids[1])
 }
 
-// G2, G13: the number of pages that complete, fail and retry read for groups does not grow with the tables. This holds even if the cached
-// plans were made while the tables were nearly empty.
+// G2, G13: when complete, fail and retry handle tasks that belong to groups, the number of database pages that they read does not grow with
+// the size of the tables. This holds even if the cached plans were made while the tables were nearly empty.
 func TestG13_PagesDoNotGrow(t *testing.T) {
 	slow.Long(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")

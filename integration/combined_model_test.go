@@ -25,9 +25,9 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 	}
 }
 
-// F7, G12: a task's waits_for must not keep naming a member that has since succeeded. Here "send" depends on "extract", and is discarded
-// when "extract" is. "send" is then retried, and open_group reopens its group. Once "extract" has been retried and has succeeded, waits_for
-// must say that "send" waits for its open group.
+// F7, G12: a task's waits_for must not keep naming a member that has since succeeded. Here "send" depends on "extract", so discarding
+// "extract" also discards "send". "send" is then retried, and open_group reopens its group. Once "extract" has been retried and has
+// succeeded, waits_for must say that "send" waits for its open group.
 func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -66,7 +66,7 @@ func TestRepairOfSchema4Rows(t *testing.T) {
 			set(t, e, ids[3], "status = 'DISCARDED', finished_at = now(), waits_for = 'member "+ids[0].String()+"'")
 			repair(t, e)
 			e.wake(t)
-			e.wantDue(t, ids[1]) // ids[3] must stay DISCARDED, although its member has succeeded
+			e.wantDue(t, ids[1]) // ids[3] must stay DISCARDED, although the task it waited for (ids[0]) has succeeded
 		},
 		"a start dated in the future": func(t *testing.T, e *env) {
 			e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(time.Minute)})

@@ -26,8 +26,8 @@ func breaches(t *testing.T, db gen.DB, rule, query string) {
 	}
 }
 
-// functionsSQL defines the CTE "function", with a row for each function in the schema pgqueue. The column public is true if the name has no
-// leading underscore, which marks the function as part of the API. The column parameters lists the names of the input parameters.
+// functionsSQL defines the CTE "function", with a row for each function in the schema pgqueue. The column public is true if the function is
+// part of the API, which means that its name has no leading underscore. The column parameters lists the names of the input parameters.
 const functionsSQL = `
 with function as materialized (
 	select p.oid, p.proname::text as name, p.oid::regprocedure::text as signature, p.proname !~ '^_' as public, p.prokind, l.lanname as language,

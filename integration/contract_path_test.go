@@ -48,8 +48,8 @@ begin
 end
 $$`
 
-// R2, Case61: a search_path that shadows functions, operators and tables changes nothing, and neither do temporary tables with the queue's
-// names.
+// R2, Case61: pgqueue's functions are not affected by a search_path that shadows the functions, operators and tables they use, or by
+// temporary tables that have the same names as pgqueue's tables.
 func TestR2_HostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -16,7 +16,7 @@ with relation as (
 )
 `
 
-// R1 and the project's rules for tables, types and indexes, checked against the catalog.
+// R1: checks the system catalog against this guarantee and against the project's rules for tables, types and indexes (tableRules).
 func TestR1_TableContract(t *testing.T) {
 	notOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()

@@ -49,15 +49,15 @@ func TestL17_Prefetch(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L17: the Go worker sets the prefetch argument of pgqueue.claim, so that tasks on their last attempt are not prefetched. NoPrefetch
-// disables prefetching.
+// L17: the Go worker uses the prefetch argument of pgqueue.claim to say how many of the requested tasks it has no free slot for. The
+// database can then avoid prefetching tasks on their last attempt. NoPrefetch disables prefetching.
 func TestL17_WorkerPrefetch(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for off, attempts := range map[bool]int{false: 1, true: 10} {
 		h := newClientEnv(t)
-		// The worker tries to prefetch only after a claim that returned no task on its last attempt. So the first three tasks always get
-		// spare attempts.
+		// After a claim returns a task that is on its last attempt, the worker's next claim does not try to prefetch. So give the first
+		// three tasks 10 attempts in both cases, which lets the worker try.
 		h.exec(t, "select count(pgqueue.enqueue('job', '{}', max_attempts => case when i <= 3 then 10 else $1::integer end)) from generate_series(1, 40) i", attempts)
 		largest := 0
 		client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{
@@ -113,8 +113,8 @@ func TestL18_PoisonTask(t *testing.T) {
 	scenarios(t, cases)
 }
 
-// L18: tasks that were running in one worker crash may run together again. After a second crash, each lease may run only a limited number
-// of them (here one) at a time, even over several claims. The limit delays neither other tasks nor other workers.
+// L18: tasks that were running when their worker crashed may run together again. After a second crash, each lease may run only a limited
+// number of them (here one) at a time, even over several claims. The limit delays neither other tasks nor other workers.
 func TestL18_Suspects(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -127,13 +127,15 @@ func TestL18_Suspects(t *testing.T) {
 	first := e.wantStarts(t, e.pool, lease, ids[0], e.add(t, gen.EnqueueParams{}))[0]
 	e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
 	e.wantDue(t, ids[1])
-	// Once the task reports an outcome, here a snooze, the limit stops applying to it.
+	// Once ids[0] reports an outcome, here a snooze, the limit on crashed tasks no longer applies to it, so it can run together with
+	// ids[2].
 	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", first.ID, first.LeaseNumber, e.ns)
 	e.wantStarts(t, e.pool, lease, ids[2], ids[0])
 	checkInvariants(t, e.pool)
 }
 
-// L19: next_due considers only what the lease can claim.
+// L19: next_due considers only the tasks that the lease's worker can claim. It ignores tasks of other types, tasks in paused queues and
+// tasks that wait for other tasks.
 func TestL19_NextDue(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -177,7 +177,7 @@ func TestDeprecatedPruneOptions(t *testing.T) {
 	}
 }
 
-// cliDoctorRetention: doctor --retention decides whether old tasks count as overdue for pruning.
+// cliDoctorRetention checks that the flag --retention of "pgqueue doctor" decides whether old tasks count as overdue for pruning.
 func cliDoctorRetention(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	e.addFinishedTasks(t, 1, pgqueue.Successful, 20*24*time.Hour)

@@ -85,7 +85,8 @@ var diagnosisCases = map[string]diagnosisCase{
 					e.complete(t, e.pool, task)
 				}
 			}
-			// diagnose samples the 2000 newest tasks, so add 2000 tasks that have not run yet. It must still find the older failures.
+			// The main sample that diagnose reads is the 2000 newest tasks, so fill it with tasks that have not run yet. diagnose must
+			// still find the older failures.
 			exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 				select $1::text, pgqueue._new_id(pgqueue._now()), 'send', 'default', 'READY', true, 0, 1, pgqueue._now(), pgqueue._now(), '1'
 				from generate_series(1, 2000)`, e.ns)
@@ -241,8 +242,8 @@ var diagnosisCases = map[string]diagnosisCase{
 		},
 		also: []string{"settings"},
 	},
-	// If the insert's statistics arrive after the vacuum's, the server counts the rows twice, which makes a relation look less bloated. The
-	// next two cases create enough bloat to be detected even then.
+	// If the insert's statistics reach the server after the vacuum's, the server counts the inserted rows twice, which makes a table or
+	// index look less bloated. The next two cases create enough bloat for diagnose to detect it even then.
 	"bloated table": {
 		check: "bloat", severity: gen.SeverityWarning, words: "Table pgqueue.attempt takes 1",
 		cause: func(t *testing.T, e *env, _ clock) {

@@ -22,7 +22,7 @@ func TestDiagnose_Server(t *testing.T) {
 	t.Parallel()
 	server, conn := startOwnServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 
-	// Occupy the only autovacuum worker with a table that takes it minutes.
+	// Keep the only autovacuum worker busy with a table that takes minutes to vacuum.
 	exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
 	exec(t, conn, "delete from slow where i % 2 = 0")
 	eventually(t, func() bool {
@@ -72,8 +72,8 @@ func closeConn(t *testing.T, conn *pgconn.PgConn) {
 	}
 }
 
-// awaitOneFinding waits until diagnose reports a problem for check, and returns it. It must be the only problem reported, have a remedy,
-// and contain words in its description.
+// awaitOneFinding waits until diagnose reports a problem for the given check, and returns that finding. The finding must be the only
+// problem reported, and must have a remedy. Its description must contain the string words.
 func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Finding {
 	t.Helper()
 	found := awaitFindings(t, conn, check)
@@ -84,7 +84,7 @@ func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Find
 }
 
 // wantRemedyWorks waits until diagnose reports a problem for check, runs the suggested remedy, and waits until the problem disappears. Each
-// call uses a new session, so that it sees any changed server settings.
+// run of diagnose that follows the remedy uses a new session, so that it sees any changed server settings.
 func wantRemedyWorks(t *testing.T, url, check, words string) {
 	t.Helper()
 	found := awaitOneFinding(t, connectPlain(t, url), check, words)

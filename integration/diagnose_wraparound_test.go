@@ -39,7 +39,7 @@ func TestDiagnose_Wraparound(t *testing.T) {
 	applyRemedy(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
 	want(gen.SeverityOK, "No table")
 
-	exec(t, conn, "begin") // Roll the change back afterwards, so that autovacuum never sees the false age.
+	exec(t, conn, "begin") // Roll back the update below afterwards, so that autovacuum never sees the backdated datfrozenxid.
 	exec(t, conn, "update pg_database set datfrozenxid = "+backdated+" where datname = current_database()", 1_600_000_000)
 	want(gen.SeverityCritical, "the server rejects all writes")
 	exec(t, conn, "rollback")

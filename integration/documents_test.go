@@ -122,7 +122,8 @@ func TestDocumentsRoles(t *testing.T) {
 	compareOrUpdateTable(t, "../docs/roles.md", b.String())
 }
 
-// compareOrUpdateTable is compareOrUpdate for the generated part of a page.
+// compareOrUpdateTable checks that the generated part of the Markdown file page, between its marker comments, equals table. With the flag
+// -update, it writes table there instead.
 func compareOrUpdateTable(t *testing.T, page, table string) {
 	t.Helper()
 	const begin, end = "<!-- written by go test ./integration -run Documents -update -->\n", "<!-- end -->"

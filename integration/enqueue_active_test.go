@@ -43,7 +43,8 @@ func TestA1_ReceiptIdentifiesHolder(t *testing.T) {
 	wantReused(t, holder[0], first, gen.DuplicateMatchActive)
 }
 
-// A5: a duplicate's receipt describes the stored row, never the caller's own values. A7: the second payload is discarded.
+// A5: the receipt for a duplicate request describes the existing task as it is stored, never the values in the duplicate request. A7: the
+// duplicate's payload is discarded.
 func TestA5_A7_ReceiptDescribesStoredRow(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -24,7 +24,7 @@ func TestA13_DuplicateBlocksNothing(t *testing.T) {
 			worker := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
 			producer := e.session(t, level)
 			// round creates a task, and enqueues a duplicate of it in a transaction of the producer session. While that transaction is
-			// open, round calls happen, which acts on the task from another session.
+			// open, round calls the function "happen", which acts on the task from another session.
 			round := func(name string, happen func(id uuid.UUID, lease uuid.UUID)) {
 				t.Helper()
 				key := e.active(name)
@@ -112,8 +112,9 @@ const enqueueKeySQL = "select (r).disposition, (r).task_id = '" + oldHolder + "'
 // key's holder. Above READ COMMITTED, the enqueue's snapshot cannot see the change, so the enqueue fails.
 var race40001 = map[interleave.Isolation]string{interleave.RepeatableRead: "40001", interleave.Serializable: "40001"}
 
-// A14, A18: an operator returns a settled holder to READY, with pgqueue.retry or a direct UPDATE, while an enqueue tries to acquire its key
-// for a new task. Whichever starts second waits for the other. The key goes to the first one if it commits, and otherwise to the second.
+// A14, A18: two transactions race for an active key whose holder is settled. An operator returns the holder to READY, with pgqueue.retry or
+// a direct UPDATE, while an enqueue tries to acquire the key for a new task. Whichever starts second waits for the other. The key goes to
+// the first one if it commits, and otherwise to the second.
 func TestA14_RetryRacesTakeover(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

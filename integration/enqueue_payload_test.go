@@ -144,8 +144,8 @@ func TestP1_NumbersWrittenOut(t *testing.T) {
 	}
 }
 
-// P1: a zero can be large as text too: 0e-16383 has 16,383 decimal places. The test checks the error message, because only the message
-// shows that the value was rejected before it was converted to text.
+// P1: the size limit applies to JSON as text, in which even a zero can be long: 0e-16383 has 16,383 decimal places. The test checks the
+// error message, because only the message shows that the value was rejected before it was converted to text.
 func TestP1_ZerosWrittenOut(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

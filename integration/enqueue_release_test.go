@@ -130,8 +130,8 @@ func TestA3_A15_LostExecutionStillRuns(t *testing.T) {
 	e.create(t, e.active("k"))
 }
 
-// A4, Case21: a dead worker's task holds its key until the lease expires and the task is reclaimed. If the task then becomes READY, it
-// keeps the key. If it becomes LOST, the key is free.
+// A4, Case21: a dead worker's task holds its active key until the lease expires and the task is reclaimed. If the task then becomes READY,
+// it keeps the key. If it becomes LOST, the key is free.
 func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -168,7 +168,7 @@ func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// Case21, Case22: as long as a worker renews its lease, maintenance never frees the key of its running task.
+// Case21, Case22: as long as a worker renews its lease, maintenance never frees the active key of the worker's running task.
 func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

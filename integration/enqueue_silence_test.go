@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// A6, Case50, Case54, Case55: a duplicate enqueue sends no notification, consumes no sequence value or transaction ID, writes no row version (not
-// even one that is rolled back), and adds no line to the server's log.
+// A6, Case50, Case54, Case55: a duplicate enqueue sends no notification, uses up no transaction ID or value of a PostgreSQL sequence,
+// writes no row version (not even one that is rolled back), and adds no line to the server's log.
 func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -67,8 +67,8 @@ func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 		t.Errorf("the schema has %d sequences", n)
 	}
 
-	// Notifications arrive in commit order, so one sent by a duplicate would arrive before the sentinel. The new task then shows that an
-	// enqueue that creates a task does notify.
+	// Check that the duplicate enqueues above sent no notification. Notifications arrive in commit order, so any that they sent would
+	// arrive before the 'sentinel' notification sent here. Then enqueue a new key, to show that an enqueue that creates a task does notify.
 	fresh := e.active("fresh")
 	fresh.Queue = ptr("default")
 	exec(t, producer, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.ns)

@@ -87,8 +87,8 @@ func TestA16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	runWaits(t)
 }
 
-// runWaits runs the interleavings of twoProducers twice. First, session a uses READ COMMITTED and session b uses each isolation level. Then
-// both use REPEATABLE READ, and both use SERIALIZABLE.
+// runWaits runs the interleavings of twoProducers in two subtests. In the first, session a uses READ COMMITTED and session b uses each
+// isolation level in turn. In the second, both sessions use the same level: first REPEATABLE READ, then SERIALIZABLE.
 func runWaits(t *testing.T, setup ...string) {
 	t.Run("a at read committed", func(t *testing.T) {
 		t.Parallel()
@@ -160,8 +160,8 @@ func TestA16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, limited, "commit")
 
-				// This session has no lock_timeout at first, so only wait => false prevents the wait. That option must not change a
-				// lock_timeout that the caller sets.
+				// This session starts without a lock_timeout, so only the option wait => false keeps the first enqueue from blocking. The
+				// session then sets a lock_timeout, which enqueues with that option must leave unchanged.
 				nonBlocking := e.session(t, level)
 				r.Wait = ptr(false)
 				_, err = gen.EnqueueUnique(t.Context(), nonBlocking, r)
@@ -273,8 +273,8 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 	}
 }
 
-// A16: a caller with wait => false is rejected only while another transaction holds its key. Sessions with distinct keys are never
-// rejected, however busy the server is.
+// A16: an enqueue with wait => false is rejected only while another transaction has locked its active key. Sessions with distinct keys are
+// never rejected, however busy the server is.
 func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -119,7 +119,7 @@ func (c *conformanceEnv) launch(t *testing.T) {
 	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiting_until > now()")
 }
 
-// add enqueues a task. The payload also identifies it in the other helpers.
+// add enqueues a task. The other helpers identify the task by its payload.
 func (c *conformanceEnv) add(t *testing.T, name, payload string, options ...string) {
 	t.Helper()
 	args := append([]string{"$1", "to_jsonb($2::text)"}, options...)

@@ -130,7 +130,8 @@ func exampleRace(t *testing.T, s exampleEnv, l language, order int) {
 	}
 }
 
-// exampleDrain: a worker runs the tasks that all languages have produced, and records the error of one that fails.
+// exampleDrain checks that a worker in language l runs tasks enqueued from each language in spoken, and records the error of a task that
+// fails.
 func exampleDrain(t *testing.T, s exampleEnv, l language, spoken []language) {
 	for i, p := range spoken {
 		if out := s.succeeds(t, p.produce, strconv.Itoa(i+1), "request "+p.name); !strings.HasPrefix(out, "CREATED ") {
@@ -261,7 +262,8 @@ func (s exampleEnv) taskOf(t *testing.T, order int) string {
 	return value[string](t, s.pool, "select status || ' ' || attempt from pgqueue.task where payload = jsonb_build_object('order_id', $1::int)", order)
 }
 
-// exampleLostLease, L2: a worker that loses its lease exits immediately. Its work is rolled back, and another worker repeats it.
+// exampleLostLease checks that a worker that loses its lease exits immediately (L2). Its work is rolled back, and another worker repeats
+// it.
 func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 201)

@@ -63,7 +63,7 @@ func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) 
 	}
 }
 
-// steps runs several scenarios on one worker, because starting a worker takes longer than running them.
+// steps runs several scenarios on one worker, because starting a worker takes longer than running the scenarios.
 func (c *conformanceEnv) steps(t *testing.T) {
 	c.launch(t)
 	c.misusedSteps(t)
@@ -190,8 +190,9 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 	if node {
 		c.add(t, "careless", "unawaited step", "max_attempts => 1")
 		c.reaches(t, "unawaited step", "FAILED 1 too late")
-		// This handler's step throws a Declined error, but does not list that class in its errors option. The handler must catch a copy
-		// that is not an instance of Declined, both in the first run and when it resumes after a sleep.
+		// This handler's step throws a Declined error, but the step's errors option does not list that class. The error that the handler
+		// catches must therefore be a copy that is not an instance of Declined, both in the first run and when the handler resumes after a
+		// sleep.
 		c.add(t, "careless", "unlisted")
 		c.skipWait(t, "unlisted", "nap")
 		c.reaches(t, "unlisted", "SUCCESSFUL 1 false Declined 51, false Declined 51")

@@ -19,7 +19,7 @@ import (
 // and fail if a runtime is missing.
 const languagesEnv = "PGQUEUE_TEST_LANGUAGES"
 
-// language is a directory of examples/, with the commands that examples/README.md gives.
+// language describes one language's subdirectory of examples/, with the commands that examples/README.md lists for it.
 type language struct {
 	name                   string
 	produce, consume, keys string

@@ -229,7 +229,7 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"counts equal a recount":                       {fmt.Sprintf(update, "claimable = null, status = 'DISCARDED', finished_at = now()")},
 		"a window ends after it begins":                {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
-	// The sequence tests cover _sequence_violations.
+	// Leave out _sequence_violations, because the tests of sequence keys cover its rules.
 	source := value[string](t, e.pool, `select string_agg(prosrc, '') from pg_catalog.pg_proc
 		where pronamespace = 'pgqueue'::regnamespace and proname ~ '_violations$' and proname <> '_sequence_violations'`)
 	if rules := strings.Count(source, "select p_namespace, '"); rules != len(broken) {

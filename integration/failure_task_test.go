@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// declareRefund declares two task types, so that a "refund" task is enqueued in the queue "refunds" when an "order" task fails. That task
-// is the order's failure task. If discarded is true, discarding an order also enqueues one.
+// declareRefund declares the task types "order" and "refund". When an order fails, a refund is enqueued in the queue "refunds" as its
+// failure task. If discarded is true, discarding an order also enqueues a refund.
 func (e *env) declareRefund(t testing.TB, discarded bool) {
 	t.Helper()
 	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), MaxAttempts: ptr(2)})
@@ -297,8 +297,8 @@ func retryWithFailureTask(t *testing.T, e *env) {
 }
 
 // retryWithFailureChain checks the retry of an order whose failure task, "refund", has a failure task of its own, "manual". The refund
-// fails without starting, because the payload exceeds its size limit. The manual task runs instead, so the retry must be rejected while
-// that task is running.
+// fails without starting, because the payload exceeds the size limit of the refund's type. The "manual" task runs instead, so retrying the
+// order must be rejected while "manual" is running.
 func retryWithFailureChain(t *testing.T, e *env) {
 	e.declareRefund(t, false)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "manual", Queue: ptr("manual")})
@@ -314,8 +314,8 @@ func retryWithFailureChain(t *testing.T, e *env) {
 	e.wantStatus(t, manual.ID, gen.TaskStatusDiscarded)
 }
 
-// retryWithBlockedFailureTask checks that an order cannot be retried once its failure task has started, even if that task's started_at is
-// null again. A claim clears started_at when it finds the task blocked by a resource key.
+// retryWithBlockedFailureTask checks that an order cannot be retried once its failure task has started, even if the failure task's
+// started_at has since been reset to null. A claim resets started_at when it finds that a resource key blocks the task.
 func retryWithBlockedFailureTask(t *testing.T, e *env) {
 	e.declareRefund(t, false)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), ResourceKeys: []string{"bank"}})

@@ -81,7 +81,8 @@ func TestH2_F9_Worker(t *testing.T) {
 	}
 }
 
-// H4: the CLI and the web UI retry a task whose failure task has run only when asked to ignore the failure task.
+// H4: once a task's failure task has run, the CLI and the web UI refuse to retry the original task, unless the user asks them to ignore the
+// failure task.
 func cliFailureTasks(t *testing.T, bin string) {
 	s, e := newCLIEnv(t, bin)
 	e.declareRefund(t, true)
@@ -119,8 +120,9 @@ func cliFailureTasks(t *testing.T, bin string) {
 	ui.send(t, http.MethodPost, sweep, url.Values{"ignore_failure_task": {"true"}}, nil)
 	ui.getWhenLoaded(t, sweep, "1 changed")
 
-	// The order is discarded together with the task that it depends on, and its failure task then runs. When both tasks are retried, the
-	// CLI must report that the order's retry was rejected. It must not assume that retrying the dependency made the order READY.
+	// The task "order" depends on the task "member". Discarding "member" also discards "order", whose failure task then runs. When both
+	// tasks are retried, the CLI must report that the retry of "order" was rejected. It must not assume that retrying "member" made "order"
+	// READY.
 	ids := e.enqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
 	e.discard(t, e.pool, ids[0])
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, ids[1]), "refunds"))

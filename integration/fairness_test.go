@@ -197,7 +197,8 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 	}
 }
 
-// J5, L13: claims do not keep reading tasks that are not due, are of other types, or are visible only to an old snapshot.
+// J5, L13: claims do not repeatedly read the index entries of tasks that they cannot claim: tasks that are not due, tasks of types that the
+// worker does not handle, and tasks that were already claimed but whose dead entries remain because of an old snapshot.
 func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -276,8 +277,8 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 		q.load(t, "ab", 2)
 		q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
 
-		// With the old index, a claim must not read the whole backlog to look for fairness keys. Once the index has the column lane again,
-		// the same session must find a new key despite that backlog.
+		// With the old index, a claim must not read the whole backlog to look for fairness keys. Once the index is rebuilt with the lane
+		// column, a claim in the same session must find the new fairness key "c" despite that backlog.
 		conn := q.session(t, readCommitted)
 		q.load(t, "-", 1000)
 		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"

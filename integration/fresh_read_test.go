@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// I4: at REPEATABLE READ and SERIALIZABLE, if the holder of an active key has changed since the snapshot, the client reads it again on
-// another connection (a "fresh read"). The enqueue returns REUSED if the holder is still pending, and ErrRace otherwise.
+// I4: at REPEATABLE READ and SERIALIZABLE, if the holder of an active key has changed since the snapshot, the client reads the holder again
+// on another connection (a "fresh read"). The enqueue returns REUSED if the same task is still pending, and ErrRace otherwise.
 func TestFreshRead(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
@@ -65,7 +65,7 @@ func untilFresh[T any](call func() (T, error)) (T, error) {
 
 var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
 
-// snapshot enqueues the request in the variable keyed, and begins a transaction whose snapshot sees that task as pending.
+// snapshot enqueues the package-level request "keyed", and begins a transaction whose snapshot sees the new task as pending.
 func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
 	t.Helper()
 	held, err := h.Enqueue(t.Context(), keyed)
@@ -82,8 +82,8 @@ func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receip
 	return held, tx
 }
 
-// I4: Client.freshRead gives up in bounded time if the pool is exhausted or a table lock blocks its query. This includes a lock request
-// that is itself waiting for the caller's transaction.
+// I4: Client.freshRead gives up in bounded time if the pool is exhausted or a table lock blocks its query. In the second case here, the
+// query is queued behind an ALTER TABLE that is itself waiting for the caller's transaction.
 func TestFreshReadGivesUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -126,8 +126,8 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 }
 
-// mustRace enqueues the request in the variable keyed, using tx, and requires ErrRace within waitTimeout. The enqueue would hang if
-// Client.freshRead had no timeouts of its own.
+// mustRace enqueues the package-level request "keyed" in tx, and checks that the call returns ErrRace within waitTimeout. The callers block
+// the extra read with which Client.freshRead tries to avoid that error, so the enqueue would hang if freshRead had no timeouts of its own.
 func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 	t.Helper()
 	ended := make(chan error, 1)

@@ -162,7 +162,8 @@ func TestG8_RetryAfterDependentHasRun(t *testing.T) {
 }
 
 // G8: a task needs the success of two members, and one of them has failed. The task is discarded once both have ended, that is, when the
-// other member completes. If a retry of the failed member races with that completion, the discarded task must wait again.
+// other member completes. If a retry of the failed member races with that completion, the discarded task must become READY again and wait
+// for the retried member.
 func TestG8_RetryMeetsDiscard(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

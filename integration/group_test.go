@@ -170,8 +170,8 @@ func TestG3_OpenGroup(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G5: if an enqueue that joins a group is deduplicated, the group waits for the existing task. The test calls wake_step because such a
-// member is tracked only after maintenance has processed it (see _insert_members).
+// G5: if an enqueue that joins a group is deduplicated, the group waits for the existing task. The test calls wake_step because the group
+// learns of that task's outcome only after maintenance has processed the new member (see UNTRACKED in _insert_members).
 func TestG5_OlderMember(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -192,8 +192,8 @@ func TestG5_OlderMember(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, G4: groups are released at every isolation level. Above READ COMMITTED, completing the last member leaves the release to maintenance
-// (wake_step). Sealing a group without members releases it immediately at every level.
+// G2, G4: the task that waits for a group is unblocked at every isolation level. Above READ COMMITTED, completing the last member leaves
+// this to maintenance (wake_step). Sealing a group without members unblocks its task immediately at every level.
 func TestG4_Isolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -205,7 +205,9 @@ func TestG4_Isolation(t *testing.T) {
 		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		if os.Getenv(pgtest.CitusURLEnv) != "" { // On Citus, the seal may leave the release to maintenance; see _never_joined.
+		// On Citus, seal_group cannot confirm that the group is empty (see _never_joined), so it may leave it to maintenance to unblock the
+		// task.
+		if os.Getenv(pgtest.CitusURLEnv) != "" {
 			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
 		}
 		if free := e.claimableNames(t); free != "approved" {

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// runHammer runs the stress test on its own database.
+// runHammer runs the stress test in a new database, after executing the SQL statements in before. It returns the stress test's output.
 func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error) {
 	t.Helper()
 	db := pgtest.New(t)

@@ -167,7 +167,7 @@ func TestY3_BatchOutcomes(t *testing.T) {
 				defer tx.Rollback()
 				b.Fail(b.Tasks[0], pgqueue.Discard(nil))
 				if err := errors.Join(b.Tasks[1].SetResult(1), b.CompleteTx(ctx, pgqueue.SQLTx(tx))); err != nil || hasJob(b, 4) {
-					return err // the second batch forgets to commit
+					return err // the second batch (the one with job 4) deliberately returns without committing
 				}
 				defer e.wantTally(t, "READY/0: 3, RUNNING/1: 1, SUCCESSFUL/1: 2")
 				return tx.Commit()

@@ -58,7 +58,8 @@ func (e *env) delayedTasks(t testing.TB, n int) []uuid.UUID {
 	return parsed
 }
 
-// cancelInBulk begins a transaction that cancels a task as part of a bulk action.
+// cancelInBulk begins a transaction on db, and cancels task in it as part of the bulk action with the ID bulk. It leaves the transaction
+// open.
 func (e *env) cancelInBulk(t testing.TB, db gen.DB, bulk, task uuid.UUID) {
 	t.Helper()
 	exec(t, db, "begin")

@@ -24,7 +24,7 @@ func (e *env) newParentEnv(t *testing.T) *parentEnv {
 	return &parentEnv{stepEnv: e.newStepEnv(t)}
 }
 
-// sibling starts another parent in the same namespace.
+// sibling creates and claims another parent task in the same namespace and under the same lease as p, and returns its parentEnv.
 func (p *parentEnv) sibling() *parentEnv {
 	p.t.Helper()
 	s := &stepEnv{env: p.env, t: p.t, leaseID: p.leaseID}
@@ -65,7 +65,8 @@ func (p *parentEnv) spawn(db gen.DB, members ...string) string {
 	return strings.Join(dispositions, " ")
 }
 
-// await calls await_children and checks that it returns the state want. It uses the condition, until, as the name of the wait step too.
+// await calls await_children with the condition until, and checks that the returned state is want. The condition also serves as the name of
+// the wait step.
 func (p *parentEnv) await(db gen.DB, until gen.ChildCondition, want gen.StepState) {
 	p.t.Helper()
 	got, err := gen.AwaitChildren(p.t.Context(), db, gen.AwaitChildrenParams{

@@ -123,7 +123,7 @@ func onDatabaseAndDevServer(t *testing.T, bin string, test func(t *testing.T, s 
 		test(t, cliWithDatabase(t, bin))
 	})
 	t.Run("embedded", func(t *testing.T) {
-		slow.Long(t) // starting a server is slow, and cliDev already tests it in the default run
+		slow.Long(t) // starting a dev server is slow, and cliDev already tests that server in the default test run
 		t.Parallel()
 		test(t, cliWithDevServer(t, bin))
 	})

@@ -62,7 +62,7 @@ func (e *env) newNamespace() *env {
 	return &other
 }
 
-// session opens a connection outside the pool.
+// session opens a connection outside the pool, with the given default isolation level.
 func (e *env) session(t testing.TB, level string, options ...pgtest.ConnOption) *pgx.Conn {
 	t.Helper()
 	return e.db.Conn(t, append([]pgtest.ConnOption{atLevel(level), withStatementTimeout()}, options...)...)

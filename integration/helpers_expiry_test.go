@@ -27,7 +27,7 @@ func expiryCases(t *testing.T, cases map[string]func(*testing.T, expiryEnv)) {
 	}
 }
 
-// code returns a request with an active key, for a task that expires after a minute, as one that sends a login code would.
+// code returns a request that models sending a login code: it has an active key, and its task expires after a minute.
 func (q expiryEnv) code() request {
 	r := q.active("user:1")
 	r.ExpiresAfter = new(time.Minute)

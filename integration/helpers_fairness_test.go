@@ -52,8 +52,8 @@ func (q fairnessEnv) inNewNamespace(t *testing.T) fairnessEnv {
 	return q
 }
 
-// load enqueues n tasks for each letter of keys, with that letter as their fairness key. Each of fields is an extra JSON member for every
-// item, such as `"priority": 1`.
+// load enqueues n tasks for each character of keys, with that character as their task name and fairness key. For "-", the tasks have no
+// fairness key. Each element of fields is an extra JSON member for every item, such as `"priority": 1`.
 func (q fairnessEnv) load(t *testing.T, keys string, n int, fields ...string) {
 	t.Helper()
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((

@@ -76,7 +76,7 @@ func grantTo(ctx context.Context, db gen.DB, kind gen.RoleKind, role string, nam
 type callable struct {
 	Name      string
 	Procedure bool
-	Arguments []string // names
+	Arguments []string // the arguments' names
 	Types     []string
 }
 

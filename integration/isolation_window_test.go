@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// stateOf drops the variant from a situation's name.
+// stateOf returns the state in a situation's name, which has the form "state" or "state/variant".
 func stateOf(name string) string {
 	state, _, _ := strings.Cut(name, "/")
 	return state

@@ -44,7 +44,7 @@ var compositionCells = []compositionCell{
 
 const compositionWindow = time.Hour
 
-// composition is a cell that has been set up in its own namespace.
+// composition is a compositionCell whose tasks and keys have been set up in a namespace of its own.
 type composition struct {
 	compositionCell
 	e       *env
@@ -120,7 +120,7 @@ func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	return *r.TaskID
 }
 
-// keys returns all key rows of the namespace as text.
+// keys returns, as text, the namespace's rows for active keys (unique_lock) and window keys (unique_window).
 func (s *composition) keys(t *testing.T) string {
 	t.Helper()
 	return value[string](t, s.e.pool, `select coalesce((select string_agg(l::text, '; ' order by key) from pgqueue.unique_lock l where namespace = $1::text), '')

@@ -89,8 +89,8 @@ func TestC1_LinkHasItsOwnWindow(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// C1, W6: if a request with a new window key returns the holder of its active key, policy_drift reports whether the request's policy
-// differs from the holder's. Repeating the request reports the same value.
+// C1, W6: if a request has a new window key and an active key that a pending task holds, the enqueue returns that task. The receipt's
+// policy_drift then reports whether the request's policy differs from the task's. Repeating the request reports the same value.
 func TestC1_LinkReportsPolicyDrift(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

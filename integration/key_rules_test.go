@@ -56,7 +56,7 @@ var keyRules = []struct{ name, key, rule string }{
 	{"quotes and backslashes", `"'\{}[]`, ""},
 }
 
-// distinctKeys are different keys that a collation or a reader might confuse: K3, Case28.
+// distinctKeys lists keys that must be treated as different, although a collation or a human reader might confuse them (K3, Case28).
 var distinctKeys = []string{
 	"a", "A", "a ", " a", "a  ", "\u00a0a", "á", "a\u0301", "Á", "à", "ａ", "а", // the last two are a full-width and a Cyrillic letter
 	"ss", "ß", "ẞ", "fi", "ﬁ", "i", "I", "ı", "İ", "1", "01", "1.0", "²", "2", "a\u200b", "a\u00ad", "aa", "null", `"a"`, `\a`, "%", "_",

@@ -68,7 +68,9 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 		{first: request{RunAfter: noon}, second: request{Delay: time.Hour}, want: "delay, run_after"},
 		{first: request{Delay: time.Hour, ScheduledAt: noon}, second: request{Delay: time.Hour, Payload: one}, want: "payload"},
 		{first: request{Payload: one}, second: request{Payload: two}, between: "delete from pgqueue.task where namespace = $1::text"},
-		{ // The first request is rebuilt from its task for the comparison. LATEST overwrites that task, so the error names no fields.
+		// To name the differing fields, _differing_fields rebuilds the first request from its task. Here a LATEST enqueue has overwritten
+		// that task's payload and metadata, so the request cannot be rebuilt and the error names no fields.
+		{
 			first: request{Payload: one, ActiveKey: "k"}, second: request{Payload: two, ActiveKey: "k"},
 			between: `select pgqueue.enqueue('t', '{"a": 2}', metadata => '1', active_key => 'k', on_duplicate => 'LATEST', namespace => $1::text)`,
 		},

@@ -65,8 +65,8 @@ func TestW1_UnsortedResourceKeys(t *testing.T) {
 	}
 }
 
-// An enqueue with both keys first finds the active key's holder, and then reads the holder's policy to store it in the new window. If the
-// holder completes and is deleted between the two reads, the enqueue must create a new task.
+// An enqueue with both an active key and a window key first finds the active key's holder, and then reads the holder's policy to store it
+// in the new window. If the holder completes and is deleted between the two reads, the enqueue must create a new task.
 func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	notOnCitus(t, "it stops the enqueue with a table lock")
 	t.Parallel()
@@ -75,7 +75,8 @@ func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	holder := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")), "default")
 	worker, producer := e.session(t, readCommitted), e.session(t, readCommitted)
 	exec(t, worker, "begin")
-	exec(t, worker, "lock table pgqueue.task_history") // blocks the read of the policy, but not the first read, which uses only task_live
+	// blocks the enqueue's read of the holder's policy, but not its lookup of the holder, which skips task_history
+	exec(t, worker, "lock table pgqueue.task_history")
 	var disposition string
 	done := make(chan error, 1)
 	go func() {

@@ -120,8 +120,8 @@ func TestF2_DiscardedFollower(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// F4, O33: a LATEST enqueue without a delay keeps the start time of the task that it updates. One with a delay postpones the start, but to
-// no later than delay_at_most after the first request.
+// F4, O33: a LATEST enqueue without a delay keeps the due time of the task that it updates. A LATEST enqueue with a delay postpones the
+// task, but to no later than delay_at_most after the enqueue that created the task.
 func TestF4_Debounce(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

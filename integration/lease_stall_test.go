@@ -53,8 +53,8 @@ func (e *env) wantAllLeasesClosed(t testing.TB) {
 	e.checkNamespace(t)
 }
 
-// L26: close_lease and reap_lost cannot see a claim that commits after their snapshot. The claimed task must still be reclaimed by a later
-// call, even if all calls run above READ COMMITTED.
+// L26: above READ COMMITTED, close_lease and reap_lost cannot see a claim that commits after their snapshot was taken. A later call must
+// still reclaim the claimed task, even if that call also runs above READ COMMITTED.
 func TestL26_ClaimAfterSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -23,7 +23,7 @@ import (
 type linearHistory struct {
 	ns     string
 	pool   *pgxpool.Pool // used by the sessions
-	admin  *pgxpool.Pool // its backends are never terminated
+	admin  *pgxpool.Pool // used to terminate backends and check invariants; its own backends are never terminated
 	client *pgqueue.Client
 	begin  time.Time
 
@@ -255,7 +255,7 @@ func (h *linearHistory) finish(t testing.TB) {
 	checkInvariants(t, h.admin)
 }
 
-// terminateOne terminates one active backend of the sessions.
+// terminateOne terminates one randomly chosen client backend that is running a statement in the test's database, if there is one.
 func (h *linearHistory) terminateOne(ctx context.Context) error {
 	_, err := h.admin.Exec(ctx, `select pg_catalog.pg_terminate_backend(a.pid) from (
 		select s.pid from pg_catalog.pg_stat_activity s

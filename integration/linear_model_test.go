@@ -30,9 +30,9 @@ type linearOutcome struct {
 	after  *linearState
 }
 
-// linearState is the modeled state of one partition of the history (a linearKey). Maintenance runs continuously and may skip any row, so it
-// is not modeled as a call. Instead, the model assumes that at any time a finished task may have been pruned, and a task with an expired
-// lease may have been reclaimed.
+// linearState is the modeled state of one linearKey, a part of the recorded calls that is checked independently of the rest. Maintenance
+// runs continuously and may skip any row, so it is not modeled as a call. Instead, the model assumes that at any time a finished task may
+// have been pruned, and a task with an expired lease may have been reclaimed.
 type linearState struct {
 	model
 
@@ -135,7 +135,8 @@ func linearTask(id uuid.UUID, status gen.TaskStatus, attempt, leaseNumber int) s
 	return fmt.Sprintf("task %s %s, attempt %d, lease number %d", id, status, attempt, leaseNumber)
 }
 
-// possible returns the states that maintenance may have produced for the given tasks.
+// possible returns copies of s for every combination of changes that maintenance may have made to the given tasks, including no change.
+// Maintenance may have reclaimed a task whose lease may have expired, and may have pruned a settled task.
 func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 	all := []*linearState{s.clone()}
 	for _, id := range ids {
@@ -290,8 +291,9 @@ func reusedResult(a modelReceipt, t *modelTask) string {
 	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.match, a.task, t.status, t.attempt, a.drift)
 }
 
-// modelRead models a read of all the key's tasks. found maps each task that was read to its description. The model first applies any
-// reclaiming and pruning that could explain found.
+// modelRead models a read of all the key's tasks. found maps the ID of each task that the read returned to its description (see
+// linearTask). Before computing the expected result, the model assumes any maintenance that could explain found. It reclaims a task whose
+// description differs if its lease may have expired, and prunes a settled task that is missing.
 func modelRead(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		c := s.clone()

@@ -79,8 +79,8 @@ func TestLinearizable_Restarts(t *testing.T) {
 	}
 }
 
-// explainHistory describes a history that is not linearizable: the first result that no order explains, and the state before it. The full
-// history goes to an HTML file.
+// explainHistory describes a history that is not linearizable. It reports the first result that no ordering of the calls can explain, and
+// the state before that result. It also writes the history up to that result to an HTML file.
 func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	t.Helper()
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })

@@ -56,5 +56,6 @@ func checkGoroutineLeaks() error {
 	}
 }
 
-// exitingGoroutine matches a failover probe in progress, and a stopped worker's pool that is closing unresponsive connections.
+// exitingGoroutine matches the stack traces of two kinds of goroutine that soon exit by themselves: one that runs a failover probe, and one
+// that closes the unresponsive connections in a stopped worker's pool.
 var exitingGoroutine = regexp.MustCompile(`conn\.\(\*failoverRoute\)\.probe|conn\.\(\*workerPools\)\.close`)

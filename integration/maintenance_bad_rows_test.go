@@ -21,8 +21,8 @@ func TestM6_BadRow(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	exec(t, e.pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
-	// Each setup runs five times, with n from 1 to 5 as the payload. pending is a SQL condition for the tasks that maintenance has not
-	// processed yet.
+	// Each case's setup runs five times, with n from 1 to 5 as the payload. The field pending is a SQL condition that selects the tasks
+	// that maintenance has not processed yet.
 	for name, c := range map[string]struct{ setup, table, pending string }{
 		"archiving": {`perform pgqueue.discard((pgqueue.enqueue('t', to_jsonb(n), namespace => ns)).task_id, ns)`, "task_live", "true"},
 		"pruning": {`perform pgqueue.discard((pgqueue.enqueue('t', to_jsonb(n), namespace => ns)).task_id, ns);

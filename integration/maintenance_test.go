@@ -169,8 +169,9 @@ func TestServerTime(t *testing.T) {
 	e.wantFenced(t, e.pool, task)
 }
 
-// I4 in SQL: an enqueue returns REUSED if the key's holder changed after the transaction's snapshot but is still pending. It learns this by
-// rereading the holder through dblink and the foreign server pgqueue_loopback.
+// I4, implemented in SQL: an enqueue returns REUSED if the active key's holder changed after the transaction's snapshot but is still
+// pending. The enqueue learns the holder's current status by rereading it on another connection, through dblink and the foreign server
+// pgqueue_loopback.
 func TestFreshReadOverDblink(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

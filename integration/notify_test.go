@@ -81,9 +81,8 @@ func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
 	w.expect(t, false, "select pgqueue.enqueue('a', run_after => '2000-01-01', namespace => $1)")
 }
 
-// L19: a claim that finds nothing sends a notification if a task has come within wait_for of its due time. An idle worker needs a
-// notification in order to set a timer for that time, and the task's enqueue sent none, because the task was then due too far in the
-// future.
+// L19: a claim that finds nothing sends a notification if a task will become due within the claim's wait_for. Idle workers need that
+// notification to set a timer for the task's due time. The task's enqueue sent none, because the due time was still too far away then.
 func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"default", "*"} {
@@ -98,9 +97,9 @@ func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 	}
 }
 
-// L19: an idle worker is notified of a delayed task even if the task's enqueue sends no notification and commits late. The worker's first
-// poll would send the notification, because the task is due within wait_for, but it cannot see the uncommitted task. The first poll after
-// the commit must send it instead.
+// L19: an idle worker is notified of a delayed task even if the task's enqueue sends no notification and commits late. Each poll is a call
+// of claim, which sends a notification when a task has come within wait_for of its due time. The first poll would do so, but it cannot see
+// the uncommitted task. The first poll after the commit must send the notification instead.
 func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	t.Parallel()
 	w := newIdleWorker(t, "default")
@@ -140,7 +139,7 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	const enqueue = "select pgqueue.enqueue('a', delay => '1 s', namespace => $1)"
 	w.expect(t, false, "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)", w.lease)
 	w.expect(t, false, enqueue)
-	w.poll(t, 0, true) // notifies because of the task that was enqueued while notifications were off
+	w.poll(t, 0, true) // this claim turns notifications back on, and sends one in case other workers missed the task enqueued above
 	w.expect(t, true, enqueue)
 
 	// A claim that returns max_tasks tasks, here one, normally turns notifications back on. With polling => true, it does so only if
@@ -156,7 +155,7 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 }
 
 // A Go worker turns notifications off while it keeps being notified of tasks that it cannot start. It still runs other tasks, and turns
-// notifications back on when those enqueues stop.
+// notifications back on once the tasks that it cannot start are no longer being enqueued.
 func TestWorkerDisablesUselessNotifications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -87,10 +87,10 @@ func TestM7_ResourceKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at a saved position (see _move_floors).
-// A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start next. In the case
-// "contended", another transaction has locked the key, so the claim that blocks the task cannot update the position. wake_step must then
-// wake the task.
+// M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at a saved due time, called a floor
+// (see _move_floors). A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start
+// next. In the case "contended", another transaction has locked the resource key, so the claim that blocks the task cannot update the
+// floors. wake_step must then wake the task.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -237,8 +237,9 @@ func TestM7_CleanupWaits(t *testing.T) {
 		t.Fatalf("%d tasks are left, want at least the last %d", kept, batch)
 	}
 
-	// While cleanup is deferred, wake_step rarely searches for resource keys with waiting tasks (see _wake_step). Between searches, it must
-	// still wake the tasks of the keys that the last search found. The loop disables searches after the first one.
+	// While an old snapshot prevents vacuuming, wake_step only rarely searches for resource keys that have waiting tasks (see _wake_step).
+	// Between searches, it must still wake the tasks of the keys that the last search found. To test this, the second loop below postpones
+	// the maintenance job 'search' indefinitely, so that only its first iteration can search.
 	var limited []uuid.UUID
 	for range 3 {
 		limited = append(limited, e.keyed(t, "k"))

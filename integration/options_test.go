@@ -95,7 +95,7 @@ func TestD4_RegisterKeepsDeclaredLimits(t *testing.T) {
 	}
 }
 
-// Every method of Client whose options have a Namespace rejects one that is not the client's.
+// Every method of Client whose options have a Namespace field rejects a namespace other than the client's. Diagnose is the exception.
 func TestOptionsNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -25,8 +25,8 @@ func (e *env) runNow(t *testing.T, spread time.Duration, wantDone int, ids ...uu
 	return results
 }
 
-// Client.RunNow spaces the tasks' due times evenly over the spread period, oldest task first, regardless of the order of the given IDs. The
-// spacing stays even when RunNow splits the IDs into several calls of run_now.
+// Client.RunNow spaces the tasks' due times evenly over the spread period, oldest task first, regardless of the order of the given IDs.
+// This also holds if RunNow splits the IDs into several calls of run_now.
 func TestRunNow_Spread(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

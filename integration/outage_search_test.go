@@ -114,7 +114,8 @@ func (e *env) insertTasks(t *testing.T, tasks int, status string) {
 }
 
 // Q3: searches for failed tasks, pending tasks and active keys do not scan the history, so the number of database pages that they read
-// stays about the same as it grows. The test also checks that several kinds of filter find the same tasks as a plain query on pgqueue.task.
+// stays about the same as the history grows. The test also checks that several kinds of filter find the same tasks as a plain query on
+// pgqueue.task.
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")

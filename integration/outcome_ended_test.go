@@ -116,8 +116,9 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	}
 }
 
-// L7: a retried task does not regain its active key immediately if the newer holder is deleted directly, or settles while the key's row is
-// locked. The next enqueue with that key then transfers the key to the retried task. Until then, release_stale must not delete the key's
+// L7: if a task is retried while a newer task holds its active key, it normally regains the key when that holder settles. That does not
+// happen immediately if the holder's row is deleted directly, or if the holder settles while the key's row in unique_lock is locked. In
+// those cases, the next enqueue with that key transfers the key to the retried task. Until then, release_stale must not delete the key's
 // row.
 func TestL7_NextEnqueueTransfersTheKey(t *testing.T) {
 	slow.Test(t)

@@ -19,7 +19,8 @@ const (
 	casesPage      = "../docs/cases.md"
 )
 
-// numberedLine matches an entry of these pages: its number, its text, and links to the tests that name it.
+// numberedLine matches a guarantee or case in guaranteesPage or casesPage. It captures the entry's number and text, but not the links to
+// tests that may follow the text.
 var numberedLine = regexp.MustCompile(`(?m)^- \*\*(\w+)\*\* (.*?) *(?:\[[^ ]*_test\.go\]\(.*)?$`)
 
 var number = regexp.MustCompile(`^([A-Z]|Case)\d+$`)

@@ -43,7 +43,7 @@ func (l *propertyEnv) must(rt *rapid.T) func(_ any, err error) {
 	}
 }
 
-// codeOf is the SQLSTATE of an error.
+// codeOf returns the SQLSTATE of a server error, the text of any other error, or "" for nil.
 func codeOf(err error) string {
 	var server *pgconn.PgError
 	switch {

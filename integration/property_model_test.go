@@ -13,7 +13,8 @@ import (
 )
 
 // model is a minimal in-memory queue that predicts the results of the real one. It has no equivalent of the table unique_lock. Instead, the
-// holder of an active key is the pending task with that key whose latest enqueue or manual retry is the oldest.
+// holder of an active key is whichever of the key's pending tasks has been pending the longest, counted from its enqueue or its latest
+// manual retry.
 type model struct {
 	// crashLimits has an entry for each suspect, which is a task whose worker crashed. A lease that runs the task may run at most that many
 	// suspects at once, including the task itself; see L18 in docs/guarantees.md.
@@ -28,7 +29,7 @@ type model struct {
 type modelTask struct {
 	id           uuid.UUID
 	key          string // the active key, or "" for none; a key derived from the payload starts with "derived from "
-	turn         int    // the order of the task's latest enqueue or manual retry among those of all tasks
+	turn         int    // orders the tasks by their latest enqueue or manual retry; higher is more recent
 	status       gen.TaskStatus
 	attempt, max int
 	leaseNumber  int
@@ -135,7 +136,8 @@ func (m *model) created(r modelRequest, id uuid.UUID, runAfter time.Time) {
 	}
 }
 
-// due returns the task that a claim under lease should return, which is the eligible task that has been due the longest, or nil.
+// due returns the task that a claim under lease should return, or nil if there is none. Of the READY tasks that may start under lease (see
+// isolated), that is the one that has been due the longest.
 func (m *model) due(lease *modelLease) (first *modelTask) {
 	for _, t := range m.tasks {
 		if t.status == gen.TaskStatusReady && !t.runAfter.After(m.now) && !m.isolated(t, lease) && (first == nil || t.runAfter.Before(first.runAfter)) {
@@ -154,8 +156,8 @@ func (m *model) suspects(lease *modelLease) (limits []int) {
 	return limits
 }
 
-// isolated reports whether t must not start under lease, because the lease would then run more suspects than the smallest of their limits.
-// See model.crashLimits.
+// isolated reports whether t must not start under lease, because the lease would then run more suspects (tasks whose worker crashed) than
+// the smallest of their crash limits allows. See model.crashLimits.
 func (m *model) isolated(t *modelTask, lease *modelLease) bool {
 	limit, found := m.crashLimits[t.id]
 	limits := append(m.suspects(lease), limit)
@@ -265,7 +267,7 @@ func (t *modelTask) reap() gen.TaskStatus {
 }
 
 // retry applies a manual retry to t, or returns the SQLSTATE with which the retry is rejected. If t has an active key, holds reports
-// whether t gets the key back. If it does not, holder is the task that holds the key.
+// whether t gets the key back. If another task holds the key, holder is that task's ID.
 func (m *model) retry(t *modelTask) (code string, holds *bool, holder *uuid.UUID) {
 	switch {
 	case t == nil:

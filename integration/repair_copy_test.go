@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// wantRequest compares a task's export with a JSON object.
+// wantRequest exports the task id, checks that the exported request equals the JSON object want, and returns that request.
 func (q repairEnv) wantRequest(t *testing.T, id uuid.UUID, want string) json.RawMessage {
 	t.Helper()
 	tasks, err := q.c.ExportTasks(t.Context(), []uuid.UUID{uuid.New(), id})

@@ -88,7 +88,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	paths := requestPaths(t.Context(), e)
-	// effect sends a request twice, a minute apart, and returns what is stored.
+	// effect sends a request twice, a minute apart, in a new namespace. It returns a string that describes the stored tasks.
 	effect := func(path string, r pgqueue.Request) (string, error) {
 		e := e.newNamespace()
 		client := e.client(t)

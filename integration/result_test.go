@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// V1: producers and workers can read a task's status and outcome by its ID, from its first attempt until it is pruned. They never see its
-// payload.
+// V1: given a task's ID, producers and workers can read its status and outcome with get_result, from its first attempt until it is pruned.
+// get_result never returns the payload.
 func TestV1_Result(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

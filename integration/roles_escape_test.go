@@ -42,7 +42,8 @@ create view escapee.result as select coalesce(string_agg(distinct result, ' '), 
 reset role;
 truncate escapee.note`
 
-// R3: a role that was granted one namespace cannot reach another through its own functions, whichever session runs them.
+// R3: a role that was granted one namespace cannot reach another namespace through functions that the role has created, no matter which
+// session runs those functions.
 func TestR3_FunctionsOfTheBound(t *testing.T) {
 	notOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
@@ -72,8 +73,8 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	}
 }
 
-// R3: a role that was granted one namespace cannot access another even when autovacuum, which runs as a superuser, calls the role's
-// functions.
+// R3: a role that was granted access to one namespace cannot access another, even when autovacuum, which runs as a superuser, calls
+// functions that the role has defined.
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -164,7 +164,7 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 		}
 		for _, sql := range []string{"delete from pgqueue.%s", "insert into pgqueue.%s default values", "truncate pgqueue.%s"} {
 			if view {
-				break // writing to a view fails regardless of privileges, so the catalog query below checks them instead
+				break // writing to a view fails regardless of privileges, so the catalog query below checks the privileges instead
 			}
 			if _, err := conn.Exec(t.Context(), fmt.Sprintf(sql, name)); err == nil || !strings.Contains(err.Error(), "permission denied") {
 				t.Errorf("a role of kind %q: %s: %v", kind, fmt.Sprintf(sql, name), err)

@@ -45,7 +45,8 @@ func TestR1_OneNamespace(t *testing.T) {
 	}
 }
 
-// R1: a duplicate enqueue in a namespace that the producer was not granted reveals nothing.
+// R1: if a producer enqueues in a namespace for which it has no grant, the error reveals neither whether the active key is held nor which
+// task holds it.
 func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

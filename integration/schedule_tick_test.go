@@ -68,8 +68,8 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 	America/Santiago Africa/Cairo Asia/Jerusalem Asia/Tokyo Asia/Kathmandu Australia/Sydney Australia/Adelaide Australia/Lord_Howe Pacific/Auckland Pacific/Chatham
 	Antarctica/Troll UTC`)
 
-// T8, T9: next_tick agrees with the reference implementation, ticks, around the daylight saving changes of ten years. By default the test
-// checks a sample. With -long 2 it checks every expression at every change.
+// T8, T9: next_tick agrees with ticks, the reference implementation in Go, around each daylight saving change in a period of ten years. By
+// default the test checks a sample. With -long 2 it checks every expression at every change.
 func TestT9_ClockChanges(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

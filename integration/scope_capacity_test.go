@@ -86,7 +86,8 @@ func TestS1_ConcurrentClaims(t *testing.T) {
 	}
 }
 
-// S1: at the stricter isolation levels, a claim fails and starts nothing if a slot was taken after its snapshot.
+// S1: above READ COMMITTED, a claim fails and starts nothing if another task took one of the resource key's slots after the claim's
+// snapshot.
 func TestS1_OldSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -159,7 +160,8 @@ func TestS1_ManyWorkers(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// checkCapacities reports keys that exceed their capacity, in one statement's snapshot.
+// checkCapacities returns an error if a resource key has more running tasks than its capacity allows. It counts the tasks in a single
+// statement, so that all counts come from the same snapshot.
 func (e *env) checkCapacities(t *testing.T, conn gen.DB, capacities map[string]int) error {
 	rows, err := conn.Query(t.Context(), `select k, count(*) from pgqueue.task t cross join lateral unnest(t.resource_keys) k
 		where t.namespace = $1::text and t.status = 'RUNNING' group by k`, e.ns)

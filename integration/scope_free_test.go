@@ -40,7 +40,8 @@ var requeueMethods = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	},
 }
 
-// S3, S5: every call that ends a task or makes it READY again frees the task's slot and makes the next waiting task claimable.
+// S3, S5: every call that ends a task or makes it READY again frees the task's slot under its resource key's concurrency limit. The next
+// task that waits for that key becomes claimable.
 func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -57,7 +58,7 @@ func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 			if waits := e.waitsFor(t, next); waits != "" {
 				t.Fatalf("the next task waits for %q", waits)
 			}
-			// If the task is READY again, it may be due and would be claimed before next, so postpone it.
+			// If end made the task id READY again, that task may be due and would be claimed before next, so postpone it.
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, id.String())
 			e.wantStarts(t, e.pool, e.lease(t, time.Hour), next)
 			e.checkNamespace(t)
@@ -65,8 +66,8 @@ func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 	}
 }
 
-// S3, S5: deleting a task's row directly also frees its slot. The DELETE itself wakes no waiting task, so the maintenance function
-// wake_step must wake the next one.
+// S3, S5: deleting a running task's row directly also frees the task's slot in its resource key's concurrency limit. The DELETE itself
+// wakes no waiting task, so the maintenance function wake_step must wake the next one.
 func TestS3_S5_DeletedManually(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -82,8 +83,8 @@ func TestS3_S5_DeletedManually(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S5: a call that ends a task does not block if another transaction has locked the next waiting task or the resource key's row. It skips
-// the locked task, and wake_step wakes that task later.
+// S5: a call that ends a task does not block if another transaction has locked the resource key's row or the next task that waits for that
+// key. The call leaves the locked task waiting, and wake_step wakes it later.
 func TestS5_OutcomesNeverWaitForLocks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -137,7 +138,7 @@ func TestS5_ManyKeys(t *testing.T) {
 	}
 }
 
-// Case75: the end of a task writes nothing to its key's row, and a claim of many tasks writes the row once.
+// Case75: ending a task writes nothing to the row of its resource key, and a claim of many tasks with that key writes the row once.
 func TestS3_WritesOfBusyKeys(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
@@ -168,7 +169,8 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 	}
 }
 
-// S5: a waiting worker is notified when a task in its queue can start, regardless of which call freed the slot.
+// S5: when a slot of a resource key is freed and a blocked task can start, a worker that waits on the task's queue is notified. This holds
+// regardless of which call freed the slot.
 func TestS5_WorkersAreNotified(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -202,8 +204,8 @@ func TestS5_WorkersAreNotified(t *testing.T) {
 	e.claim(t, e.pool, lease, next, "q")
 }
 
-// S4, Case72, Case73: a task keeps its slot while its lease is renewed. If its worker is killed, reap_lost reclaims the task and frees the
-// slot.
+// S4, Case72, Case73: a task keeps its slot in a resource key's concurrency limit while its lease is renewed. If its worker is killed,
+// reap_lost reclaims the task and frees the slot.
 func TestS4_KilledWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

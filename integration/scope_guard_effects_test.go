@@ -23,8 +23,8 @@ type counterWorkload struct {
 	written, lost atomic.Int64
 }
 
-// S13: two handlers that share a resource key and call guard never lose each other's updates, even if one handler's task is reclaimed and
-// the other runs it. Use -long 40 for the full 10,000 runs.
+// S13: two handlers that share a resource key and call pgqueue.guard never lose each other's updates, even if one handler's task is
+// reclaimed and the other handler runs that task. The test increments a counter 250 times by default. Use -long 40 for 10,000 times.
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

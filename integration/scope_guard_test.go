@@ -16,8 +16,8 @@ func (e *env) guard(t testing.TB, db gen.DB, task gen.ClaimedTask) error {
 	return gen.Guard(t.Context(), db, gen.GuardParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns})
 }
 
-// S13: after a transaction has called guard, the task keeps its slot until the transaction ends, even if the lease expires. Once the task
-// has been reclaimed, further calls of guard fail.
+// S13: after a transaction has called guard, the task keeps its slot of the resource key until the transaction ends, even if the lease
+// expires. Once the task has been reclaimed, further calls of guard fail.
 func TestS13_GuardKeepsTheSlot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

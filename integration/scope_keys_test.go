@@ -80,7 +80,8 @@ func TestS12_Declared(t *testing.T) {
 	}
 	receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: r}, {request: e.typed("plain", "1")}})
 	for _, receipt := range receipts[:2] {
-		// Tasks that were inserted as one set share the first 12 bytes of their IDs.
+		// Tasks that a batch inserts together share the first 12 bytes of their IDs. Comparing those bytes shows that the batch was not
+		// inserted item by item.
 		if got := keys(*receipt.TaskID); !slices.Equal(got, want) || !bytes.Equal(receipt.TaskID[:12], receipts[2].TaskID[:12]) {
 			t.Errorf("in a batch: %s with keys %q", receipt.TaskID, got)
 		}

@@ -60,7 +60,8 @@ func TestS14_Rate(t *testing.T) {
 	}
 }
 
-// S14: a retry counts as a start, and so does resuming after a snooze. A task that waits for the rate uses no slot.
+// S14: a retry counts as a start for the rate limit, and so does resuming after a snooze. A task that is blocked by a rate limit does not
+// hold a slot of any of its resource keys.
 func TestS14_RetriesCount(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// S9, Case94: a task takes all its keys or none. While it waits for one, other tasks can use the rest, and each key keeps its own capacity.
+// S9, Case94: a task takes all of its resource keys or none. While it waits for one key, other tasks can use its other keys, and each key
+// keeps its own capacity.
 func TestS9_AllOrNothing(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -31,8 +32,8 @@ func TestS9_AllOrNothing(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: a task is woken because one of its resource keys has a free slot, but its other key is still busy. The claim that detects this starts
-// the next task that waits for the free slot instead.
+// S9: a task is woken because one of its resource keys has a free slot, but its other key is still full. The claim that detects this gives
+// the free slot to the next task that waits for it, and starts that task instead.
 func TestS9_BlockedTaskYieldsItsSlot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -53,7 +54,7 @@ func TestS9_BlockedTaskYieldsItsSlot(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: a task names at most 16 keys.
+// S9: a task can have at most 16 resource keys.
 func TestS9_Sixteen(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -67,7 +68,8 @@ func TestS9_Sixteen(t *testing.T) {
 	wantError(t, err, "22023")
 }
 
-// S9: claims in open transactions that lock keys in opposite order back off instead of deadlocking.
+// S9: two claims in open transactions lock the same resource keys in opposite order. Instead of deadlocking, a claim gives up on the key
+// that the other has locked.
 func TestS9_NoDeadlock(t *testing.T) {
 	notOnCitus(t, "its deadlock detector can fire within the 50 ms that the claims wait")
 	t.Parallel()
@@ -101,8 +103,8 @@ func TestS9_NoDeadlock(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: once a task with several busy resource keys has been due for a minute, a freed slot is reserved for it. Otherwise the task could
-// start only if all its keys happened to be free at the same time.
+// S9: once a task that needs several busy resource keys has been due for a minute, capacity that becomes free on one of those keys is
+// reserved for the task. Otherwise the task could start only if all its keys happened to be free at the same time.
 func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -119,8 +121,9 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	clock.forward(t, time.Millisecond)
 	both := e.keyed(t, "a", "b")
 	e.wantStarts(t, e.pool, lease)
-	// turn enqueues another task with the key and completes the key's running task. It reports whether the task with both keys started.
-	// Without a reservation, the new task takes the slot, so the two keys are never free at the same time.
+	// turn enqueues another task with the given resource key, completes the key's running task, and claims. It reports whether the task
+	// that needs both keys started. Unless the key's freed slot is reserved for that task, the newly enqueued task takes the slot, so the
+	// two keys are never free at the same time.
 	turn := func(key string) bool {
 		next := single(key)
 		e.complete(t, e.pool, running[key])
@@ -156,9 +159,9 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Errorf("the task still waits: %s", show(e.task(t, both)))
 }
 
-// S8, S9: a slot that is reserved for a long-waiting task with several resource keys can still be taken by a task of higher priority. In
-// each queue, a freed slot wakes only the waiting task with the highest priority. If the reservation blocked that task, the slot would stay
-// unused, because the task that reserved it has not been woken.
+// S8, S9: a task with several resource keys that has waited long enough reserves a slot (a unit of capacity) of each key. A task of higher
+// priority can still take such a slot. This is necessary because, in each queue, a freed slot wakes only the waiting task with the highest
+// priority. If the reservation blocked that task, the slot would stay unused, because the task that reserved it has not been woken.
 func TestS9_HigherPriorityTakesReservedSlot(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -177,8 +180,8 @@ func TestS9_HigherPriorityTakesReservedSlot(t *testing.T) {
 	e.wantStarts(t, e.pool, lease, both)
 }
 
-// S2, S9: a slot that is reserved for a long-waiting task with several resource keys is released after a minute if no worker claims the
-// task. Here the task's queue is paused.
+// S2, S9: if a task with several resource keys has waited long, capacity in those keys is reserved for it. The reservation is released
+// after a minute if no worker claims the task. Here no worker does, because the task's queue is paused.
 func TestS9_NoPrecedenceInPausedQueue(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

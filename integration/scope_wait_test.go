@@ -10,7 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue or waiting for another key uses no slot and blocks no other task.
+// S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue or waiting for another resource key uses none of its resource
+// key's capacity, and blocks no other task.
 func TestS2_OnlyRunningTasksUseSlots(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -150,7 +151,8 @@ func TestS8_Order(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S8: a new task queues behind those that already wait, even if the slot was freed without a call that wakes them.
+// S8: a new task queues behind the tasks that already wait for its resource key, even if the key's slot was freed without waking them.
+// Here, the slot is freed by deleting the running task's row.
 func TestS8_NewTaskQueuesBehindWaiters(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

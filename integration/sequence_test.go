@@ -269,7 +269,7 @@ func TestZ7_CostPerTask(t *testing.T) {
 	wantBounded("a long")
 }
 
-// An empty sequence leaves no rows behind, and its key can be used again.
+// Maintenance deletes the rows of a sequence that has been empty for an hour. The sequence key can then be used again.
 func TestZ7_IdleSequencesAreDeleted(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -52,7 +52,7 @@ func startOwnServer(t *testing.T, settings map[string]string) (*devserver.Server
 }
 
 // A standby rejects every enqueue. It could detect a duplicate without writing, but the answer might be based on stale rows. The test
-// always uses the local binaries, because it must restart the server as a standby.
+// always starts its own server from the local PostgreSQL binaries, because it must restart that server as a standby.
 func TestStandby(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

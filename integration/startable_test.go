@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// startable calls count_startable with further named arguments.
+// startable returns the result of count_startable for q's namespace. Each of the optional arguments is SQL text in the form "name =>
+// value", and is added to the call.
 func (q fairnessEnv) startable(t *testing.T, db gen.DB, arguments ...string) int {
 	t.Helper()
 	return value[int](t, db, "select pgqueue.count_startable("+strings.Join(append(arguments, "namespace => $1::text"), ", ")+")", q.ns)
@@ -199,7 +200,7 @@ func TestQ4_Startable(t *testing.T) {
 func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := oldSnapshotEnv{newFairnessEnv(t).inNewNamespace(t)} // this type is used only for q.reads
+	q := oldSnapshotEnv{newFairnessEnv(t).inNewNamespace(t)} // oldSnapshotEnv is needed only for its reads method
 	q.perform(t, "close_scope('closed', delay => '1 hour'")
 	q.load(t, "a", 5000, `"resource_keys": ["closed"]`)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // a function's planner settings do not apply on other Citus nodes, so a good plan needs statistics
@@ -256,8 +257,8 @@ func TestQ4_StartableUnderAnOldSnapshot(t *testing.T) {
 	}
 }
 
-// While maintenance defers cleanup because of an old snapshot (see _defer_cleanup), indexes accumulate obsolete entries. count_startable
-// must then avoid scanning those in task_lease_idx and at the front of task_wait_idx.
+// While maintenance defers cleanup because of an old snapshot (see _defer_cleanup), indexes accumulate dead entries. count_startable must
+// then avoid scanning the dead entries in task_lease_idx and at the front of task_wait_idx.
 func TestQ4_StartableWhileCleanupWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the index statistics are on the other nodes")

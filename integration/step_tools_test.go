@@ -67,7 +67,8 @@ func TestStepsInCLIAndUI(t *testing.T) {
 	}
 }
 
-// exampleOrder runs an order that is paid and one that times out.
+// exampleOrder runs the example of order fulfillment with two orders. One is paid and must be shipped. The other times out while it waits
+// for the payment, and its reservation must be released.
 func exampleOrder(t *testing.T, s exampleEnv, command string) {
 	exec(t, s.pool, "delete from public.shop_reservation")
 	const place = `select task_id::text from pgqueue.enqueue('fulfill_order', jsonb_build_object('order_id', $1::integer, 'items', array['a', 'b']),

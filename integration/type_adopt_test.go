@@ -104,7 +104,8 @@ func TestD6_AdoptPending(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a"}`)), running, gen.DuplicateMatchActive)
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": 7}`)), alone, gen.DuplicateMatchActive)
 
-	// A second run skips adopted tasks. Once the holder has finished, the oldest remaining task gets the key.
+	// A second call of adopt skips the tasks that are already adopted. Once the holder has finished, the next call gives the key to the
+	// oldest remaining task.
 	delete(want, running)
 	delete(want, alone)
 	check(e.adopt(t, e.pool, "send"))
@@ -120,8 +121,8 @@ func TestD6_AdoptPending(t *testing.T) {
 	}
 }
 
-// D6: if a type's selector is "$", adopt_pending derives each key from the whole payload, as an enqueue does. It rejects a type that has no
-// active_key_selector.
+// D6: if a type's active_key_selector is "$", adopt_pending derives each task's active key from the whole payload, as an enqueue does.
+// adopt_pending rejects a type that has no active_key_selector.
 func TestD6_DerivedKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -146,7 +147,8 @@ func TestD6_DerivedKeys(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// startBlockedAdopt starts adopt_pending and returns when it waits for a lock.
+// startBlockedAdopt calls adopt_pending in a goroutine, and returns once that call is waiting for a lock. The returned channel receives the
+// call's error.
 func (e *env) startBlockedAdopt(t *testing.T, conn *pgx.Conn, name string) <-chan error {
 	t.Helper()
 	done := make(chan error, 1)
@@ -159,7 +161,8 @@ func (e *env) startBlockedAdopt(t *testing.T, conn *pgx.Conn, name string) <-cha
 	return done
 }
 
-// D6: two operators adopt concurrently. The second waits for the first, finds the tasks adopted, and leaves their keys unchanged.
+// D6: two operators call adopt_pending concurrently. The second call waits for the first, finds that the tasks already have active keys,
+// and leaves those keys unchanged.
 func TestD6_TwoAdoptions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -32,8 +32,8 @@ func rejectionCode(r gen.Receipt, err error) string {
 	return ""
 }
 
-// D1, B3: every way to enqueue a declared type applies the declaration: the selected keys are enforced, and a request without a key is
-// rejected.
+// D1, B3: every way to enqueue a declared type applies the declaration. The keys that its selectors derive from the payload deduplicate
+// tasks, and a request that lacks a declared key is rejected.
 func TestD1_B3_EveryEnqueuePathAppliesDeclaration(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -94,7 +94,8 @@ func TestD1_SpawnChildrenAppliesDeclaration(t *testing.T) {
 	}
 }
 
-// D1: these are the only functions that insert tasks. Add any new one to the tests above; TestQ14_CopyTask covers copy_task.
+// D1: only the functions listed in this test insert tasks. If you add another, cover it in the D1 tests above. TestQ14_CopyTask covers
+// copy_task.
 func TestD1_OnlyKnownFunctionsInsertTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -213,8 +214,8 @@ func TestD1_P1_PayloadLimit(t *testing.T) {
 	wantRejection(t, tryEnqueue(t, e.pool, e.typed("large", large[:len(large)-1]+`x"`)), "22023")
 }
 
-// D5: a type without declared keys accepts optional per-call keys, even if it declares defaults. A declaration applies only to its
-// namespace.
+// D5: if a type's declaration does not require an active key or window key, each enqueue may pass one or omit it. This also holds if the
+// type declares defaults, such as a queue. A declaration applies only to its namespace.
 func TestD5_WithoutDeclaredKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -80,7 +80,8 @@ func TestD2_KeyMismatch(t *testing.T) {
 	}
 }
 
-// D3: a request is rejected, and nothing is written, if the selector fails or finds nothing, null, or more than one value.
+// D3: a request is rejected, and nothing is written, if its type's selector (the JSON path that extracts a key from the payload) fails or
+// finds nothing, null, or more than one value.
 func TestD3_SelectorFindsNoKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -152,7 +153,7 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 			t.Errorf("%s makes the key %s, want %s", value, show(task.ActiveKey), want)
 			continue
 		}
-		// An explicit key and a selected key with the same text are the same key.
+		// A key that is passed explicitly matches a key with the same text that the type's selector derives from the payload.
 		given := e.typed("active", payload)
 		given.ActiveKey = &want
 		wantReused(t, e.enqueue(t, given), task.ID, gen.DuplicateMatchActive)
@@ -273,7 +274,8 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	e.declare(t, by("$.doc"))
 }
 
-// D3: selectors run once per enqueue: at every isolation level, with or without waiting, and in batches.
+// D3: a selector, the JSON path that derives a key from the payload, is evaluated only once per enqueue. This holds at every isolation
+// level, whether or not the enqueue waits for locks, and in batches.
 func TestD3_SelectorsRunOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -136,8 +136,8 @@ func TestUI_Token(t *testing.T) {
 	e.wantStatus(t, id, gen.TaskStatusDiscarded)
 }
 
-// Each sign-in is a separate session, which ends on sign-out or when the server stops. Its cookie does not replace the cookie of a server
-// on another port.
+// Each sign-in creates a separate session, which ends on sign-out or when the server stops. The name of the session cookie includes the
+// server's port, so that signing in does not overwrite the cookie of another server on the same host.
 func TestUI_Sessions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -209,7 +209,8 @@ func TestUI_Headers(t *testing.T) {
 	}
 }
 
-// The pages need only reader privileges, and report when a write needs more.
+// A role with only reader privileges can view the web UI's pages. If it submits an action that writes, the UI reports that permission is
+// denied.
 func TestUI_Reader(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -221,7 +221,7 @@ func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	slow := e.session(t, readCommitted)
 	exec(t, slow, "begin")
-	exec(t, slow, "lock table pgqueue.schedule") // blocks Client.Diagnose, which runs as part of the counting
+	exec(t, slow, "lock table pgqueue.schedule") // blocks Client.Diagnose, which the UI calls when it loads the task counts
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
 		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}

@@ -159,7 +159,8 @@ func TestNotificationsForOtherTypes(t *testing.T) {
 			if worker.wait == 0 {
 				e.add(t, gen.EnqueueParams{TaskName: "old"})
 			}
-			// The first worker finds nothing and waits. The second finds a task and will poll again.
+			// The first worker finds no task, and registers for notifications. The second finds a task, and passes a wait_for of 0 because
+			// it will poll instead.
 			_, err = gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"default"}, MaxTasks: ptr(2), WaitFor: &worker.wait, Namespace: &e.ns})
 			if err != nil {
 				t.Fatal(err)

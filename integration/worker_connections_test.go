@@ -96,8 +96,8 @@ func (s *claimSessions) TraceQueryStart(ctx context.Context, conn *pgx.Conn, que
 
 func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// A worker uses the sessions that run its claims for nothing else. A session's first claim is slow because it must compile and plan, so the
-// session with the cached plans has to stay available for claims.
+// A worker must not run other queries in the database sessions that run its claims. A session's first claim is slow because PostgreSQL must
+// compile the functions and plan their queries, so a session that has cached those plans has to stay available for claims.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

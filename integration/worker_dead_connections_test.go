@@ -25,7 +25,7 @@ type lossyNetwork struct {
 	mu             sync.Mutex
 	dial           func(ctx context.Context, network, address string) (net.Conn, error)
 	conns          []*lossyConn
-	killOn         string // the first connection that sends this text dies
+	killOn         string // if set, the first connection that sends data containing this text dies
 	deliverRequest bool   // if true, the server still receives the killOn text, and only the response is lost
 	cut            bool   // new connections fail
 	refused        int    // connections refused while cut
@@ -187,7 +187,7 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	h.awaitStatus(t, id, pgqueue.Successful)
 }
 
-// A worker whose connections are closed continues immediately, however long its lease is.
+// If a worker's connections are terminated, the worker immediately goes on running tasks, however long its lease is.
 func TestWorkerCutConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

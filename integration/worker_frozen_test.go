@@ -152,7 +152,8 @@ func (h *clientEnv) directClient(t *testing.T, options ...pgtest.ConnOption) *pg
 	return client
 }
 
-// transactionHandlers increment public.counter once, in each kind of transaction that a handler can tie to its task.
+// transactionHandlers has one handler for each way to tie a transaction to a task: Guard, CompleteTx and StepTx. Each handler increments
+// public.counter once in that transaction.
 var transactionHandlers = func() map[string]func(context.Context, *pgxpool.Pool, *pgqueue.Task[job]) error {
 	increment := func(ctx context.Context, tx pgx.Tx) (int, error) {
 		_, err := tx.Exec(ctx, "update public.counter set n = n + 1")
@@ -206,8 +207,8 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	owner := quoted((&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "owner"))
-	// Give reap_lost an owner that is not a superuser. It then cannot terminate the frozen worker's superuser session, so the healthy
-	// worker has to do that with its own role.
+	// Give reap_lost an owner that is not a superuser. reap_lost then cannot terminate the frozen worker's superuser session, so the
+	// healthy worker has to terminate the session with its own role.
 	h.exec(t, "create table public.counter as select 0 as n; grant pg_read_all_data, pg_write_all_data to "+owner+
 		"; grant execute on all functions in schema pgqueue to "+owner+"; alter function pgqueue.reap_lost owner to "+owner)
 	h.exec(t, "select pgqueue.grant_admin($1::text)", owner[1:len(owner)-1])
@@ -265,8 +266,9 @@ func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 	h.wantStatus(t, id, pgqueue.Successful)
 }
 
-// L29: list_abandoned_sessions must not list an idle session. A transaction can end after the function has seen its advisory lock in
-// pg_locks, but before it reads pg_stat_activity. The test simulates this with an idle session that holds a session-level advisory lock.
+// L29: list_abandoned_sessions must not list an idle session. The function finds a lease's transactions by their advisory locks in
+// pg_locks, and then reads pg_stat_activity. If a transaction ends between these two reads, its session appears to hold the lock although
+// it is idle. The test simulates this with an idle session that holds a session-level advisory lock.
 func TestL29_IdleSessionIsNotAbandoned(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -32,9 +32,9 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 		},
 		"connection limit": func(t *testing.T, h *clientEnv, role string, log *syncBuffer) func() {
 			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
-			// Terminate the sessions that have run a claim, until the worker has to reconnect and hits the connection limit. Once may not
-			// be enough: the worker's pool for claims can have a spare connection, which this query finds only after it has run a claim
-			// too.
+			// Repeatedly terminate the sessions whose latest statement is a claim, until the worker has to reconnect and hits the
+			// connection limit. Doing this once may not be enough: the worker's pool for claims can have a spare connection, and this query
+			// matches that connection only after the worker has used it for a claim.
 			admin := h.conn(t)
 			eventually(t, func() bool {
 				exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity

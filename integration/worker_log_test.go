@@ -43,7 +43,7 @@ func TestL16_OutageInLog(t *testing.T) {
 	}
 	cut(true)
 	network.each(func(w *lossyConn) { w.Close() })
-	close(finish) // so that an outcome waits to be written
+	close(finish) // let the handler return, so that the worker has an outcome to write during the outage
 	// The worker normally logs the outage immediately. On a slow server, it may already have seen another outage within the last minute.
 	// Its log is rate-limited, so it can then take ten seconds to report this one.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
@@ -116,8 +116,8 @@ func TestL16_LevelsInLog(t *testing.T) {
 	}
 }
 
-// By default a worker serves its handlers' queues with equal priority. If it is given other queues, it logs which handler will get no
-// tasks.
+// By default, a worker serves the queues of all its handlers, with equal priority. If WorkerConfig.Queues omits a handler's queue, the
+// worker logs that handler and its queue.
 func TestWorkerServesItsHandlers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -17,7 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// Middleware wraps every way to enqueue, with the first one outermost. It can change and reject requests.
+// Every enqueue method runs the middleware, and the first middleware in the list is the outermost. Middleware can change and reject
+// requests.
 func TestMiddlewareEnqueue(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)

@@ -36,7 +36,8 @@ func TestManyNamespaces(t *testing.T) {
 		startWorker(t, w)
 		clients[i] = client
 	}
-	// The workers wait for notifications, and each enqueue sends one.
+	// Wait until every worker is idle and waiting for a notification. The workers poll only once an hour, so each task below runs only if
+	// its enqueue notifies the worker.
 	var waiting int
 	h.awaitRow(t, fmt.Sprintf("select count(*) from pgqueue.queue where waiting_until > now() having count(*) = %d", namespaces), &waiting)
 	for i, client := range clients {
@@ -47,7 +48,8 @@ func TestManyNamespaces(t *testing.T) {
 			t.Fatalf("the task of %s ran in %s", want, got)
 		}
 	}
-	// Starting all workers concurrently opens extra connections, which are closed after a few seconds.
+	// Starting all workers concurrently opens extra connections, which are closed after a few seconds. So wait for the number of sessions
+	// to fall below the number of workers.
 	var sessions int
 	h.awaitRow(t, fmt.Sprintf("select count(*) from pg_stat_activity where datname = current_database() and backend_type = 'client backend' having count(*) < %d",
 		namespaces), &sessions)

@@ -19,7 +19,7 @@ var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[job]{
 	ResourceKeys: func(a job) []string { return []string{fmt.Sprintf("tenant:%d", a.N%10)} },
 })
 
-// S12: a Go task type derives its resource keys from the arguments, in every way to enqueue.
+// S12: a Go task type derives a task's resource keys from its arguments, whichever method enqueues the task.
 func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -181,7 +181,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		switch task.Args.N {
 		case 1:
-			// the second key is invalid, but the worker must still record the failure and close the first
+			// The second resource key is invalid. The worker must still record the failure and close the first key.
 			return pgqueue.RetryAfter(time.Hour, busy, "api:acme", "no\nkey")
 		case 2:
 			return pgqueue.Snooze(time.Hour, "api:other")
@@ -240,8 +240,8 @@ func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 }
 
 // S13: after Guard or CompleteTx succeeds in a transaction, the task cannot be reclaimed until that transaction ends. If the task was
-// already reclaimed, Guard fails, so the handler's writes roll back. CompleteTx can still complete a LOST task, unless the task has
-// resource keys, because other tasks may have taken its slots.
+// already reclaimed, Guard fails, so the handler's writes roll back. CompleteTx can still complete a LOST task that has no resource keys.
+// It rejects one that has resource keys, because other tasks may have started under those keys' limits in its place.
 // Each start of a task with the same resource key gets a higher Task.Fence.
 func TestS13_Guard(t *testing.T) {
 	slow.Test(t)

@@ -37,8 +37,8 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 	eventually(t, func() bool { return w.Health().LastHeartbeat.After(opened) }, func() string { return "the late heartbeat was dropped" })
 }
 
-// If a shutdown does not have to wait for handlers, it can spend the unused time on closing the lease. Here, closing takes 4.1 seconds,
-// which exceeds the worker's closeTimeout of 4 seconds.
+// If a shutdown does not have to wait for handlers, it can spend the time reserved for them on closing the lease. Here, closing takes 4.1
+// seconds, which exceeds the worker's closeTimeout of 4 seconds, and must still succeed.
 func TestSlowCloseSucceeds(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")

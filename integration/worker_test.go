@@ -157,7 +157,8 @@ func TestWorkerCancel(t *testing.T) {
 	h.awaitStatus(t, id, pgqueue.Discarded)
 }
 
-// L13: in a rolling deployment, old workers leave the new release's tasks to new workers, and log that once per type.
+// L13: in a rolling deployment, an old worker does not claim tasks of a type that only the new release handles, so they wait for a new
+// worker. The old worker logs once per type that it has no handler.
 func TestL13_RollingDeployment(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -195,7 +196,7 @@ func TestL13_RollingDeployment(t *testing.T) {
 	}
 }
 
-// L4: a handler that ends its goroutine, as t.FailNow does, has failed.
+// L4: if a handler exits its goroutine with runtime.Goexit, as t.FailNow does, the attempt fails.
 func TestWorkerExitedHandler(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
@@ -264,7 +265,7 @@ func TestWorkerListens(t *testing.T) {
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 }
 
-// Case52: a listener whose connection dies reconnects, and the worker polls for tasks that arrived meanwhile.
+// Case52: when the worker's LISTEN connection dies, the worker reconnects and then polls for tasks that were enqueued in the meantime.
 func TestWorkerListenerReconnects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

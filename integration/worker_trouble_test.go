@@ -135,8 +135,8 @@ func TestWorkerLosesLease(t *testing.T) {
 	}
 }
 
-// If the response to a claim is lost, the claimed tasks are RUNNING but no handler runs them. They are never reclaimed, because the worker
-// keeps renewing its lease. So the worker must requeue them itself.
+// If the response to a claim is lost, the claimed tasks are RUNNING but no handler runs them. Maintenance will not reclaim them, because
+// the worker keeps renewing its lease. So the worker must requeue them itself.
 func TestWorkerLosesClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -164,8 +164,8 @@ func TestWorkerLosesClaim(t *testing.T) {
 			t.Fatalf("%s: %s, %v", sql, tag, err)
 		}
 	}
-	// The worker's next claim blocks on this lock, and its connection is terminated. The test then claims a task under the worker's lease,
-	// as if that claim had committed.
+	// Simulate a claim that commits but whose response is lost. The worker's next claim blocks on this lock. The test then claims a task
+	// under the worker's lease, as if that claim had committed, and terminates the blocked claim's connection.
 	run("lock table pgqueue.queue in access exclusive mode")
 	var pid uint32
 	h.awaitRow(t, `select pid from pg_catalog.pg_stat_activity
@@ -251,8 +251,8 @@ func (h *clientEnv) wantNoLease(t *testing.T) {
 	}
 }
 
-// When tasks are short, a worker prefetches: it claims more tasks than it can start. If one of them then runs for a long time, the worker
-// must requeue the prefetched tasks that are waiting for it to finish.
+// When tasks are short, a worker prefetches: it claims more tasks than it can start. If one task then runs for a long time, the worker must
+// requeue the prefetched tasks that are waiting for that task's slot.
 func TestWorkerRequeuesPrefetchedTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

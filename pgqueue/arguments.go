@@ -28,7 +28,7 @@ const (
 	itemForm
 )
 
-// single returns the arguments of try_enqueue and try_enqueue_unique.
+// single converts r to the arguments of the SQL functions that enqueue a single task, try_enqueue and try_enqueue_unique.
 func (c *Client) single(r Request) gen.TryEnqueueParams {
 	a := arguments{form: singleForm, requests: []Request{r}}
 	a.single = gen.TryEnqueueParams{TaskName: r.TaskName, GroupID: optional(r.GroupID), Namespace: &c.namespace}
@@ -133,7 +133,8 @@ func column[T any](requests []Request, value func(*Request) *T) []*T {
 	return values
 }
 
-// jsonArray is like column for JSON values, and returns one JSON array with null for the requests that have no value.
+// jsonArray is like column, but for JSON values. It returns a JSON array with one element per request, which is null if the request has no
+// value. It returns nil if no request has a value.
 func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.RawMessage {
 	size, some := 2, false
 	for i := range requests {
@@ -159,7 +160,8 @@ func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.Ra
 	return append(text, ']')
 }
 
-// stringArrays is like column for string lists, and returns one JSON array of arrays.
+// stringArrays is like the function column, but for a field that is a list of strings. It returns a JSON array with one list per request,
+// or nil if no request sets the field.
 func stringArrays(requests []Request, value func(*Request) []string) json.RawMessage {
 	var all [][]string
 	for i := range requests {

@@ -58,8 +58,8 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 
 // withSharedAuditEntry makes all calls with the returned context share one audit log entry. It is for methods that commit in batches.
 //
-// It returns ctx unchanged if ctx already comes from WithBulkAction, or has neither an actor nor a reason. The second case exists because
-// sharing an entry requires the privilege to execute set_audit_context, which callers that do not use WithAudit may lack.
+// It returns ctx unchanged if ctx already comes from WithBulkAction. It also does so if ctx has neither an actor nor a reason, because
+// sharing an entry requires the privilege to execute set_audit_context, and callers that do not use WithAudit may lack that privilege.
 func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")
@@ -95,7 +95,8 @@ func auditedCall[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, er
 	return result, nil
 }
 
-// passAudit passes the audit context of ctx, if it has one, to the caller's transaction.
+// passAudit stores the values from WithAudit and WithBulkAction, if ctx has any, in the caller's transaction tx. The SQL functions that
+// write the audit log read them there.
 func (c *Client) passAudit(ctx context.Context, tx DB) error {
 	if a := auditOf(ctx); a != (auditContext{}) {
 		return c.txError(ctx, a.set(ctx, tx))

@@ -68,7 +68,8 @@ type awaited struct {
 	err     error
 }
 
-// awaiter polls all tasks that a client's callers await, in one query. Its goroutine runs only while a caller is waiting.
+// awaiter uses one query to poll all the tasks that callers of a client's Await method are waiting for. Its goroutine runs only while a
+// caller is waiting.
 type awaiter struct {
 	client  *Client
 	mu      sync.Mutex
@@ -112,7 +113,8 @@ func (a *awaiter) run(ctx context.Context) {
 	}
 }
 
-// ids returns the tasks to poll. If there are none, it returns nil and marks the awaiter as stopped, so the next caller restarts it.
+// ids returns the IDs of the tasks to poll. If there are none, it returns nil and marks the awaiter as stopped, so that the next call that
+// awaits a task starts the polling goroutine again.
 func (a *awaiter) ids() []TaskID {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -132,7 +134,7 @@ func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
 		for i := range all {
 			a.deliver(a.client.awaitResult(&all[i]))
 		}
-	case !conn.Unavailable(err): // during an outage, keep polling until the callers' contexts end
+	case !conn.Unavailable(err): // report other errors; during an outage, keep polling until the callers' contexts end
 		for _, id := range ids {
 			a.deliver(id, awaited{err: err})
 		}

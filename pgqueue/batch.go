@@ -105,8 +105,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 	return outcomes, nil
 }
 
-// checkAll returns the result of Check for each request. Nothing can be sent until all are checked, so a large batch is checked on several
-// cores.
+// checkAll returns the result of Request.Check for each request. The batch cannot be sent until all requests are checked, so checkAll saves
+// time by checking a large batch on several cores.
 func checkAll(requests []Request) []error {
 	// minPart is the smallest part of the batch that a goroutine is given. Checking that many requests takes about a millisecond.
 	const minPart = 250

@@ -93,9 +93,9 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 
 // spawn enqueues the children and returns their IDs as JSON.
 //
-// It has two error results, named failure and err. The first is set if it is certain that no child was enqueued. The handler receives it as
-// the step's error, and may recover from it. The second is set if children may have been enqueued. It ends the attempt, so that the handler
-// cannot run a fallback while the children run too.
+// It reports an error in one of two results. The result failure is used if it is certain that no child was enqueued. The handler receives
+// failure as the step's error, and may recover from it. The result err is used if children may have been enqueued. Such an error ends the
+// attempt, so that the handler cannot run a fallback while the children run too.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
@@ -133,7 +133,8 @@ func (s *runSteps) spawn(ctx context.Context, client *Client, name string, reque
 
 // rejectedRequest reports whether an enqueue was rejected because of the request itself, which means that nothing was stored.
 func rejectedRequest(err error) bool {
-	// An enqueue raises PQ001 to PQ007 for a problem with the request's keys or window; see the map sentinels in errors.go.
+	// An enqueue raises PQ001 to PQ007 for a problem with the request's keys or window. The variable "sentinels" in errors.go lists these
+	// codes.
 	var rejected *Error
 	return unstorable(err) || errors.As(wrap(err), &rejected) && rejected.Code >= "PQ001" && rejected.Code <= "PQ007"
 }
@@ -297,14 +298,15 @@ func decodeChild[R any](row ChildInfo) (Child[R], error) {
 	return child, nil
 }
 
-// failedWait is a wait for children that returned an error.
+// failedWait records that a wait for child tasks, such as AwaitAll, returned an error.
 type failedWait struct {
 	name string
 	err  error
 }
 
-// recordChildWaitError records err, the result of the named wait for children, in s.returned and s.failedWaits unless it is nil. It returns
-// err unchanged. If the handler then fails because of err, afterError resets the wait, so that the next attempt checks the children again.
+// recordChildWaitError takes the error returned by the wait for children with this name. If err is not nil, it records err in s.returned
+// and s.failedWaits. It returns err unchanged. If the handler then fails because of err, afterError resets the wait, so that the next
+// attempt checks the children again.
 func (s *runSteps) recordChildWaitError(name string, err error) error {
 	if err != nil {
 		s.mu.Lock()

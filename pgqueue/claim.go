@@ -14,7 +14,7 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 // claimResult describes the tasks that a claim started.
 type claimResult struct {
 	tasks          int
-	bytes          int  // total size of their payloads and metadata
+	bytes          int  // whether any of the tasks is one that the database never lets a worker prefetch; see startsWhenClaimed
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
 }
 

@@ -9,9 +9,9 @@ const (
 	// Tasks that arrive less than streamGap apart count as a stream. During a stream, the worker polls instead of being notified. With
 	// longer gaps, notifications find tasks sooner than polling does.
 	streamGap = 10 * time.Millisecond
-	// streamPollInterval is the polling interval during a stream. Polling is cheaper than notifications then, for two reasons. Each poll
-	// collects several tasks, and claiming them and writing their outcomes costs nearly the same as for one task. Also, producers need not
-	// send NOTIFY, which makes PostgreSQL serialize their commits.
+	// streamPollInterval is the polling interval during a stream. Polling is cheaper than notifications then, for two reasons. First, each
+	// poll collects several tasks, and claiming and completing several costs little more than doing so for one. Second, producers need not
+	// send NOTIFY, which would make PostgreSQL serialize their commits.
 	streamPollInterval = 5 * time.Millisecond
 	// A wake-up is a signal on claimPacer.wake, usually caused by a notification. It is futile if the claim that follows finds no task.
 	// That happens when the new tasks are rate-limited, delayed or of types that the worker does not handle. Such notifications only slow
@@ -36,7 +36,7 @@ type claimPacer struct {
 	streaming       bool
 	lastTasksAt     time.Time // when a claim last returned tasks
 	registeredUntil time.Time // until this time, the worker is certainly registered for notifications
-	recheck         bool      // the last claim registered for notifications, so the next one must check for tasks enqueued before that
+	recheck         bool      // the last claim registered for notifications; claim again to find tasks enqueued just before it did
 	pause           time.Duration
 
 	wokenSoon   bool // the worker's last wait was ended by a wake-up and lasted less than idleAfter.
@@ -48,8 +48,9 @@ type claimPacer struct {
 // polling reports whether the worker has turned notifications off because of too many futile wake-ups; see maxFutileWakes.
 func (p *claimPacer) polling() bool { return time.Now().Before(p.pollUntil) }
 
-// countWake updates the count of futile wake-ups after a claim. tasks is the number of tasks that the claim returned. A claim is counted
-// only if p.wokenSoon is set. When maxFutileWakes or maxFutileTime is reached, countWake switches the worker to polling.
+// countWake updates the count of futile wake-ups (see maxFutileWakes) after a claim that returned the given number of tasks. An empty claim
+// increases the count, and any other claim decreases it. A claim is counted only if p.wokenSoon is set and the worker listens for
+// notifications. When maxFutileWakes or maxFutileTime is reached, countWake switches the worker to polling.
 func (p *claimPacer) countWake(tasks int) {
 	switch {
 	case !p.wokenSoon || p.noListen:
@@ -78,8 +79,8 @@ func (p *claimPacer) waitFor() *time.Duration {
 	return &wait
 }
 
-// next waits until the next claim is due. start is when the last claim began, and tasks is how many it returned, which was too few to fill
-// the free slots.
+// next waits until the next claim is due. It is called after a claim that returned too few tasks to fill the worker's free slots. start is
+// when that claim began, and tasks is how many tasks it returned.
 func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 	gap := time.Since(p.lastTasksAt)
 	if tasks > 0 {
@@ -93,8 +94,9 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 		p.wake.wait(ctx, streamPollInterval)
 		return
 	case wasStreaming:
-		// The stream has ended. Enqueues made during it sent no notification, so if one of them has yet to commit, only polling will find
-		// its task. Therefore claim again now, and then poll with pauses that start short and grow.
+		// The worker is leaving streaming mode, in which it polled and had notifications turned off. Enqueues made in that time sent no
+		// notification, so if one of them has yet to commit, only polling will find its task. Therefore claim again now, and then poll with
+		// pauses that start short and grow.
 		p.registeredUntil, p.pause = time.Time{}, streamPollInterval
 		return
 	}

@@ -37,7 +37,7 @@ type claimScheduler struct {
 	backlog    bool // the last claimPlain got as many tasks as it requested, and all were eligible for prefetching
 }
 
-// claimSummary adds up one round of claims, with at most one claim per source.
+// claimSummary holds the totals of one call of claimScheduler.claim, which makes at most one claim for each claimSource.
 type claimSummary struct {
 	tasks      int
 	more       bool // more tasks may be due
@@ -55,9 +55,9 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 	return t
 }
 
-// claim makes one claim for each source in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends.
+// claim makes one claim for each claimSource in turn, and returns the totals. It stops early if no slot is free, a claim fails or ctx ends.
 //
-// The database calls use the second context parameter, claiming, which outlasts ctx. If a call in progress were cancelled with ctx, it
+// The database calls use the context named claiming, which ends later than ctx. If a call in progress were cancelled when ctx ends, it
 // could still commit, and the worker would not learn which tasks it had claimed.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
@@ -86,9 +86,9 @@ func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c 
 	return c, err
 }
 
-// prioritize sorts the sources for the next round of claims. Those that occupy less than an equal share of the slots come first, least
-// recently claimed first. The others follow, fewest slots first, and sources whose skipUntil has not passed come last. With round-robin
-// alone, a source with slow handlers would end up with nearly all slots.
+// prioritize sorts the sources for the next round of claims. Sources that occupy less than an equal share of the worker's slots come first,
+// starting with the one whose last claim was longest ago. The others follow, starting with the one that occupies the fewest slots. Sources
+// whose skipUntil has not passed come last. If the sources simply took turns, one with slow handlers would end up with nearly all slots.
 func (t *claimScheduler) prioritize() {
 	if len(t.sources) == 1 {
 		return
@@ -134,8 +134,8 @@ func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *c
 	return err
 }
 
-// claimBatch claims one batch of s's task type for one slot, and adds the result to c. The database returns no tasks while too few are due
-// to fill the batch and BatchConfig.Wait has not passed.
+// claimBatch claims one batch of s's task type, which takes one of the worker's slots, and adds the result to c. The database returns no
+// tasks while too few are due to fill the batch and BatchConfig.Wait has not passed.
 func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.ClaimParams, c *claimSummary) error {
 	w, config := t.w, s.batch.config
 	p.BatchOf, p.MaxTasks, p.PrefetchBytes = &s.batch.name, new(cmp.Or(s.maxTasks, config.Size)), new(int64(config.MaxBytes))
@@ -151,14 +151,14 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		return err
 	}
 	// Requesting far more tasks than fit in MaxBytes wastes work: the database claims the excess tasks and then returns them to the queue.
-	// So if this batch used over half of MaxBytes, request at most twice as many tasks next time. That limits the excess, but leaves room
-	// for a full MaxBytes of similar tasks.
+	// So if this batch used over half of MaxBytes, the next claim requests at most twice as many tasks as this batch has. That limits the
+	// excess, and is still enough to fill MaxBytes with tasks of a similar size.
 	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
 	c.tasks += result.tasks
-	// More tasks may be due even if the batch was not full. MaxBytes may have cut it short. The database also limits how many tasks that
-	// were interrupted by a worker crash can run together (see pgqueue._isolate_suspects).
+	// More tasks may be due even if the batch was not full. The batch may have been cut short by MaxBytes, or by the database's limit on
+	// how many tasks that were interrupted by a worker crash can run together (see pgqueue._isolate_suspects).
 	c.more = true
 	return err
 }

@@ -211,8 +211,8 @@ func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 
 // A worker must not log "lease lost" for a lease that it has closed itself. After replacing a lease, the worker calls close_lease, and asks
 // it to keep the old lease open for the tasks that the worker considers unfinished. In this test, the only task's outcome is already
-// committed, but the Written hook keeps the worker from noticing. So the database closes the lease, and the worker's next renewal of it
-// fails.
+// committed, but the Written hook blocks, so the worker still considers the task unfinished. The database finds no running task and closes
+// the old lease, so the worker's next renewal of that lease fails.
 func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	t.Parallel()
 	committed, notice := make(chan struct{}), make(chan struct{})
@@ -224,8 +224,8 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx) }()
 	<-committed
-	r.ReplaceLease(ctx) // the worker also calls close_lease for the first lease
-	r.ReplaceLease(ctx) // the worker first renews all its leases, including the closed one
+	r.ReplaceLease(ctx) // after opening a second lease, the worker calls close_lease for the first one
+	r.ReplaceLease(ctx) // before it opens the next lease, the worker tries to renew every lease, including the closed first one
 	close(notice)
 	stop()
 	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {

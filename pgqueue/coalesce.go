@@ -22,7 +22,8 @@ const (
 	// gain from running concurrently.
 	maxBatches       = 2
 	minParallelBatch = 16
-	// batchOverlapAfter is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
+	// batchOverlapAfter is the longest that the next batch waits for the reply to a batch in flight. This limit keeps one slow call from
+	// blocking all other enqueues.
 	batchOverlapAfter = 20 * time.Millisecond
 	// batchLinger is the longest that the next batch waits for the callers of the previous batch to enqueue again. Callers in a loop do so
 	// as soon as they have their results, and waiting for them keeps batches large.
@@ -43,14 +44,14 @@ type coalescer struct {
 	batches         int // batches in flight or about to be sent
 	batchedInFlight int // number of enqueues in the batches in flight
 	queue           []*coalesced
-	// lastReplyAt is when the latest batch received its reply. If the reply took longer than batchOverlapAfter, it is when that period
-	// ended. callers is how many enqueues were queued or in flight in a batch at lastReplyAt. shouldLinger uses both to decide whether the
-	// next batch should wait for more enqueues.
+	// lastReplyAt is when the latest batch received its reply, or when it had been in flight for batchOverlapAfter, whichever came first.
+	// callers is how many enqueues were queued or in a batch in flight at lastReplyAt. shouldLinger uses both to decide whether the next
+	// batch should wait for more enqueues.
 	lastReplyAt time.Time
 	callers     int
 }
 
-// coalesced is an enqueue that is queued for a batch, or part of one.
+// coalesced is an enqueue that is waiting to join a batch or has already joined one.
 type coalesced struct {
 	ctx     context.Context
 	request Request
@@ -209,8 +210,8 @@ func (q *coalescer) withdraw(e *coalesced) {
 }
 
 // sendCoalesced sends a batch and stores each enqueue's result. It does not wait for keys that other transactions hold, because such a
-// transaction could be waiting for another caller in this batch, which would deadlock. A request whose key is held is marked sendUnbatched
-// instead.
+// transaction could be waiting for another caller in this batch, which would deadlock. Instead, it sets sendUnbatched on an enqueue whose
+// key is held, so that the caller sends that request again on its own.
 func (c *Client) sendCoalesced(b *coalescedBatch) {
 	if len(b.enqueues) == 1 {
 		e := b.enqueues[0]

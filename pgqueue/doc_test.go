@@ -128,7 +128,8 @@ func TestDocLinksResolve(t *testing.T) {
 						t.Errorf("%s: the link %s does not resolve", dir, match[1])
 					}
 				case *comment.DocLink:
-					// Godoc links to any name in another package without checking that it exists.
+					// The doc comment parser accepts a link to any name in another package without checking that the name exists, so check
+					// that here.
 					if other, ok := strings.CutPrefix(part.ImportPath, modulePath); ok {
 						if target := read(other); part.Name != "" && !target.Parser().LookupSym(part.Recv, part.Name) {
 							t.Errorf("%s: package %s has no %s", dir, other, strings.TrimPrefix(part.Recv+"."+part.Name, "."))

@@ -43,7 +43,8 @@ func (d *drainer) start(ctx context.Context) {
 }
 
 // finished reports whether the worker has no work left and may exit. It is called after a claim that returned no tasks. It runs a round of
-// maintenance and, if work remains, usually pauses before it returns. It returns an error after maxDrainErrors failed rounds.
+// maintenance and, if work remains, usually pauses before it returns. It returns an error once maxDrainErrors rounds have failed with no
+// success in between, not counting failures during a database outage.
 //
 // busy means that the worker had unfinished tasks when the claim began. In that case, finished only pauses and returns false.
 func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
@@ -78,8 +79,8 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	return false, nil
 }
 
-// timeout returns the timeout for a round of maintenance. It doubles with each failure, up to maintenanceTimeout, in case the server is
-// slow.
+// timeout returns the timeout for a round of maintenance. The timeout doubles after each failure, up to maintenanceTimeout, because the
+// failures may be due to a slow server.
 func (d *drainer) timeout() time.Duration {
 	return min(max(d.w.callTimeout(), time.Second)<<min(d.failures, 6), maintenanceTimeout)
 }
@@ -114,7 +115,7 @@ func (d *drainer) reclaimAndSchedule(ctx context.Context) (more bool, err error)
 func (d *drainer) pause(ctx context.Context) {
 	if d.idleSince.IsZero() {
 		d.idleSince, d.slow = time.Now(), false
-		return // no pause the first time: usually the maintenance has just made a task due
+		return // claim again at once the first time, because the last round of maintenance has usually just made a task due
 	}
 	if !d.slow && time.Since(d.idleSince) > slowDrainAfter {
 		d.slow = true

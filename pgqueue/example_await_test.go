@@ -19,7 +19,7 @@ type Quote struct {
 	City string `json:"city"`
 }
 
-// At most one quote per city is pending, and equal requests share it.
+// UniquePayload allows at most one pending quote task per city, so requests for the same city share that task.
 var quote = pgqueue.Define("quote", pgqueue.TaskOptions[Quote]{Queue: "quotes", UniquePayload: true})
 
 // handleQuote responds with the task's result. Requests that arrive while a task for the city is waiting or running share its result.

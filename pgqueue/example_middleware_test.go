@@ -18,7 +18,8 @@ import (
 
 type loggerKey struct{}
 
-// Every handler gets a logger that names its task, and an error is reported once the task has failed permanently.
+// This example's middleware gives every handler a logger that names the handler's task. The example also reports a task's error, but only
+// once the task has failed permanently.
 func ExampleMiddleware() {
 	ctx := context.Background()
 	pool, _ := connect()

@@ -18,7 +18,7 @@ func ExampleStep() {
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(worker, fulfill, func(ctx context.Context, task *pgqueue.Task[int]) error {
 		charge, err := pgqueue.Step(ctx, task, "charge", func(context.Context, string) (string, error) {
-			fmt.Println("charging order", task.Args) // pass this callback's string argument to the payment provider as an idempotency key
+			fmt.Println("charging order", task.Args) // real code would pass this callback's string argument to the payment provider as an idempotency key
 			return "ch_1", nil
 		})
 		if err != nil {

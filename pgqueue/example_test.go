@@ -15,7 +15,7 @@ type SendInvoice struct {
 	OrderID int64 `json:"order_id"`
 }
 
-// An order has at most one waiting or running task.
+// UniqueWhileActive allows each order at most one waiting or running send_invoice task.
 var sendInvoice = pgqueue.Define("send_invoice", pgqueue.TaskOptions[SendInvoice]{
 	Queue:             "billing",
 	UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },

@@ -93,7 +93,7 @@ func (w *Worker) execute(r *run) {
 	if r.Timeout != nil {
 		start := time.Now()
 		if r.round != nil {
-			start = r.round.start // so that the tasks of a batch with equal timeouts expire together
+			start = r.round.start // so that the tasks of a batch time out together if their timeouts are equal
 		}
 		timed, cancel := context.WithDeadlineCause(ctx, start.Add(*r.Timeout), ErrTimeout)
 		defer cancel()
@@ -149,12 +149,12 @@ func interrupted(cause error) bool {
 }
 
 // queueOutcome queues a run's outcome for the goroutine that writes outcomes to the database. cause is why the handler's context ended, or
-// nil. If that was a timeout or the task's cancellation, it is added to the handler's error.
+// nil. If the handler failed and cause is a timeout or the task's cancellation, cause is added to the handler's error.
 func (w *Worker) queueOutcome(r *run, cause error) {
 	switch {
 	case r.err == nil && r.completed:
-		// The handler called CompleteTx, but the worker cannot see whether it committed, so write a failure. If it did commit, the task is
-		// already SUCCESSFUL and the database ignores the failure.
+		// The handler called CompleteTx, but the worker cannot see whether the handler's transaction committed, so write a failure. If the
+		// transaction did commit, the task is already SUCCESSFUL and the database ignores the failure.
 		r.err = errNotCommitted
 	case r.err != nil && !errors.As(r.err, new(snooze)):
 		if errors.Is(cause, ErrTimeout) || errors.Is(cause, ErrCancelled) {

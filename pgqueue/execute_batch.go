@@ -280,9 +280,9 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 	}
 }
 
-// afterPanic handles a panic or runtime.Goexit in the batch handler. If the call had one task, that task fails with err. Otherwise all are
-// marked to run again, in two halves, to isolate the task that causes it. afterPanic must run on the goroutine that panicked, to record the
-// trace.
+// afterPanic handles a panic or runtime.Goexit in the batch handler. If the call had one task, that task fails with err. Otherwise its
+// tasks are marked to run again (see repeat), in two halves, to isolate the task that causes the panic. afterPanic must run on the
+// goroutine that panicked, to record the stack trace.
 func (b *batchRound) afterPanic(members []*batchMember, err error) {
 	trace := string(debug.Stack())
 	for _, m := range members {
@@ -312,8 +312,8 @@ func (b *batchRound) repeat(members []*batchMember) {
 		switch {
 		case committed[m.run]:
 			m.err = nil
-		// Repeat the task, unless its handler called CompleteTx and endedRuns failed, so that it is unknown whether the transaction
-		// committed. Such a task matches neither case and keeps its error. The database ignores that error if the transaction did commit.
+		// Repeat the task, with one exception. If its handler called CompleteTx and endedRuns failed, it is unknown whether the transaction
+		// committed. Such a task matches neither case and keeps its error, which the database ignores if the transaction did commit.
 		case err == nil || !m.run.completed:
 			m.repeat = true
 		}

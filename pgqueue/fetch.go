@@ -53,8 +53,9 @@ func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.w.claimNow.reset()
 	f.start = time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
-	// Discard the cached time at which the next task is due. If a batch handler has a BatchConfig.Wait, do so even after an empty claim:
-	// the claim may have left a partial batch waiting, which it does not report, and the worker must wake when that wait ends.
+	// Discard the cached time at which the next task is due, if the claim returned tasks or failed. If any batch handler has a
+	// BatchConfig.Wait, discard it after an empty claim too. An empty claim does not report whether a partial batch is waiting, so the
+	// worker must query the due time again in order to wake when that batch's wait ends.
 	if f.last.tasks > 0 || err != nil || f.pacer.timer.batchWait > 0 {
 		f.pacer.timer.forget()
 	}

@@ -165,8 +165,8 @@ func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
 		if err != nil {
 			return wrap(err)
 		}
-		// guardTasks has locked the tasks, so one can be lost here only if tx is not a transaction. In that case the locks were released
-		// immediately, and the task may have been reclaimed between the two calls.
+		// guardTasks has locked the tasks, so the worker can have lost one since then only if tx is not a transaction. In that case the
+		// locks were released immediately, and a task may have been reclaimed between guardTasks and CompleteMany.
 		if len(lost) > 0 {
 			return ErrLeaseLost
 		}

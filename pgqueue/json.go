@@ -51,7 +51,8 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 // maxJSONBytes is the maximum size of a jsonb value in bytes, and so the largest payload limit that a task type can declare.
 const maxJSONBytes = 1<<28 - 1
 
-// badEscape describes the first escape in valid JSON text that jsonb rejects, or returns "".
+// badEscape returns a description of the first escape sequence in text that jsonb would reject, or "" if there is none. text must be valid
+// JSON.
 func badEscape(text []byte) string {
 	for {
 		i := bytes.IndexByte(text, '\\')

@@ -80,7 +80,7 @@ func FuzzCheckJSON(f *testing.F) {
 			}
 		}
 		if replacement.Match(text) || large {
-			return // the decoder cannot predict err: it hides the difference between U+FFFD and a lone surrogate, and accepts numbers of any size
+			return // the decoder cannot show whether err is correct, because it turns a lone surrogate into U+FFFD and accepts numbers of any size
 		}
 		if bad != (err != nil) {
 			t.Fatalf("%q: %v, the decoder finds bad strings: %v", text, err, bad)

@@ -63,7 +63,7 @@ type leases struct {
 
 	mu      sync.Mutex
 	current *lease // used for new claims; nil while there is none
-	inUse   *lease // the lease of the claim in flight, or nil; closing it would requeue tasks that are about to start
+	inUse   *lease // the lease of the claim in flight, or nil; it must stay open, because closing it would requeue the tasks being claimed
 	all     []*lease
 	runs    map[*run]struct{} // runs whose handler is running or whose outcome is not written yet
 }
@@ -102,7 +102,7 @@ func (l *leases) remaining(sentAt time.Time) time.Duration {
 	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(sentAt)
 }
 
-// closeAll closes all leases, which returns their unfinished tasks to the queue, and counts those tasks.
+// closeAll closes all of the worker's leases, which puts their unfinished tasks back in the queue. It returns the number of those tasks.
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
 	for _, held := range l.list() {
 		held.expiry.Stop()
@@ -174,9 +174,9 @@ func (l *leases) reopen(ctx context.Context) bool {
 	return err == nil
 }
 
-// renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A slower heartbeat stays in flight while
-// maintain sends another on a different connection. Cancelling the slow one would close its connection, so on a server that is slow but
-// working, the retry would also have to reconnect and would take even longer.
+// renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A heartbeat that takes longer is not
+// cancelled: it stays in flight while l.maintain sends another on a different connection. Cancelling it would close its connection. On a
+// server that is slow but working, the next heartbeat would then have to reconnect, and would take even longer.
 func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
 	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
@@ -210,9 +210,10 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// The lease is retired and no handler runs under it, so assume that it did not expire, but that this worker closed it. That happens
-		// when releaseRetired asks close_lease to keep the lease open for tasks whose outcomes have just been committed. close_lease finds
-		// that none of those tasks is still running, and closes the lease.
+		// The lease is retired and no handler runs under it, so assume that the renewal failed because this worker closed the lease, not
+		// because the lease expired. The worker can close it unintentionally: releaseRetired asks close_lease to keep the lease open for
+		// some tasks, but their outcomes have just been committed. close_lease finds that none of those tasks is still running, and closes
+		// the lease.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
@@ -241,8 +242,8 @@ func (l *leases) extend(held *lease, sentAt time.Time) {
 // releaseRetired cleans up the retired leases, which are those that the worker no longer claims under, and reports whether that succeeded.
 // For each lease, it returns to the queue the tasks that this worker is not running, and closes the lease if no tasks remain.
 //
-// The database call may wait for a lock. So that this does not delay renewals for long, maintain sends the heartbeats first, and all leases
-// share one timeout here.
+// The call of close_lease may wait for a lock. To keep such waits from delaying heartbeats for long, leases.maintain sends the heartbeats
+// before it calls releaseRetired, and the calls for all leases share one timeout.
 func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -379,7 +380,7 @@ func (l *leases) tasks(held *lease) (ids []uuid.UUID, inSync bool) {
 	return ids, held.inSync
 }
 
-// handling reports whether a handler is running or waiting to start under a lease.
+// handling reports whether any task that was claimed under the given lease has a handler that is running or has yet to start.
 func (l *leases) handling(held *lease) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -118,8 +118,8 @@ func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
 	return nextDelay(more, archiveInterval), err
 }
 
-// prune deletes one batch of tasks that are past their retention and of expired window keys, and returns the delay until its next run. The
-// database lets only one worker at a time prune a namespace, and limits how often that happens.
+// prune deletes one batch of expired window keys and of tasks that are past their retention. It returns the delay until its next run. The
+// database lets only one worker at a time prune a namespace, and limits how often a namespace is pruned.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	pruned, err := workerCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
 		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})

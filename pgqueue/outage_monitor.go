@@ -44,8 +44,8 @@ func (w *Worker) warn(what string, err error) {
 // at most once per repeatWindow.
 const repeatWindow = time.Minute
 
-// watch pings the server after each failed call, until ctx ends. If the ping fails, it logs an outage, waits for the server and drops the
-// failures queued meanwhile. Otherwise it logs the failed call.
+// watch pings the server after each failed call, until ctx ends. If the ping fails, watch logs an outage, waits until the server replies,
+// and drops the failed calls that were queued in m.failed meanwhile. If the ping succeeds, watch logs the failed call.
 func (m *outageMonitor) watch(ctx context.Context) {
 	outage := &conn.Outage{Log: m.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
 	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
@@ -74,8 +74,8 @@ func (m *outageMonitor) watch(ctx context.Context) {
 	}
 }
 
-// awaitServer pings the server until it replies or ctx ends. From the first failed ping until it returns, m.outage is true. It logs the
-// start and end of an outage, and returns false only if the first ping succeeded.
+// awaitServer pings the server until the server replies or ctx ends. m.outage is true from the first failed ping until awaitServer returns.
+// The start and end of an outage are logged. The result is false only if the first ping succeeded.
 func (m *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
 	defer m.outage.Store(false)
 	for failures := 1; ; failures++ {

@@ -50,7 +50,8 @@ func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 func (o *outcomeWriter) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID, err error) {
 	p := gen.HandBackParams{Wait: new(false), Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)
-	// Ignore the tasks that were already reclaimed: they never started, so no outcome is lost.
+	// HandBack returns the IDs of the tasks that were already reclaimed. Do not report them as lost: their handlers never started, so there
+	// is no outcome to lose.
 	_, err = workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) })
 	return nil, err
 }
@@ -72,9 +73,10 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 	return p
 }
 
-// closeKeys closes the resource keys that handlers asked to close, so that no task with such a key starts for the longest delay requested.
-// It must run before the outcomes are written, because writing them frees the keys' slots for other tasks. It returns an error only for an
-// outage or a lock timeout. Other errors are just logged, so that an invalid key does not block the outcomes.
+// closeKeys closes the resource keys that handlers asked to close. No task with such a key starts until the longest delay requested for
+// that key has passed. closeKeys must run before the outcomes are written, because writing them frees the keys' capacity for other tasks.
+// It returns an error only for an outage or a lock timeout. Other errors are just logged, so that an invalid key does not block the
+// outcomes.
 func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
@@ -201,8 +203,8 @@ func taskRefs(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 	return ids, leaseNumbers
 }
 
-// observeBatch passes a written batch's successes and snoozes to pgqueuetest's observer, if any. It skips the tasks in lost, whose outcomes
-// the database ignored. The method report does the same for failures.
+// observeBatch passes the successes and snoozes of a batch that has been written to the worker's observer, which only package pgqueuetest
+// sets. It skips the tasks listed in lost, whose outcomes the database ignored. The method report passes failures to the observer.
 func (o *outcomeWriter) observeBatch(batch []*run, lost []uuid.UUID) {
 	if o.w.observer == nil {
 		return

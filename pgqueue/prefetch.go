@@ -7,13 +7,13 @@ const (
 	// take longer, the prefetch size is halved. The target is short because a prefetched task waits for a slot in this worker even if
 	// another worker is idle.
 	prefetchTarget = 20 * time.Millisecond
-	// initialPrefetch is the size at which prefetching starts, before it doubles.
+	// initialPrefetch is the prefetch size when prefetching begins. The size then doubles while tasks start quickly, up to maxPrefetch.
 	initialPrefetch = 50
 	// maxPrefetch is the largest prefetch size. Claiming a task uses one of its attempts, so this bounds how many tasks lose an attempt
 	// without having run if the worker crashes.
 	maxPrefetch = 1600
-	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
-	// tasks' sizes.
+	// maxPrefetchBytes limits the total size of the payloads and metadata that one claim prefetches. The database enforces the limit,
+	// because the worker does not know the sizes of tasks before it has claimed them.
 	maxPrefetchBytes = 4 << 20
 	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. They wait that long only if the
 	// running tasks are much slower than the earlier tasks from which the prefetch size was computed.
@@ -44,12 +44,13 @@ func (a *prefetcher) sawFreeSlot() {
 	}
 }
 
-// nextSize returns the prefetch size for the claim that begins now. The caller sets the parameter more if prefetching is enabled and the
-// last claim returned as many tasks as it asked for, all of them safe to prefetch. If more is false, the size is 0.
+// nextSize returns how many tasks to prefetch in the claim that begins now. If more is false, the result is 0. The caller passes true if
+// prefetching is enabled and the last claim returned as many tasks as it asked for, all of them safe to prefetch.
 func (a *prefetcher) nextSize(more bool) int {
-	// The new size depends on two durations: claiming is how long the last claim query ran, and took is how long its tasks then needed to
-	// start. The size is halved if either is too long, and doubled if both are short. The limit for claiming (prefetchTimeout) is higher
-	// than the limit for took (prefetchTarget), because prefetching saves the most time when claim queries are slow.
+	// The new size depends on two durations. The variable "claiming" is how long the last claim query ran, and "took" is how long its tasks
+	// then needed to start. The size is halved if either is too long, and doubled if both are short. It drops to 0 if "took" reaches
+	// prefetchTimeout. The query is allowed more time (prefetchTimeout) than starting the tasks (prefetchTarget), because prefetching saves
+	// the most time when claim queries are slow.
 	a.sawFreeSlot()
 	claiming, took := a.claimEnd.Sub(a.claimStart), a.slotFreed.Sub(a.claimEnd)
 	a.claimStart = time.Now()
@@ -61,7 +62,8 @@ func (a *prefetcher) nextSize(more bool) int {
 	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
 		a.size = min(max(2*a.size, initialPrefetch), maxPrefetch)
 	}
-	// Aim for at most half of maxPrefetchBytes. Exceeding it wastes work: the database claims the excess tasks and then unclaims them.
+	// Limit the size so that the prefetched tasks are expected to use at most half of maxPrefetchBytes. Exceeding maxPrefetchBytes wastes
+	// work: the database claims the excess tasks and then returns them to the queue.
 	a.size = min(a.size, maxPrefetchBytes/2/max(a.taskBytes, 1))
 	return a.size
 }

@@ -17,7 +17,8 @@ import (
 // because this worker keeps renewing its lease. reconcile therefore stops claims under the existing leases, and wakes leases.maintain to
 // return such tasks to the queue.
 //
-// If the commit of a claim was lost, a handler is running a task that this worker does not hold, so reconcile cancels that handler.
+// If the commit of a claim was lost, a handler is still running although the new primary has no record that this worker claimed its task.
+// reconcile cancels that handler.
 func (l *leases) reconcile(ctx context.Context) {
 	for {
 		select {

@@ -1,6 +1,6 @@
 package pgqueue
 
-// This file has the code that lists the enqueue options one by one: their struct fields, their validation and their SQL arguments.
+// This file contains the code that handles each enqueue option individually: its struct field, its validation and its SQL argument.
 
 import (
 	"encoding/json"
@@ -281,8 +281,8 @@ func (o *TaskOptions[T]) conflict() string {
 	return o.failureConflict()
 }
 
-// fill builds the request for args in *r, and stores any error in r.err. It writes in place because a Request is large, and a batch would
-// have to copy many.
+// fill builds the request for args in *r, and stores any error in r.err. It does not return the Request by value, because the struct is
+// large and a batch would have to copy one for each task.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	payload, err := t.encode(args)
 	if err != nil {

@@ -30,8 +30,9 @@ func (c *Client) txError(ctx context.Context, err error) error {
 	return err
 }
 
-// trackTx registers the connection of a transaction that has called Guard, so that it is closed after a failover. The transaction must not
-// continue on the old primary, because its lock there does not stop the new primary from giving the task to another worker.
+// trackTx registers the connection of a transaction that has called Guard, so that the connection is closed after a failover. The
+// transaction must not continue on the old primary: Guard has locked the task only on that server, so the new primary could give the task
+// to another worker.
 func (c *Client) trackTx(ctx context.Context, db DB) error {
 	tx, ok := db.(pgx.Tx)
 	if !ok || tx.Conn() == nil {

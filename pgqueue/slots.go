@@ -42,7 +42,7 @@ func (s *slots) await(ctx context.Context, n int) bool {
 	}
 }
 
-// take reserves all free slots, plus prefetch more, and returns the total.
+// take reserves all free slots, plus room for the given number of prefetched tasks, and returns how many tasks the caller may claim.
 func (s *slots) take(prefetch int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,9 +100,10 @@ func (s *slots) start(runs []*run) {
 	s.spawn()
 }
 
-// spawn starts a goroutine if runs are waiting, no new goroutine is about to take them, and there are fewer goroutines than slots. Each
-// goroutine calls spawn before it executes a run, so that a slow run does not delay the remaining ones. Afterward, the goroutine takes the
-// next waiting run. As a result, short runs share a few goroutines, while long runs get a goroutine each. The caller must hold s.mu.
+// spawn starts a goroutine if runs are waiting, no newly started goroutine is about to take them, and there are fewer goroutines than
+// slots. Each goroutine calls spawn before it executes a run, so that a slow run does not delay the remaining ones. When its run has
+// finished, the goroutine takes the next waiting run. As a result, short runs share a few goroutines, while long runs get a goroutine each.
+// The caller must hold s.mu.
 func (s *slots) spawn() {
 	if len(s.runs) > 0 && !s.spawning && s.goroutines < s.capacity {
 		s.spawning = true

@@ -63,7 +63,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 			return encodeValue("result", result)
 		})
 		// Return err as the step's own failure if f failed, or if the transaction failed for a reason that f's writes may have caused, such
-		// as a deferred constraint. That excludes an unavailable database, a result that cannot be stored, and a lost lease.
+		// as a deferred constraint. Three errors are not blamed on f's writes, and are returned as errors in storing the result instead: an
+		// unavailable database, a result that cannot be stored, and a lost lease.
 		if failure != nil || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
 			return text, err, nil
 		}
@@ -72,8 +73,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 }
 
 // step returns the result or error that an earlier run stored for the named step. If there is none, it calls execute, which runs the step's
-// function and stores the result. execute returns the function's error as failure, and an error in storing the result as err. Even a new
-// result is decoded from JSON, so that every attempt sees the same value.
+// function and stores the result. execute has two error results: failure is the function's own error, and err is an error in storing the
+// result. step decodes the result from JSON even if the function has just run, so that every attempt sees the same value.
 func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {

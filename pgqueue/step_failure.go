@@ -123,8 +123,8 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 }
 
 // afterError prepares the next run after the handler has failed with err. It deletes the stored step errors that caused err, so that the
-// next run repeats those steps. It also resets the waits for children that caused err, so that the next run checks the children again.
-// It returns the error that the run ends with, which is a snooze if s.onlyReplayed(err) is true. The caller must hold s.mu.
+// next run repeats those steps. If a wait for child tasks caused err, it also resets that wait, so that the next run checks the children
+// again. It returns the error that the run ends with, which is a snooze if s.onlyReplayed(err) is true. The caller must hold s.mu.
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
@@ -132,8 +132,9 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 			names = append(names, failure.name)
 		}
 	}
-	// An error that mentions no step, such as "3 of 10 uploads failed", may have been caused by any of the failed steps. In that case names
-	// is nil, which makes deleteFailures delete all stored errors.
+	// err is "unexplained" if ctx is still active and err neither wraps nor mentions an error that a step, sleep or wait returned. Such an
+	// error, for example "3 of 10 uploads failed", may have been caused by any of the failed steps. In that case names is nil, which makes
+	// deleteFailures delete all stored errors.
 	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return wrapsOrMentions(err, cause) })
 	if names != nil || unexplained && s.hasStoredFailures() {
 		if failed := s.deleteFailures(ctx, names); failed != nil {
@@ -166,8 +167,8 @@ func wrapsOrMentions(err, cause error) bool {
 }
 
 // onlyReplayed reports whether the handler's error err was caused by a step error that an earlier run stored, and no step has failed in
-// this run. If so, the handler runs again and repeats that step, without using an attempt. This cannot loop forever, because each such run
-// deletes a stored error and stores no new one. The caller must hold s.mu.
+// this run. If so, afterError deletes the stored error and makes the handler run again without using an attempt, so that the failed step is
+// repeated. This cannot loop forever, because each such run deletes a stored error and stores no new one. The caller must hold s.mu.
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&

@@ -29,8 +29,8 @@ type runSteps struct {
 	run   *run
 	store checkpoint.Store
 
-	// unrestored is set if errors.As was called on a step error that an earlier run stored, with a target type that could not be rebuilt
-	// from the stored form. It is atomic because errors.As can be called while mu is held.
+	// unrestored is set if errors.As was called on a step error that an earlier run stored, and an error of the target type could not be
+	// rebuilt from the stored form. The field is atomic because errors.As can be called while mu is held.
 	unrestored atomic.Pointer[error]
 
 	mu          sync.Mutex
@@ -44,9 +44,9 @@ type runSteps struct {
 	stopped     error   // if set, no further step may run, because loading or storing a step has failed
 	progressErr error   // why Progress could not load the stored value
 
-	// failedWaits lists the waits for children that have returned an error since the last step began. No step depends on their results yet,
-	// so afterError can safely reset them, which makes the next run check the children again. It resets a wait if the handler fails with
-	// that wait's error, or with an error unrelated to any step or wait.
+	// failedWaits lists the waits for child tasks that have returned an error since the last step began. No step depends on their results
+	// yet, so afterError can safely reset them by deleting their stored errors. The next run then checks the children again. afterError
+	// resets a wait if the handler fails with that wait's error, or with an error unrelated to any step or wait.
 	failedWaits []failedWait
 }
 
@@ -96,13 +96,14 @@ func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
 	return nil
 }
 
-// storedProgress returns the progress that an earlier run stored. Task.Progress cannot return an error, so a failure to load it cancels the
-// run instead.
+// storedProgress returns the progress that an earlier run stored. If loading the progress fails, storedProgress cancels the run, because
+// Task.Progress cannot return an error.
 func (s *runSteps) storedProgress(r *run) json.RawMessage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	store := s.store
-	// Use the worker's own pool: the handler may hold the client pool's last connection, and does not expect Progress to need one.
+	// Load the progress through the worker's own pool. The handler does not expect Progress to need a connection, and may itself be holding
+	// the last connection of the client's pool.
 	if w := r.worker; w != nil {
 		store = stepStore{w.client, r, conn.Worker}
 	}
@@ -123,8 +124,8 @@ func (s *runSteps) recordReturned(err error) {
 	}
 }
 
-// stop records and returns err, an error in storing or reading the data of a step, sleep or wait. Every later step then fails with err, and
-// the run ends with it. Otherwise a handler could mistake err for a failure of the step's function, and run a fallback.
+// stop records and returns err, an error that occurred while storing or reading the data of a step, sleep or wait. Every later step then
+// fails with err, and so does the run. Otherwise a handler could mistake err for a failure of the step's function, and run a fallback.
 func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,8 +140,9 @@ func (s *runSteps) stop(err error) error {
 	return err
 }
 
-// begin starts a step, sleep or wait. It checks that the run may continue and has not used w.Name yet, stores the errors of the steps that
-// have failed so far, and returns what earlier runs stored under that name. For a step, only the Kind and Name of w are set.
+// begin starts a step, sleep or wait. It checks that the run may continue, and that this run has not used w.Name yet. It then stores the
+// errors of the steps that have failed so far, and returns what earlier runs stored under w.Name. For a step, the caller sets only w.Kind
+// and w.Name.
 func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoint.Step, err error) {
 	if err := checkStepName(w.Name); err != nil {
 		return saved, err
@@ -215,7 +217,7 @@ func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.Sign
 	return result, nil
 }
 
-// hasEffect reports whether a kind of step has side effects, unlike a sleep or wait.
+// hasEffect reports whether steps of the given kind have side effects. Sleeps and waits have none.
 func hasEffect(kind gen.StepKind) bool {
 	return kind == gen.StepKindStep || kind == gen.StepKindChildren
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
 )
 
-// suspension is a sleep or wait that has not ended.
+// suspension records that a handler has begun a sleep or wait that is not over yet, and so must suspend its task. err is the error that the
+// sleep or wait returned, and in identifies the goroutine that called it.
 type suspension struct {
 	err error
 	in  goroutine
@@ -43,11 +44,13 @@ func (s *runSteps) suspend(name string, delay time.Duration) error {
 	return suspended.err
 }
 
-// checkSuspended decides whether the calling goroutine may begin the step or wait w after a sleep or wait has suspended the task. If it may
-// not, checkSuspended returns the error of that suspension. This stops a handler that ignored the error or mistook it for a failure.
+// checkSuspended decides whether the calling goroutine may begin w, a step or a wait, after an earlier sleep or wait has suspended the
+// task. If it may not, checkSuspended returns the error that the earlier sleep or wait returned. This stops a handler that ignored the
+// error or mistook it for a failure.
 //
-// The suspended goroutine may begin no further step or wait. Its parent and child goroutines may have received the error from it, so they
-// may not begin a new step, although they may wait or replay a stored step. Other goroutines are unaffected. It requires s.mu.
+// The goroutine that suspended the task may begin no further step or wait. Its parent and child goroutines may have received the error from
+// it, so they must not begin a new step, although they can still begin a wait or replay a stored step. Other goroutines are unaffected. The
+// caller must hold s.mu.
 func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
 	if len(s.suspensions) == 0 {
 		return nil

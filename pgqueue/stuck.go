@@ -82,7 +82,7 @@ func (w *Worker) watch(ctx context.Context) {
 			}
 		}
 	}
-	d.scan(context.WithoutCancel(ctx), 0) // also report the handlers that are still running after the shutdown
+	d.scan(context.WithoutCancel(ctx), 0) // also log the handlers that are still running after the shutdown
 }
 
 // checkPool warns once if the client's pool is smaller than Concurrency and stays exhausted.
@@ -112,14 +112,15 @@ func (l *leases) overdue() (runs []*run) {
 	return runs
 }
 
-// scan returns, by lease, the runs whose handler is still running although its context ended at least limit ago. It logs each handler once,
-// calls the Stuck middleware for it, and updates the count that Health reports.
+// scan returns the runs whose handler is still running although its context ended at least limit ago, grouped by lease. The first time it
+// finds such a handler, it logs the handler and calls the Stuck middleware. It also updates the count of stuck handlers that Health
+// reports.
 func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*run {
 	previous, stuck := d.overdue, make(map[*lease][]*run)
 	d.overdue = make(map[*run]*overdue)
 	var dump stacks
 	var count int64
-	rounds := make(map[*batchRound]bool) // the tasks of a batch share one handler
+	rounds := make(map[*batchRound]bool) // the batches already counted; a batch counts once, because its tasks share one handler call
 	for _, r := range d.w.leases.overdue() {
 		o := previous[r]
 		if o == nil {
@@ -164,8 +165,8 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
 	// Two runs of one task can both be stuck: an operator force-cancels the first and retries the task, and this worker claims it again.
-	// report_stuck returns the task ID of each force-canceled run, without saying which run it means. Sort the runs oldest first, so that
-	// the loop below matches the ID to the older run, which is the one that was canceled first.
+	// For each force-canceled run, report_stuck returns only the task ID, which does not tell two such runs apart. Sort the runs oldest
+	// first, so that the loop below matches the ID to the older run, which is the one that was canceled first.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	// report_stuck accepts at most maxConcurrency tasks. More can be stuck, because a batch handler runs many tasks in one slot.
 	stuck = stuck[:min(len(stuck), maxConcurrency)]
@@ -180,7 +181,7 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 			forced = slices.Delete(forced, i, i+1)
 			w.detach(r)
 		case w.config.ForceAfter == 0 || time.Since(d.overdue[r].since) < w.config.ForceAfter || r.phase.Load() != phaseRunning:
-		case interrupted(context.Cause(r.ctx)): // shutdown or lease loss, so the attempt must not fail
+		case interrupted(context.Cause(r.ctx)): // canceled by a shutdown or a lost lease, so free the slot without failing the attempt
 			w.detach(r)
 		default:
 			if err := d.force(ctx, r); err != nil {
@@ -191,13 +192,14 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	return nil
 }
 
-// force fails the attempt of a stuck handler, and then calls detach to free its slot. If another transaction has locked the task, it does
-// neither, and a later scan tries again. It calls the database itself instead of queuing the outcome for the outcome writer, because the
-// slot must stay taken until the attempt has ended.
+// force fails the attempt of a stuck handler, and then calls detach to free the handler's slot. If another transaction has locked the task,
+// force does neither, and a later scan tries again. force calls the database itself instead of queuing the outcome for the outcome writer,
+// because the slot must stay taken until the attempt has ended.
 func (d *watchdog) force(ctx context.Context, r *run) error {
 	w, o := d.w, d.overdue[r]
-	// Copying the whole task would be a data race, because the handler's goroutine clears r's payload if the handler returns. With an
-	// observer, which only pgqueuetest sets, the payload is never cleared, so the observer can get the whole task.
+	// Copy only the fields that are needed. Copying the whole task would be a data race, because the handler's goroutine clears r's payload
+	// if the handler returns. If the worker has an observer (only pgqueuetest sets one), the payload is not cleared, so the whole task can
+	// be copied for the observer.
 	task := gen.ClaimedTask{ID: r.ID, Name: r.Name, Attempt: r.Attempt, MaxAttempts: r.MaxAttempts}
 	if w.observer != nil {
 		task = r.ClaimedTask
@@ -225,7 +227,8 @@ func (d *watchdog) force(ctx context.Context, r *run) error {
 	return nil
 }
 
-// detach frees a stuck handler's slot for other tasks. The handler's goroutine keeps running, and its return value is ignored.
+// detach gives up on a run whose handler is stuck, and frees its slot for other tasks. The tasks of a batch share one slot, which is freed
+// only when none of them is left. The handler's goroutine keeps running, and its return value is ignored.
 func (w *Worker) detach(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseDetached) {
 		return

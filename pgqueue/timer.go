@@ -14,7 +14,8 @@ const (
 	// idleAfter is how long a worker must be idle before it queries when the next task is due. The delay saves queries on a busy queue,
 	// where the worker is soon woken to claim again and has no use for the due time.
 	idleAfter = 25 * time.Millisecond
-	// latencyMargin is how long dueAt assumes that a next_due query takes, until it has measured a slower one.
+	// latencyMargin is dueAt's initial estimate of how long a next_due query takes. If a query takes longer, dueAt may repeat it with a
+	// larger estimate.
 	latencyMargin = 5 * time.Millisecond
 )
 
@@ -33,8 +34,8 @@ type dueTimer struct {
 func (d *dueTimer) forget() { d.at = time.Time{} }
 
 // wait blocks until wake is notified, limit has passed, a task is due or ctx ends, and reports whether wake was notified. The parameter
-// "claimed" is when the last claim began. A cached due time is used only if it is after that moment. Otherwise wait queries the due time
-// once the worker has been idle briefly.
+// "claimed" is when the last claim began. If the cached due time, d.at, is later than that claim, wait uses it. Otherwise wait queries the
+// next due time from the database, once the worker has been idle briefly.
 func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, limit time.Duration) (woken bool) {
 	end := time.Now().Add(limit)
 	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))
@@ -52,12 +53,13 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, lim
 	return woken
 }
 
-// dueAt queries when the next task is due. claimed is when the last claim began, and a task that has become due since then counts as due
-// now.
+// dueAt queries when the next task is due. The parameter "claimed" is when the last claim began. A task that has become due since then
+// counts as due now.
 //
-// The server computes the claim's start by subtracting the elapsed time, which dueAt sends, from its own clock. The query's latency makes
-// that result too late, so dueAt adds a margin to the elapsed time. A query that takes longer than the margin can miss a task that became
-// due just after the claim began, so dueAt repeats it with a wider margin.
+// dueAt sends the time that has elapsed since the claim began, and the server subtracts it from its own clock to find the claim's start.
+// Because the query takes time to arrive, the computed start would be later than the real one, so dueAt adds a margin to the elapsed time.
+// A query that takes longer than the margin can still miss a task that became due just after the claim began, so dueAt repeats such a query
+// with a wider margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		sentAt := time.Now()
@@ -70,8 +72,9 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	}
 }
 
-// nextDue returns the time until the worker's next task or partial batch is due. The parameter "since" is how long ago the last claim
-// began. If a task or batch became due in that period, the result is 0.
+// nextDue returns the time until the worker's next task is due, or until a batch that is not full has waited long enough to be claimed (see
+// BatchConfig.Wait), whichever comes first. The parameter "since" is how long ago the last claim began. If a task or batch became due in
+// that period, the result is 0.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
 	start := time.Now()
 	left := w.queryNextDue(ctx, gen.NextDueParams{Since: &since})

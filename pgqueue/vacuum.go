@@ -10,18 +10,19 @@ const (
 	// again. A task's enqueue, claim and outcome each write a version of its row. With 1 kB payloads, that many tasks therefore occupy
 	// about 70 MB, which fits in the default shared_buffers of 128 MB.
 	vacuumRows = 25_000
-	// vacuumCheckTasks is how many tasks a worker runs before it checks again whether a vacuum is due, so that idle workers never check.
+	// vacuumCheckTasks is how many tasks a worker must run before it checks again whether a vacuum is due. An idle worker therefore never
+	// checks.
 	vacuumCheckTasks = 100
 	vacuumInterval   = time.Second
-	// vacuumTimeout limits how long a vacuum may take, in case its connection is lost. It is also the pause after a failed vacuum, during
-	// which autovacuum still processes the table.
+	// vacuumTimeout limits how long the worker waits for a vacuum, in case the connection is lost. It is also how long the worker waits
+	// after a failed vacuum before it tries again. Autovacuum still processes the table in the meantime.
 	vacuumTimeout = 5 * time.Minute
 )
 
-// vacuum runs VACUUM on task_live after every vacuumRows tasks or more (see conn.DB.Vacuum), until ctx ends. Autovacuum is not enough,
-// because by default it runs only once a minute. At thousands of tasks per second, the table outgrows shared_buffers in that time. VACUUM
-// reads uncached pages into a small ring of buffers, and must flush the WAL before it can reuse a buffer that it has modified. It then
-// takes minutes, during which the table keeps growing.
+// vacuum runs VACUUM on task_live periodically until ctx ends, with at least vacuumRows tasks between two runs (see conn.DB.Vacuum).
+// Autovacuum is not enough, because by default it runs only once a minute. At thousands of tasks per second, the table outgrows
+// shared_buffers in that time. VACUUM reads uncached pages into a small ring of buffers, and must flush the WAL before it can reuse a
+// buffer that it has modified. Vacuuming such a table therefore takes minutes, during which the table keeps growing.
 //
 // vacuum is not one of the jobs of runPeriodically, for two reasons. The timeout of those jobs would cancel a long vacuum and waste its
 // work. And a worker with ExitWhenEmpty waits for those jobs before it exits, but has no need to wait for a vacuum.

@@ -50,8 +50,7 @@ func jitter(d time.Duration) time.Duration {
 	return d - d/10 + time.Duration(rand.Int64N(int64(d/5)+1))
 }
 
-// endsAfter returns a child of ctx that also depends on a second context, event. Once event has ended and the delay d has passed, the child
-// is cancelled.
+// endsAfter returns a child context of ctx that is also cancelled when the delay d has passed since the context event ended.
 func endsAfter(ctx, event context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(event, func() {

@@ -240,8 +240,8 @@ func (w *Worker) initRun(ctx context.Context) {
 	}
 }
 
-// register opens the worker's first lease and logs that the worker has started. It first checks that each task type that sets OnFailure is
-// declared in the database; see checkFailureTypes.
+// register opens the worker's first lease and logs that the worker has started. Before that, it checks that the database has a failure task
+// declared for each handled task type that sets OnFailure; see checkFailureTypes.
 func (w *Worker) register(ctx context.Context) error {
 	if err := w.checkFailureTypes(ctx); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
@@ -283,8 +283,9 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	stopDraining()
 	stop()
 	helpers.Wait()
-	// On an overloaded server, opening a connection and compiling the PL/pgSQL function close_lease can take longer than closeTimeout. The
-	// deadline therefore also includes whatever is left of abandonTimeout and flushTimeout.
+	// On an overloaded server, opening a connection and compiling the PL/pgSQL function close_lease can take longer than closeTimeout. So
+	// closing the leases may also use the time that the shutdown steps above did not need of their own limits, abandonTimeout and
+	// flushTimeout.
 	closing, stopClosing := context.WithDeadline(context.WithoutCancel(ctx), (<-drainEnded).Add(abandonTimeout+flushTimeout+closeTimeout))
 	defer stopClosing()
 	handedBack, closeErr := w.leases.closeAll(closing)
@@ -293,7 +294,7 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	return errors.Join(err, closeErr)
 }
 
-// startBackground starts the goroutines that running tasks depend on, which must keep running during a graceful shutdown.
+// startBackground starts the goroutines that running tasks depend on. These goroutines must continue during a graceful shutdown.
 func (w *Worker) startBackground(ctx context.Context, helpers *sync.WaitGroup) {
 	helpers.Go(func() { w.leases.maintain(ctx) })
 	helpers.Go(func() { w.watch(ctx) })
@@ -372,5 +373,5 @@ func (w *Worker) drain(draining context.Context) {
 // third of the lease's duration, but at most maxCallTimeout, so that a hung call does not stall a worker with a long lease.
 func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
-// claimTimeout is how long a claim may take, and how long claims may fail before the worker is unhealthy.
+// claimTimeout is the timeout for one claim. The worker also counts as unhealthy once its claims have been failing for this long.
 func (w *Worker) claimTimeout() time.Duration { return 3 * w.callTimeout() }

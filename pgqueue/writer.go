@@ -17,7 +17,7 @@ const (
 	maxOutcomes = 1000
 	// outcomeDelay is how long the writer waits for more outcomes after the first one arrives, so that it can write them together.
 	outcomeDelay = time.Millisecond
-	// The bounds of the pause before the writer retries an outcome that a lock has blocked.
+	// minLockPause and maxLockPause bound how long the writer waits before it retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
 	maxLockPause = time.Second
 	// lockWarning is how long a lock may block an outcome before the worker logs a warning.
@@ -101,7 +101,7 @@ func (o *outcomeWriter) flush(draining context.Context) {
 	}
 }
 
-// write writes outcomes until flush has been called and none is left, or ctx ends.
+// write writes the queued outcomes to the database. It returns once flush has been called and no outcome is left, or when ctx ends.
 func (o *outcomeWriter) write(ctx context.Context) {
 	defer close(o.written)
 	for last := false; !last || len(o.delayed) > 0; {
@@ -119,8 +119,8 @@ func (o *outcomeWriter) write(ctx context.Context) {
 	}
 }
 
-// collect waits until an outcome arrives or a delayed batch is due, and then removes and returns the pending outcomes. last reports whether
-// flush has been called.
+// collect waits until an outcome arrives or a batch in o.delayed is due for a retry. It then takes all outcomes from o.pending and returns
+// them. The result last is true if flush has been called.
 //
 // After an outcome arrives, collect waits up to outcomeDelay for more. It skips that wait if a pending outcome's task has resource keys,
 // because other tasks may be blocked on those keys until the outcome is written.
@@ -219,8 +219,9 @@ func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit ti
 	return nil
 }
 
-// delay adds runs to o.delayed as a new batch. The parameter "from" is their original batch, and locked means that their tasks are locked.
-// If locked is set or the original batch has only one run, the new batch is due after a pause, which grows with the time since the runs
+// delay adds runs to o.delayed as a new batch, so that their outcomes are written later. The parameter "from" is their original batch, and
+// "locked" means that another transaction has locked their tasks.
+// If locked is set or the original batch has only one run, the new batch is due after a pause. The pause grows with the time since the runs
 // were first delayed, up to maxLockPause. Otherwise the new batch is due immediately.
 func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if len(runs) == 0 {

@@ -20,9 +20,9 @@ begin
 		execute format('alter table %s set (vacuum_truncate = off)', v_table);
 	end loop;
 
-	-- Analyze task_history less often. Each task is inserted there and later deleted, which counts as two changes toward the autovacuum
-	-- threshold, although the table's statistics hardly change. Each ANALYZE reads 30,000 uncached pages. Its snapshot prevents the cleanup
-	-- of dead rows during that time, which slows down claims.
+	-- Analyze task_history less often. Each task is inserted there and later deleted, which counts as two changes toward autovacuum's
+	-- threshold for ANALYZE, although the table's statistics hardly change. Each ANALYZE reads 30,000 uncached pages. While it runs, its
+	-- snapshot prevents the cleanup of dead rows, which slows down claims.
 	if not exists (
 		select from pg_class c, pg_options_to_table(c.reloptions) o
 		where c.oid = 'pgqueue.task_history'::regclass and o.option_name = 'autovacuum_analyze_scale_factor'

@@ -1,4 +1,4 @@
--- Tasks with one sequence key run one at a time, in the order in which their enqueues commit.
+-- Adds sequences. Tasks that share a sequence key run one at a time, in the order in which their enqueues commit.
 
 alter table pgqueue.task add column sequence_key text collate "C";
 comment on column pgqueue.task.sequence_key is 'The sequence that the task belongs to. sequence_entry stores the task''s position in it.';
@@ -51,7 +51,8 @@ comment on column pgqueue.sequence_entry.check_at is
 'For a first entry that has no task: when maintenance checks whether a later task can be unblocked.';
 
 -- Collect no statistics on namespace, so that the planner keeps using index scans to find the newest row. Rows in these tables are often
--- deleted and inserted again, which leaves many dead versions. See the same setting in 019_resource_state.sql.
+-- deleted and inserted again, which leaves many dead versions. With statistics, the planner could choose to fetch and sort all of those
+-- versions. 019_resource_state.sql uses the same setting and explains the planner's choice.
 alter table pgqueue.sequence_lock alter column namespace set statistics 0;
 alter table pgqueue.sequence_entry alter column namespace set statistics 0;
 

@@ -84,7 +84,7 @@ func reportHolder(ctx context.Context, conn *pgx.Conn, notify func(text string))
 	return nil
 }
 
-// sessionLock takes the lock in the migrator's own session.
+// sessionLock takes the migration lock as a session-level advisory lock on the connection that runs the migration.
 type sessionLock struct{ conn *pgx.Conn }
 
 func (l sessionLock) try(ctx context.Context) (locked bool, err error) {
@@ -130,7 +130,8 @@ func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
 	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; set local idle_in_transaction_session_timeout = 0"); err != nil {
 		return false, err
 	}
-	// Use the simple protocol. The extended protocol would keep a portal, and its snapshot, until the next statement.
+	// Use the simple protocol. The extended protocol would keep a portal open until the next statement, and the portal's snapshot would
+	// delay vacuum and index builds.
 	err = l.holder.QueryRow(ctx, "select pg_catalog.pg_try_advisory_xact_lock("+lockKey+")", pgx.QueryExecModeSimpleProtocol).Scan(&locked)
 	if err != nil || !locked {
 		return false, err

@@ -90,7 +90,7 @@ func TestU1_MigrateRetriesOnLockTimeout(t *testing.T) {
 			waitBehind(t, monitor, producer, migrator)
 		}
 	}
-	for range 2 { // wait until the migration has timed out twice and reported reader each time
+	for range 2 { // wait until the migration has timed out twice, each time naming reader as the blocker
 		select {
 		case text := <-notes:
 			wantBlocker(t, text, reader)

@@ -94,7 +94,9 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	}
 	err := m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
 	if err == nil || m.conn.IsClosed() {
-		return err // a closed connection cannot remove the barrier, but the barrier alone blocks no calls, and the next upgrade removes it
+		// a closed connection cannot remove the barrier, but the barrier blocks calls only during an upgrade's transaction, and the next
+		// upgrade removes it
+		return err
 	}
 	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
@@ -153,8 +155,8 @@ func (m migrator) exec(ctx context.Context, statements string) error {
 	})
 }
 
-// commit runs work in one transaction. It then passes to notify each line that the SQL has left for the operator in the setting
-// pgqueue.upgrade_notes.
+// commit runs work in one transaction. The SQL that work executes can leave notes for the operator in the setting pgqueue.upgrade_notes.
+// After the transaction has committed, commit passes each line of those notes to m.notify.
 func (m migrator) commit(ctx context.Context, work func(tx pgx.Tx) error) error {
 	var notes string
 	err := m.transact(ctx, func(tx pgx.Tx) error {

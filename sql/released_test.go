@@ -104,7 +104,7 @@ func releaseProblems(text string, loaded []migration) []string {
 			problems = append(problems, fmt.Sprintf("released migration %s: its number has %s", line[0], loaded[i].name))
 		case line[1] != digest(loaded[i].source):
 			problems = append(problems, fmt.Sprintf("%s was changed after its release: undo that, and write a new migration", line[0]))
-		// Only the newest migration installs the functions, so only its checksum of the functions is compared.
+		// Only the newest migration installs the functions, so the checksum of functions/ is compared only for that migration.
 		case loaded[i].functions != "" && (len(line) < 3 || line[2] != digest(loaded[i].functions)):
 			problems = append(problems, fmt.Sprintf("functions/ was changed after the release of %s: add a migration %03d_functions.sql with the line %s",
 				line[0], len(loaded)+1, functionsPlaceholder))

@@ -107,7 +107,7 @@ func TestU2_LogicalReplica(t *testing.T) {
 				t.Error(found)
 			}
 			// A publication with publish_via_partition_root needs task_live to have the replica identity FULL. With any other publication,
-			// task_live must not have it, because it writes more WAL.
+			// task_live must not use FULL, because that setting writes more WAL.
 			wantResult(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
 				fmt.Sprint(strings.Contains(publication, "root")))
 			execute(t, subscriber.connect(t), "select pgqueue.renew_grants()")
@@ -196,8 +196,9 @@ func TestU2_MisconfiguredPublications(t *testing.T) {
 	}
 }
 
-// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/copies.md. Below schema 9, the
-// subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught up.
+// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/copies.md. If the upgrade starts
+// from a schema version below 9, the subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught
+// up.
 func TestHistoryReplicaUpgrade(t *testing.T) {
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {

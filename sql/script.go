@@ -41,7 +41,8 @@ func (s script) Number() int { return s.From + 1 }
 // schema_migration.version. See script/version.sql.
 func (s script) Marked() bool { return s.Version >= firstMarkedVersion }
 
-// renderScript puts all migrations of an install or upgrade into the named template.
+// renderScript returns the script that upgrades the schema from version from (0 for an install) to the latest version. It renders the named
+// template with all the migrations in between.
 func renderScript(loaded []migration, from int, name string) (string, error) {
 	return plan{loaded: loaded, from: from}.script(name, len(loaded))
 }

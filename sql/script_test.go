@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// must returns a function that takes the results of a call such as Script(). That function returns the text, or fails the test if err is
-// not nil.
+// must returns a function that unwraps the results of a call such as Script(), as in must(t)(Script()). That function returns the text, or
+// fails the test if err is not nil.
 func must(t testing.TB) func(text string, err error) string {
 	t.Helper()
 	return func(text string, err error) string {

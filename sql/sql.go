@@ -27,8 +27,8 @@ const (
 	functionsPlaceholder = "{{ .functions }}"
 
 	minimumServer = 140000
-	// migrationPrelude starts every migration, so that it neither depends on the caller's search path nor waits long for a lock. It shares
-	// a line with the first statement, so that line numbers in errors match the file.
+	// migrationPrelude is prepended to every migration, so that the migration neither depends on the caller's search path nor waits long
+	// for a lock. The prelude has no line break, so that line numbers in errors match the migration's file.
 	migrationPrelude = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
 )
 

@@ -80,9 +80,9 @@ var sessionStatements = map[string]string{
 	"reset all":                     "select",
 }
 
-// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. To disable each of sessionStatements, it prepares
-// the replacement with the original's text as its name. That works because pgx treats a query string as the name of a prepared statement if
-// one has that name.
+// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. It disables each statement in sessionStatements
+// by preparing the statement's replacement, with the original SQL text as the prepared statement's name. When a query string matches the
+// name of a prepared statement, pgx runs that statement instead.
 func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error) (err error) {
 	conn := tx.Conn()
 	for name, replacement := range sessionStatements {

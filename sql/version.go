@@ -17,9 +17,9 @@ const firstMarkedVersion = 14
 type state struct {
 	// version is the schema version of the tables, or 0 if there are none.
 	version int
-	// recorded holds the versions in the rows of the version table, in ascending order. compatibilityRows counts the rows of
-	// schema_compatibility. Each is set only if the current role may read its table. readable reports whether the role may read the version
-	// table.
+	// recorded holds the versions in the rows of VersionTable, in ascending order. compatibilityRows counts the rows of
+	// schema_compatibility. Each of these two fields is set only if the current role may read the corresponding table. readable reports
+	// whether the role may read VersionTable.
 	recorded          []int
 	compatibilityRows int
 	readable          bool
@@ -87,8 +87,8 @@ func (s state) needsWork(newest int) bool {
 	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
 }
 
-// mismatchWarning returns a warning if a row of the version table disagreed with the version of the installed tables, as after restoring
-// data from another version. Otherwise it returns "", even if the row was missing or duplicated.
+// mismatchWarning returns a warning if a row of the version table names a different version than that of the installed tables, as happens
+// after restoring data from another version. Otherwise it returns "". A row that is merely missing or duplicated causes no warning.
 func (s state) mismatchWarning() string {
 	switch {
 	case s.version == 0 || len(s.recorded) == 0:

@@ -89,9 +89,9 @@ func clockDifference(s session) string {
 	}
 }
 
-// checkPooler returns a description of how conn reaches the server: directly, through a session pooler or through a transaction pooler. It
-// detects a pooler by a process ID in the connection handshake that differs from the backend's own. It detects a transaction pooler by
-// opening a second connection, which such a pooler assigns to conn's backend while conn is idle.
+// checkPooler returns a description of how conn reaches the server: directly, through a session pooler or through a transaction pooler.
+// There is a pooler if the process ID in the connection handshake differs from the backend's own. To tell which kind it is, checkPooler
+// opens a second connection while conn is idle. Only a transaction pooler assigns that connection to the backend that conn has just used.
 func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
 	first, err := sampleSession(ctx, conn)
 	if err != nil || first.process == conn.PgConn().PID() {

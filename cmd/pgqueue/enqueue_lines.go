@@ -121,8 +121,8 @@ func (r *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// enqueue enqueues the task on one line and prints the result. rejected is true if the line was not enqueued. err is set only if later
-// lines would fail too, as in an outage.
+// enqueue enqueues the task that one input line describes, and prints the result. rejected is true if the task was not enqueued. err is set
+// only if later lines would fail too, as in an outage.
 func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
 	parsed, err := parseLine(line)
 	if err != nil {

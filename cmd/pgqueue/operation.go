@@ -195,8 +195,8 @@ func describeDefault(action bulk.Action) string {
 	return joinWithOr(action.Default) + " tasks"
 }
 
-// previewAndConfirm prints a preview and the plan's warnings, and then prompts for confirmation. It returns an error unless the user
-// confirms. With --dry-run, it skips the prompt. Otherwise, if the parameter ask is false, it prints only the warnings. The parameter tasks
+// previewAndConfirm prints a preview and the plan's warnings, prompts for confirmation, and returns an error unless the user confirms. With
+// --dry-run, it prints both but does not prompt. If ask is false and --dry-run is not set, it prints only the warnings. The parameter tasks
 // is the number of selected tasks.
 func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
@@ -223,7 +223,7 @@ func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, pl
 func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 	totals, err := plan.Apply(ctx, bulk.Options{OnResult: func(r bulk.Result) error {
 		if r.Err != nil {
-			r.Outcome = bulk.Rejected // a task that the user named by ID is reported as an error, not as skipped
+			r.Outcome = bulk.Rejected // if the action returned an error for a task that the user named by ID, print it as an error, not as skipped
 		}
 		switch o := s.output(r); {
 		case s.app.json:

@@ -117,8 +117,9 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
-				// possibleTypos collects the targets whose names may be misspelled, for noteUnused to check. It gets every target, except
-				// those that pgqueue resume finds paused: their names match an existing pause, so they are not typos.
+				// possibleTypos collects the targets whose names may be misspelled, for noteUnused to check. When pausing, that is every
+				// target. When resuming, it is only the targets that were not paused, because a name that matches an existing pause is not
+				// a typo.
 				var possibleTypos []pausable
 				for _, target := range targets {
 					if dryRun {

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// preview prints the number of the plan's tasks by type and state, and the first few of them. It returns the number of tasks that the
-// action can be applied to. total, the number of selected tasks, sizes the progress bar.
+// preview prints how many of the plan's tasks there are of each type and state, and lists the first few tasks. It returns the number of
+// tasks that the action can be applied to. total is the number of selected tasks, which the progress bar counts up to.
 func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (int, error) {
 	const shown = 5
 	a := s.app

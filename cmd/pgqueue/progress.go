@@ -22,7 +22,7 @@ type progress struct {
 	mu          sync.Mutex
 	text        string
 	done, total int64
-	timer       *time.Timer // nil after end
+	timer       *time.Timer // triggers the next draw; nil if no bar is to be shown, or once end has been called
 	bar         *progressbar.ProgressBar
 }
 

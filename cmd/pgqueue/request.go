@@ -95,8 +95,8 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 	return name, value, nil
 }
 
-// parseLine parses a JSON object strictly: unknown and duplicate fields are errors. null means "not set", except in fields that take any
-// JSON value.
+// parseLine parses a JSON object into a request. Unknown and duplicate fields are errors. A field whose value is null counts as not set,
+// except for payload and metadata, which accept any JSON value.
 func parseLine(line []byte) (request, error) {
 	if !utf8.Valid(line) {
 		return nil, errors.New("it is not valid UTF-8")

@@ -152,8 +152,8 @@ func (r *runner) attach(cmd *exec.Cmd, t *task, stdout *capture, stderr *tail) {
 }
 
 // startGuarded starts cmd and registers its process group with r.guard, the helper process that kills the commands if this worker is
-// killed. The parameters cmd, started and open are the results of gatedShell: after cmd has started, it waits until open() is called.
-// Calling open() only after the registration ensures that the command never runs without the guard.
+// killed. The parameters cmd, started and open are the results of gatedShell. Once started, cmd waits until open() is called. startGuarded
+// calls open() only after the registration, so that the command never runs without the guard.
 func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error) error {
 	err := cmd.Start()
 	if closeErr := started(); closeErr != nil {
@@ -244,7 +244,8 @@ var (
 	controls = regexp.MustCompile(`[\x00-\x08\x0b-\x1f\x7f]`)
 )
 
-// text returns the kept output without color codes and control characters, so that it can be stored as an error.
+// text returns the last part of the output (up to maxTail bytes) without color codes and control characters, so that it can be stored as an
+// error message.
 func (t *tail) text() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -30,7 +30,8 @@ func readRepairs(ctx context.Context, c *pgqueue.Client, t *taskOut) error {
 }
 
 // describePauses returns a description of each pause (of a queue, task type or fairness key) that applies to the READY task t. It reads the
-// list of all pauses instead of the task's waits_for column, because that column records a pause only after a claim has skipped the task.
+// list of all pauses, because the task's waits_for column is incomplete. That column never shows a paused queue, and it shows another pause
+// only once that pause has been applied to the task, for example by a claim.
 func describePauses(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
 	pauses, err := c.Pauses(ctx)
 	for _, p := range pauses {

@@ -203,7 +203,7 @@ func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 	}
 }
 
-// commandOutcome is the JSON form of one command's outcome.
+// commandOutcome is the JSON form of the outcome of running the user's command for one task.
 type commandOutcome struct {
 	TaskID   pgqueue.TaskID `json:"task_id"`
 	Name     string         `json:"name"`

@@ -38,7 +38,8 @@ begin
 		else
 			v_ids := array(select p.id from pgqueue._audit_parts(v_namespace, list_audit.id) p order by p.id limit 1);
 		end if;
-		-- An entry can have several rows in audit_part. List it once, for its oldest part, with the totals of all its parts.
+		-- An entry of the audit log can consist of several parts, which are the rows of audit_part with the same key. List each entry once,
+		-- under the ID of its oldest part. Its task count and end time are computed from all its parts.
 		return query
 		select h.id, h.started_at, s.ended_at, h.role_name, h.login_name, h.actor::text, h.action::text, h.reason, h.selection, h.arguments,
 			s.count, (select t.task_id from pgqueue.audit_task t

@@ -23,9 +23,9 @@ declare
 	-- holder has not changed since the transaction's snapshot. _enqueue checks this and the bulk code does not, so at these isolation
 	-- levels all duplicate requests are passed to _enqueue.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- The lock_timeout, in milliseconds, that applies if p_wait is false or v_all_new is true. The initial value is long enough to wait for
-	-- a transaction that is already committing. If p_wait is false and a wait for something other than a key times out, such as a wait for
-	-- a table lock, the batch tries again with a larger value.
+	-- The lock_timeout, in milliseconds, for calls with p_wait false and for the fast path (see v_all_new below). The initial value is long
+	-- enough to wait for a transaction that is already committing. If p_wait is false and the batch times out on a lock that is not a
+	-- key's, such as a table lock, it tries again with a longer timeout.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;

@@ -1,12 +1,12 @@
 -- Finds the requests of a batch that need no new task, and fills in their receipts. It writes nothing to the database. A request needs no
--- new task if its window key is still valid, or if a pending task holds its active key and its on_duplicate is not 'LATEST'.
+-- new task if its window key is still valid, or if a pending task holds its active key and the request's on_duplicate is not 'LATEST'.
 -- p_lock_keys, p_windows: the hashes of each request's active key and window key.
 -- p_receipts: the receipts so far, with a null for each request that has none. The array itself may be null.
--- p_policies: the OUT parameter policies of an earlier call, or null.
+-- p_policies: the value of "policies" that an earlier call returned, or null.
 -- OUT receipts: p_receipts with the new receipts filled in.
--- OUT policies: p_policies with the hash of the holder's policy filled in for each request that has a new window key and whose active key
--- has a holder. The caller must still store such a window key (see _needs_write), and needs the hash to do so. The hash is read here
--- because the holder may be deleted before then.
+-- OUT policies: p_policies, updated for each request that reuses the holder of its active key but has a new window key. Such a request's
+-- element is set to the hash of the holder's policy. The caller must still store the new window key (see _needs_write), and needs the hash
+-- to do so. The hash is read here because the holder may be deleted before then.
 create or replace function pgqueue._batch_duplicates(
 	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	out receipts pgqueue.receipt[], out policies bytea[])

@@ -1,7 +1,7 @@
 -- Applies a batch's requests with on_duplicate = 'LATEST' to the READY tasks that hold their active keys (see _replace_tasks). Returns
 -- p_receipts with the REPLACED receipts filled in. The caller must have locked the active keys.
--- For each key, only the first unfinished request (see _needs_write) is considered, because the later ones depend on its result. That
--- request is skipped if it has a window key.
+-- For each active key, only the first request that still needs a write (see _needs_write) is considered, because the later requests depend
+-- on its result. If that first request has a window key or does not use LATEST, no task is replaced for the active key.
 create or replace function pgqueue._batch_replacements(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]

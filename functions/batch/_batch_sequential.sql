@@ -1,8 +1,9 @@
--- Enqueues a batch's unfinished requests (see _needs_write) one by one, in order, as the last step of _batch. Returns p_receipts with their
--- receipts filled in. Unless p_continue is set, it stops at the first rejected request.
+-- Enqueues the requests of a batch that still need a write (see _needs_write), one by one and in order. This is the last step of _batch.
+-- Returns p_receipts with the receipts of those requests filled in. Unless p_continue is set, it stops at the first rejected request.
 -- p_busy: the hashes of the keys that the batch could not lock. A request that needs one of them is rejected (see _race_error).
 -- p_error: PostgreSQL's message for the lock timeout, to include in those rejections.
--- p_time: the default due time of the batch's tasks, or null if the batch has locked no keys. p_policies: see _batch_duplicates.
+-- p_time: the default due time of the batch's tasks, or null if the batch has locked no keys.
+-- p_policies: the OUT parameter policies of _batch_duplicates.
 create or replace function pgqueue._batch_sequential(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	p_time timestamptz, p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)
@@ -26,9 +27,9 @@ begin
 		elsif (p_receipts[v_ordinal]).ordinal is not null then
 			v_receipt := pgqueue._take_window(p_namespace, r, p_ids[v_ordinal], false);
 			if v_receipt.ordinal is null then
-				-- The window key is new, so make its row point to the holder of the request's active key. The batch has not locked the
-				-- active key, so the holder may have changed. Use the holder that _batch_duplicates found, even if that task has settled
-				-- since.
+				-- The window key is new, so make its row point to the holder of the request's active key. Use the holder that
+				-- _batch_duplicates found earlier, even if that task has settled since. The batch has not locked the active key, so a
+				-- second lookup could find a different holder, or none.
 				v_receipt := p_receipts[v_ordinal];
 				v_receipt.policy_drift := p_policies[v_ordinal] <> r.policy_hash;
 				r.policy_hash := p_policies[v_ordinal];

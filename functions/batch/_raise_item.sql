@@ -1,5 +1,5 @@
--- Raises the first error among a batch's receipts, if there is one, and adds the position of its request in the batch to the message and
--- the detail.
+-- Raises the first error among a batch's receipts, if there is one. The error's message and detail include the position of the rejected
+-- request in the batch.
 create or replace function pgqueue._raise_item(p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

@@ -1,9 +1,9 @@
 -- Locks the sequences of the requests for which p_wanted is true. It is called by _take_batch_keys.
 -- p_with_window: the task IDs of the requests that acquired their window key. p_with_key: the same for active keys.
--- OUT in_order: for each request, false if its task must not be created yet, in which case _batch_sequential enqueues it later. It is true
--- for a request without a sequence key. For the others, it is false if the sequence could not be locked, or if the request failed to
--- acquire its window key or active key. It is then also false for all later requests of that sequence, so that the sequence's tasks are
--- created in the order of the batch.
+-- OUT in_order: for each request, whether its task can be created now without breaking the order of its sequence. The value is always true
+-- for a request that has no sequence key or is not wanted. For any other request, the value is false if the sequence could not be locked,
+-- or if this request or an earlier one of the same sequence failed to acquire its window key or active key. _batch_sequential enqueues such
+-- requests later, so that each sequence's tasks are created in the order of the batch.
 -- OUT busy: if p_skip_busy is set, the hashes of the sequence keys that could not be locked within lock_timeout.
 create or replace function pgqueue._take_batch_sequences(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[], p_with_window uuid[], p_with_key uuid[],

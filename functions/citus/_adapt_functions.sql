@@ -14,9 +14,10 @@ begin
 	-- copied a function if it was created before the extension was installed, or if it uses the row type of a table that was not yet
 	-- distributed when the function was created.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
-	-- Choose the table in which _pin_shard takes its lock. A namespace has one shard in each table. Citus moves these shards together, and
-	-- locks them in order of shard ID. _pin_shard must lock the one with the lowest ID, so that it starts where a move starts and cannot
-	-- deadlock with it. That shard belongs to the table "task" or, in a database upgraded from schema version 4, to "task_live".
+	-- Choose the table in which _pin_shard takes its lock. A namespace has one shard in each table. When Citus moves these shards to
+	-- another node, it moves them together and locks them in order of shard ID. To avoid a deadlock with such a move, _pin_shard must lock
+	-- the shard that the move locks first, which is the one with the lowest ID. That shard belongs to the table "task" or, in a database
+	-- upgraded from schema version 4, to "task_live".
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in

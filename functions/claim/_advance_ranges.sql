@@ -1,10 +1,10 @@
 -- Returns p_ranges, the index ranges of a position (see "Positions" in README.md), with the start of each range moved past dead index
--- entries to its first due task. A range that has no due task is dropped, unless it ends after p_now. In that case, its start moves forward
--- to at least p_now. A range that holds a single task (last_due is null) is kept as long as that task is claimable.
+-- entries to its first due task. If a range has no due task but ends after p_now, its start moves forward to at least p_now. Other ranges
+-- without a due task are dropped. A range that holds a single task (last_due is null) is kept as long as that task is claimable.
 --
 -- If the task at the start of a range is due, and is locked or is a suspect (see _reap_tasks), it is split off into a single-task range.
--- Claims may skip such a task for a long time. Without the split, the rest of the range could not advance during that time. Ranges of the
--- timer lane (see _lane) are never split.
+-- Claims may skip such a task for a long time, and without the split, the start of the range could not move past it. Ranges of the timer
+-- lane (see _lane) are never split.
 create or replace function pgqueue._advance_ranges(
 	p_namespace text, p_task_names text[], p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns pgqueue._claim_range[]

@@ -1,5 +1,6 @@
--- Returns the result of _suspect_floor for a lease, given the suspects (see _reap_tasks) that are running under it. If no suspect is
--- running, it also clears lease.suspects, so that later claims need not call this function.
+-- Returns the number that a suspect's crash_limit must exceed for this lease to start that suspect. A suspect is a task that was running
+-- when its worker crashed (see _reap_tasks). _suspect_floor computes the number from the suspects that are already running under the lease.
+-- If none is running, this function also clears lease.suspects, so that later claims need not call it.
 --
 -- p_suspects is the value that the caller read from lease.suspects. The column is cleared only if it still has this value, because a
 -- concurrent claim may have added a suspect.

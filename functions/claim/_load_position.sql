@@ -2,8 +2,8 @@
 -- to cover the tasks that were created or requeued since it was saved. The function writes nothing. If there is no usable position, the
 -- result's field "ranges" is null, and the claim must scan task_claim_idx from the front.
 --
--- The result's field searched_from is how far back in time the function searched for those tasks. It is null if no ranges were saved, and
--- -infinity if the position has expired or become invalid.
+-- The result's field searched_from is the time from which the function searched for new and requeued tasks. The field is null if no ranges
+-- were saved, and -infinity if the position has expired or become invalid.
 create or replace function pgqueue._load_position(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -49,9 +49,9 @@ begin
 	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
 	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
 	if p.ranges is null or p.expires_at <= p_now then
-		-- The position is invalid (its ranges are null) or has expired. Setting searched_from to -infinity makes pgqueue.claim call
-		-- _save_position. Setting expires_at marks an invalid position as expired too, because _save_position does not rebuild null ranges
-		-- until they have expired.
+		-- The position has expired, or _add_arrivals has invalidated it by returning null. Setting searched_from to -infinity makes
+		-- pgqueue.claim call _save_position. Also mark an invalid position as expired. Otherwise, _save_position would treat it as
+		-- suspended and would not rebuild its ranges.
 		p.searched_from := '-infinity';
 		p.expires_at := p_now;
 	end if;

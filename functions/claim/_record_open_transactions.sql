@@ -17,8 +17,9 @@ declare
 	v_snapshot pg_snapshot;
 	v_own_xid bigint;
 begin
-	-- The query names a table only so that Citus runs it on the node that has the namespace's tasks. No row is expected to match. count(*)
-	-- therefore adds 0, and is there only because an aggregate makes the query return one row anyway.
+	-- The query names a table only so that Citus runs it on the node that has the namespace's tasks. No row is expected to match, so
+	-- count(*) is 0 and does not change the transaction ID. It is there because a query with an aggregate returns one row even if no row
+	-- matches.
 	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
 	from pgqueue.claim_position o
 	where o.namespace = p_namespace and o.key = 0;

@@ -1,14 +1,15 @@
--- Registers an idle worker for notifications on these queues, in the table pgqueue.queue. The registration lasts for p_wait_for. An enqueue
+-- Registers an idle worker for notifications on p_queues, in the table pgqueue.queue. The registration lasts for p_wait_for. An enqueue
 -- notifies the workers if its task is due before the registration ends. To limit writes, a queue's registration is renewed only after a
 -- sixth of p_wait_for has passed. A queue whose row is locked is skipped, on the assumption that another worker is registering for it. For
 -- p_ranges, see _next_due.
 --
 -- Returns the queues that the caller must notify: those whose registration was renewed and that have a task that becomes due within
--- p_wait_for. If that task is due after the end of the previous registration, its enqueue sent no notification. Idle workers need one in
--- order to set a timer for the task's due time.
+-- p_wait_for. If that task is due after the end of the previous registration, its enqueue sent no notification. Idle workers need a
+-- notification in order to set a timer for the task's due time.
 --
--- A renewal misses such a task if the enqueue has not committed yet. However, an idle Go worker polls, and so renews, three times per
--- p_wait_for. The next renewal thus comes before the previous registration would have ended, and can still find the task before it is due.
+-- A renewal misses such a task if the enqueue has not committed yet. However, an idle Go worker polls three times per p_wait_for, and each
+-- poll renews the registration. The next renewal thus comes before the previous registration would have ended, and can still find the task
+-- before it is due.
 create or replace function pgqueue._register_waiter(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
 returns setof text
 language plpgsql

@@ -48,8 +48,8 @@ begin
 		end if;
 	elsif cardinality(p.ranges) * {{ $singleRangeCost }} > p.scan_cost then
 		-- A task that becomes claimable long after its due time, for example after waiting in a sequence, gets a range of its own (see
-		-- _add_arrivals). If there are many such ranges, scanning the index from the front is cheaper than reading them. The exception is
-		-- while an old snapshot exists, because dead entries then accumulate and make that scan slower and slower.
+		-- _add_arrivals). If there are many such ranges, scanning the index from the front is cheaper than reading them. Keep the ranges
+		-- anyway while an old snapshot exists, because dead index entries then accumulate and make a scan from the front slower and slower.
 		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * {{ $singleRangeCost }} > p.scan_cost
 			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;

@@ -1,6 +1,6 @@
--- Returns the number that a suspect's crash_limit must exceed for a lease to start that suspect. A suspect is a task that was running when
--- its worker crashed. Its crash_limit is the maximum number of suspects, including itself, that may run together under one lease (see
--- _reap_tasks).
+-- Returns the threshold for starting another suspect under a lease: a suspect may start only if its crash_limit is greater than the result.
+-- A suspect is a task that was running when its worker crashed. Its crash_limit is the maximum number of suspects, including itself, that
+-- may run together under one lease (see _reap_tasks).
 --
 -- Normally the result is p_running, the number of suspects already running under the lease. If p_running has reached the lowest crash_limit
 -- of those running suspects (p_lowest_limit), the result is the largest integer, so that no further suspect starts.

@@ -36,8 +36,8 @@ begin
 		where coalesce(pg_column_compression((t.task).payload), pg_column_compression((t.task).metadata)) is not null
 		limit 1;
 	end if;
-	-- The size of the whole array c.tasks is only a quick estimate. Measure each task if that estimate exceeds the budget, or if it is too
-	-- low because a payload or metadata value is compressed (found is then true).
+	-- The size of the whole array c.tasks is only a quick estimate. Measure the prefetched tasks one by one if that estimate exceeds
+	-- p_bytes, or if the query above found a compressed payload or metadata value, which makes the estimate too low.
 	if bytes_left < 0 or bytes_left >= 0 and found then
 		bytes_left := p_bytes;
 		foreach v_task in array c.tasks[p_starting + 1:] loop

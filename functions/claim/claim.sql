@@ -87,7 +87,10 @@ begin
 			v_cost := pgqueue._claim_reads(v_namespace);
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
-				v_stop_at := v_max; -- claim nothing
+				-- The end of this function measures wasted index reads: it takes the read counter, and subtracts the baseline v_cost and an
+				-- allowance per claimed task. _batch_due had to read v_batch.tasks tasks, but none of them will be claimed. Add their
+				-- allowance to the baseline, so that those reads do not count as wasted.
+				v_stop_at := v_max;
 				-- v_cost is the baseline for measuring waste: the end of this function counts the index reads above it as wasted, except
 				-- for an allowance per claimed task. _batch_due had to read v_batch.tasks tasks, but none will be claimed. Raise the
 				-- baseline by their allowance, so that those reads do not count as wasted.
@@ -200,11 +203,11 @@ begin
 	-- tasks. A saved position (see "Positions" in README.md) lets later claims skip such entries.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
 	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
-		-- Save the position only if that costs less than the work that it spares later claims. Saving is estimated to cost as much as 50
-		-- index reads plus one per index range in the position, so it pays off if more reads than that were wasted.
+		-- Save the position only if saving costs less than the work that it spares later claims. Saving is estimated to cost as much as 50
+		-- index reads plus one per index range in the position, so it pays off if this claim wasted more reads than that.
 		--
-		-- Saving also shortens the period, from searched_from until now, that _load_position searches for new and requeued tasks. So it
-		-- also pays off if that period is longer than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
+		-- _load_position must also search for tasks that were created or requeued between searched_from and now, and saving shortens that
+		-- period. So saving also pays off if the period is longer than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
@@ -221,8 +224,8 @@ begin
 		-- The worker keeps polling if it still has a free slot. A whole batch runs in one slot, so after a batch claim that slot is free
 		-- only if nothing was claimed.
 		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max);
-		-- A worker without a free slot normally turns notifications back on for the other workers. But if it set the argument claim.polling
-		-- and no other live worker serves its queues, keep notifications off, because nobody could act on them.
+		-- A worker without a free slot normally turns notifications back on for the other workers. But if this worker passed the argument
+		-- claim.polling and no other live worker serves its queues, keep notifications off, because no worker could act on a notification.
 		if claim.polling and not v_polling then
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id

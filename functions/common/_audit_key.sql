@@ -1,8 +1,8 @@
--- Returns the key of the audit log entry for the call that p_part describes. Calls with the same key share an entry. p_bulk identifies the
--- group of calls: a bulk action or a transaction (see "Audit log" in README.md).
+-- Returns the hash that identifies the audit log entry for the call that p_part describes. Calls with the same hash share an entry. p_bulk
+-- identifies the bulk action or the transaction to which the call belongs (see "Audit log" in README.md).
 --
--- The key is a hash of p_bulk and of p_part's role_name, login_name, actor, action, reason and selection. Hashing p_bulk alone would not be
--- safe, because users can choose it freely. A user could then add a call to an entry that shows another role, action or reason.
+-- The hash covers p_bulk and p_part's role_name, login_name, actor, action, reason and selection. Hashing p_bulk alone would not be safe,
+-- because users can choose it freely. A user could then add a call to an entry that shows another role, action or reason.
 create or replace function pgqueue._audit_key(p_part pgqueue.audit_part, p_bulk text)
 returns uuid
 language sql

@@ -1,4 +1,5 @@
--- Validates a duration that is stored in milliseconds. Returns the error message, which calls the duration p_what, or null if it is valid.
+-- Validates a duration that is stored in milliseconds. Returns an error message, or null if the duration is valid. p_what is the name by
+-- which the message refers to the duration.
 create or replace function pgqueue._duration_error(p_what text, p_value interval)
 returns text
 language sql

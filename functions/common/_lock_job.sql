@@ -31,8 +31,8 @@ begin
 				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
 				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			exception when lock_not_available then
-				-- Another session has inserted the row and not yet committed. The row's due time is invisible, so assume that the session
-				-- is stalled.
+				-- Another session has inserted the row and not yet committed. This session cannot see the row's due time, so it treats the
+				-- job as overdue and the other session as stalled.
 				v_due := '-infinity';
 			end;
 		end if;

@@ -3,8 +3,8 @@
 --
 -- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So if the
 -- jsonb value is larger than 4000 bytes, the function first adds up the text lengths of such numbers. If they alone exceed p_max_bytes, it
--- rejects the value without converting it. A smaller value cannot hold many such numbers, and searching for them would cost more than the
--- conversion.
+-- rejects the value without converting it. A value of up to 4000 bytes is converted directly: it cannot hold many such numbers, and
+-- searching for them would cost more than the conversion.
 --
 -- The expression p_value #> '{}' decompresses the value, so that pg_column_size reports its full size.
 create or replace function pgqueue._size_error(p_what text, p_value jsonb, p_max_bytes integer default 1048576)
@@ -19,8 +19,9 @@ declare
 	v_extreme jsonb;
 	v_number jsonb;
 begin
-	-- The JSON path in this condition is a fast but rough test for numbers above 1e100 or below 1e-100, which every negative number also
-	-- passes. The path in the next statement compares absolute values, so it selects only huge numbers, tiny numbers and zeros.
+	-- The JSON path in this condition is a fast but rough test for extreme numbers. It matches any number above 1e100 or below 1e-100, and
+	-- so also matches every negative number. The path in the next statement compares absolute values, so it selects only huge numbers, tiny
+	-- numbers and zeros.
 	if pg_column_size(p_value #> '{}') > 4000 and p_value @@ '$.**{last} > 1e100 || $.**{last} < 1e-100' then
 		v_extreme := jsonb_path_query_array(p_value, '$.**{last} ? (@.abs() > 1e100 || @.abs() < 1e-100)');
 		-- Add up the text lengths of the numbers in v_extreme, starting with the zeros. A zero can be long, as 0e-16383 is, but ordinary

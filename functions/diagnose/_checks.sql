@@ -1,6 +1,6 @@
 -- Lists the checks that the function diagnose runs, in output order. p_namespace is used only in the ok_message of the check 'retention'.
--- scope: a DATABASE check concerns the database or server, and a NAMESPACE check concerns one namespace's tasks. A THOROUGH check reads
--- every task, and runs only on request.
+-- scope: what the check examines. DATABASE means the database or server, and NAMESPACE means one namespace's tasks. THOROUGH means every
+-- task, so such a check runs only on request.
 -- ok_message: what to report if the check finds nothing, or null if the check does not apply to this database.
 create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out ok_message text)
 returns setof record

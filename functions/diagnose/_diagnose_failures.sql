@@ -51,12 +51,12 @@ from (
 	group by t.name
 ) n
 cross join lateral (
-	-- If successful tasks have a short retention, they are missing from the sample, which overstates the failure rate. So estimate how many
-	-- were already deleted: take the successes recorded in the table statistic and in count_log (the view _logged), and subtract those that
-	-- still exist in task_history (the view _archived).
+	-- Successful tasks with a short retention may already be deleted. They are then missing from the sample, and the failure rate looks too
+	-- high. So estimate their number: take the successes recorded in the tables statistic and count_log (read through the view _logged),
+	-- and subtract those that still exist in task_history (the view _archived).
 	--
-	-- The estimate always covers the time since the earliest sampled attempt (n.since). It also includes deleted successes from earlier in
-	-- the last hour, as far as the sample would have had room for them: until the estimate plus n.attempted reaches 2,000.
+	-- The estimate includes all deleted successes since the earliest sampled attempt (n.since). If these and n.attempted total less than
+	-- the sample size of 2,000, it also includes deleted successes from earlier in the last hour, up to that total.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

@@ -1,6 +1,6 @@
 -- Reports each task type that has stuck handlers, which are handlers that keep running after their timeout or cancellation. The report
--- names the task that has been stuck longest. If p_thorough is true, all running tasks are checked instead of a sample (see
--- _stuck_handlers).
+-- names the task that has been stuck longest. If p_thorough is true, all running tasks are checked. Otherwise only a sample and the tasks
+-- that workers have passed to report_stuck are checked (see _stuck_handlers).
 create or replace function pgqueue._diagnose_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
 returns setof pgqueue.finding
 language sql

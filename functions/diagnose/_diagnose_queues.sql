@@ -1,9 +1,10 @@
--- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
--- It samples the first 100 claimable tasks of each queue, and the first 100 without a fairness key in the queue's highest priority.
+-- Reports due tasks that no worker will claim: their queue is paused, no live worker serves the queue, or none of its workers handles their
+-- type. The function samples the first 100 claimable tasks of each queue, and the first 100 without a fairness key in the queue's highest
+-- priority.
 --
--- A worker need not declare its queues when it opens its lease. If only such workers can run a due task, this function cannot determine
--- whether the task will be claimed. It reports the longest-waiting such case in a finding with severity OK, which diagnose shows instead of
--- the check's usual success message (ok_message in _checks).
+-- A worker need not declare its queues when it opens its lease. If the only workers that might run a due task have declared no queues, it
+-- is unknown whether the task will be claimed. The task of this kind that has been due the longest is reported in a finding with severity
+-- OK. diagnose shows that finding instead of the check's usual success message (ok_message in _checks).
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

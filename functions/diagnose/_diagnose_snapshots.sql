@@ -1,6 +1,6 @@
--- Reports what has kept vacuum from removing dead rows for ten minutes: open or prepared transactions, and standbys that use
--- hot_standby_feedback, with or without a replication slot. A snapshot whose start time is unknown is reported once it is a million
--- transactions old.
+-- Reports open transactions, prepared transactions and standbys that have kept vacuum from removing dead rows for at least ten minutes. A
+-- standby can do so if it uses hot_standby_feedback, with or without a replication slot. If the start time of a snapshot is unknown, the
+-- snapshot is reported once it is a million transactions old.
 create or replace function pgqueue._diagnose_snapshots(p_now timestamptz)
 returns setof pgqueue.finding
 language sql

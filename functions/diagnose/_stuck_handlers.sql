@@ -46,8 +46,8 @@ begin
 		select e.cause, e.since
 		from (values
 			('timeout', t.started_at + (t.policy ->> 'timeout')::bigint * interval '1 millisecond', interval '0'),
-			-- A worker learns of a cancellation only at its next heartbeat, so the handler gets one lease length (l.length) longer to stop
-			-- than after a timeout.
+			-- A worker learns of a cancellation only at its next heartbeat. So allow one extra lease duration (l.length) before reporting a
+			-- cancelled task's handler as stuck.
 			('cancellation', t.cancel_requested_at, l.length)) e (cause, since, notice)
 		where e.since + case when t.id = any (l.stuck_task_ids) then interval '0' else e.notice + interval '5 seconds' end <= p_now
 		order by e.since

@@ -1,8 +1,8 @@
 -- Returns due tasks that are still blocked although the tasks that they wait for have ended. Such a task waits either for the members of
--- its group, or for its predecessor: the task that held its active key when it was enqueued (see _supersede).
+-- its group, or for its predecessor, which is the earlier task that held the same active key when this task was enqueued (see _supersede).
 -- p_limit: bounds the number of tasks that are read (see _dependent_tasks).
--- overdue: if true, maintenance would unblock the task, but is stalled or not running. If false, maintenance has missed the task, which is
--- a bug.
+-- overdue: true if the task is still blocked only because maintenance is stalled or not running. False if maintenance has missed the task,
+-- which is a bug.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)
 returns table (task_id uuid, details text, overdue boolean)
 language plpgsql

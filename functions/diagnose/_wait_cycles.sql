@@ -16,7 +16,7 @@ declare
 	v_to integer[];
 	v_next integer[]; -- for each task, the index in v_from and v_to of its next unvisited edge
 	v_stack_index integer[]; -- each task's index in v_stack: 0 before its visit, -1 once its component is complete
-	v_stack integer[]; -- the visited tasks whose component is not complete
+	v_stack integer[]; -- the visited tasks whose strongly connected component is not yet complete
 	v_size integer := 0;
 	v_path integer[]; -- the current path of the search
 	v_depth integer := 0;

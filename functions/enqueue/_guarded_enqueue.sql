@@ -3,8 +3,8 @@
 -- - A wait for a lock may exceed lock_timeout, or be forbidden because p_wait is false.
 -- The block then rolls back the writes of _enqueue, and the error is returned in the receipt. The caller's transaction stays usable.
 --
--- One error can be avoided. If the holder of the active key was updated after the snapshot, _fresh_read looks up the key's current holder.
--- If that is still the same task, its receipt is returned instead of the error.
+-- If _enqueue fails because the task that holds the active key was updated after the snapshot, the enqueue may still succeed. _fresh_read
+-- looks up the key's current holder. If that is still the same task, this function returns a receipt for that task instead of the error.
 create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql
@@ -13,9 +13,9 @@ as $$
 declare
 	v_fixed_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_lock_timeout text := current_setting('lock_timeout');
-	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so the shortest possible timeout takes its place. That
-	-- timeout can also abort a wait for a lock other than a key's, such as a table lock. In that case the enqueue is repeated with a longer
-	-- timeout.
+	-- The lock_timeout to use if p_wait is false, in milliseconds. INSERT has no NOWAIT option, so the shortest possible timeout is used
+	-- instead. The timeout is meant for waits on a key that another transaction has locked, but it also aborts other waits, such as for a
+	-- table lock. In that case the enqueue is repeated with a longer timeout.
 	v_timeout_ms integer := 1;
 	v_receipt pgqueue.receipt;
 	v_fresh pgqueue.receipt;

@@ -31,7 +31,8 @@ begin
 			jsonb_strip_nulls(jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at,
 				'differing_fields', pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id))), v_task.task_id);
 	elsif v_holder is null and p_state.beside is not null then
-		-- The holder has ended or expired, and an older pending task with this key (unique_lock.beside) inherits it. See _transfer_key.
+		-- The active key's holder has ended or expired. If an older task with the same key (listed in unique_lock.beside) is pending and
+		-- unexpired, treat the first such task as the holder, because it inherits the key. See _transfer_key.
 		select t.id into v_holder
 		from unnest(p_state.beside) with ordinality b (id, ordinal)
 		cross join lateral (

@@ -8,8 +8,8 @@
 -- Every cursor cycles through all lanes, so each fairness key gets its share no matter which cursors the claims use.
 --
 -- The reservation is an advisory lock, because even SKIP LOCKED can block on a row that is being updated concurrently (see "Skipping locked
--- rows" in README.md). Queue names are hashed to 64 advisory lock keys per slot. That limits the number of locks that one claim takes when
--- it reads many queues.
+-- rows" in README.md). For each cursor number, all queues share 64 advisory locks, and a hash of the queue's name selects one. That limits
+-- the number of locks that one claim takes when it reads many queues.
 create or replace function pgqueue._take_rotation(p_namespace text, p_queue text, p_priority integer, p_task_names text[])
 returns pgqueue.rotation
 language plpgsql

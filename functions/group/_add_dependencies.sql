@@ -1,5 +1,6 @@
--- Records the dependencies of an enqueue_many call. The field "after" of an item lists earlier items. Their tasks become members of the
--- group that this item's task waits for, unless this item's receipt is REUSED. Raises an error if "after" lists a rejected item.
+-- Records the dependencies of an enqueue_many call. An item can list earlier items in its field "after". The tasks of the listed items
+-- become members of the group that the dependent item's task waits for. No members are added if the dependent item's receipt is REUSED.
+-- Raises an error if "after" lists a rejected item.
 -- The function also calls _mark_if_large for groups that may have become large, and asks maintenance to check the groups whose members may
 -- all have finished already.
 -- p_receipts: the receipts of p_items, in the same order.
@@ -10,8 +11,8 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	-- The receipts' fields are copied to these arrays, because a subscript takes constant time only in an array of fixed-width values
-	-- without nulls.
+	-- The query below looks up receipts by position, so the fields that it needs are copied to these arrays. Subscripting p_receipts would
+	-- be slow, because a subscript takes constant time only in an array of fixed-width values without nulls.
 	v_ids uuid[];
 	v_reused boolean[];
 	v_rejected boolean[];

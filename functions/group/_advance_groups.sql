@@ -40,12 +40,13 @@ declare
 begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
 		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- Above READ COMMITTED, leave the work to maintenance by inserting rows in group_check. Rows added to group_member after the
-		-- snapshot are invisible here, and writing a row that changed after the snapshot would fail the caller's transaction. A RETRY call
-		-- inserts those rows too, but also does the work now.
+		-- Above READ COMMITTED, leave the group updates to maintenance by inserting rows in group_check. This transaction cannot see rows
+		-- that were added to group_member after its snapshot, and it would fail if it wrote a row that has changed since then. If p_caller
+		-- is RETRY, insert the rows in group_check, but also update the groups now.
 		--
-		-- One update is never deferred. If a member was superseded by a newer task with the same active key (on_duplicate = LATEST), the
-		-- newer task replaces it in its groups now. Otherwise the newer task could finish and be deleted before maintenance runs.
+		-- One update is not left to maintenance. If a member was superseded by a newer task with the same active key (on_duplicate =
+		-- LATEST), replace the member with the newer task in its groups now. Otherwise the newer task could finish and be deleted before
+		-- maintenance runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

@@ -1,6 +1,6 @@
--- Deletes the rows in group_member and group_check of the groups p_group_ids. The caller must know that no task waits for these groups.
--- Locked rows are skipped: another transaction may be recording a member's outcome, for example. If a group has members left, the function
--- inserts a new row in group_check, so that maintenance deletes them later.
+-- Deletes the rows of the groups p_group_ids from group_member and group_check. The caller must know that no task waits for these groups.
+-- Locked rows are skipped: another transaction may be recording a member's outcome, for example. If a group still has rows in group_member
+-- afterwards, the function inserts a new row in group_check, so that maintenance deletes the remaining rows later.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql

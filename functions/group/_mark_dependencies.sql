@@ -1,6 +1,7 @@
--- Validates the "after" references in the items of enqueue_many, and returns the items with two request fields added. An item that waits
--- gets "awaits": 'success', or 'end' if its needs_success is false. An item that another waits for gets "grouped": true. Referring to
--- anything but an earlier item raises an error, which rules out cycles.
+-- Validates the "after" references in the items of enqueue_many, and returns the items with these request fields added:
+-- - "awaits", for an item that waits for other items. Its value is 'end' if the item's needs_success is false, and otherwise 'success'.
+-- - "grouped": true, for an item that another item waits for.
+-- A reference to anything but an earlier item raises an error, which rules out cycles.
 create or replace function pgqueue._mark_dependencies(p_items jsonb)
 returns jsonb
 language plpgsql

@@ -1,5 +1,5 @@
--- Locks existing tasks that this transaction adds to a group, so that they cannot be deleted or archived until it ends. The lock is FOR KEY
--- SHARE, which does not block claims or outcomes. Returns false if one of the tasks is already deleted.
+-- Locks existing tasks that this transaction adds to a group, so that they cannot be deleted or archived until the transaction ends. The
+-- lock is FOR KEY SHARE, which does not block claims or outcomes. Returns false if one of the tasks is already deleted.
 create or replace function pgqueue._pin_tasks(p_namespace text, p_task_ids uuid[])
 returns boolean
 language plpgsql

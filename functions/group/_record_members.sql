@@ -1,6 +1,7 @@
 -- Copies the current state of the tasks p_task_ids to their rows in group_member, and returns the memberships that changed. It also sets
--- task.grouped on those that lack it and have not succeeded, so that their later outcomes are recorded too (see _insert_members). If a task
--- has superseded_by set, the task named there replaces it in its groups (see _transfer_memberships).
+-- task.grouped on the tasks that have not succeeded and do not have that flag yet, so that their later outcomes are recorded too (see
+-- _insert_members). If a task's superseded_by names another task, that other task takes over its group memberships (see
+-- _transfer_memberships).
 --
 -- The function changes at most about p_limit rows and skips locked ones, leaving the rest to maintenance. It is idempotent. It records a
 -- task's state only while it holds the lock on that task, so an older state never overwrites a newer one.

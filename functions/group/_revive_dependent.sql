@@ -1,5 +1,6 @@
--- Makes the task that waits for the group p_group_id READY again, after it was discarded because a member did not succeed. It does so only
--- if that member is now pending or has succeeded. Returns whether the task was made READY, or null after a lock timeout.
+-- Revives the task that waits for the group p_group_id: if that task was discarded because a member did not succeed, and the member is now
+-- pending or has succeeded, the function makes the task READY again. Returns whether the task was made READY, or null if the 10 ms lock
+-- timeout described below expires.
 -- p_waits: the task's wait reasons (see _waits). One of them names the member that did not succeed.
 -- p_by_retry: true if an operator's retry caused this call. The function then waits for locks, such as that of the task's active key, for
 -- up to the session's lock_timeout. Otherwise it waits for up to 10 ms.

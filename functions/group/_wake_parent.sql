@@ -1,13 +1,14 @@
--- Resumes a parent task if a child's outcome ends its wait. _decide_group calls this function when no task has the group's ID. Such a group
--- either holds the children of a step, or is left over from a deleted task. The parameters and the result woken are as in _decide_group.
+-- Resumes a suspended parent task if a child's outcome ends the parent's wait. _decide_group calls this function when no task has the
+-- group's ID. Such a group either holds the children of a step, or is left over from a deleted task. See _decide_group for the parameters,
+-- including the OUT parameter woken.
 --
 -- If p_caller is OUTCOME, verdict is DONE if the parent was resumed, BUSY if the parent could not be locked, and otherwise UNDECIDED. After
 -- BUSY or UNDECIDED, _advance_groups inserts a row in group_check, so that maintenance calls this function again.
 --
--- If p_caller is MAINTENANCE or SUBSTITUTE, the function does not resume the parent itself. It inserts a row in step_check, and
--- _sweep_steps then examines the parent once it is not running. This covers a child that ends after the parent's handler has begun to wait,
--- but before the worker has suspended the parent. If the group belongs to no step, a MAINTENANCE call deletes the group's rows, and a
--- SUBSTITUTE call does nothing.
+-- If p_caller is MAINTENANCE or SUBSTITUTE (see _advance_groups), the function does not resume the parent itself. It inserts a row in
+-- step_check, and _sweep_steps then examines the parent once the parent is not running. That later check handles a child that ends after
+-- the parent's handler has begun to wait, but before the worker has suspended the parent. If the group belongs to no step, a MAINTENANCE
+-- call deletes the group's rows, and a SUBSTITUTE call does nothing.
 create or replace function pgqueue._wake_parent(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record

@@ -39,8 +39,8 @@ begin
 				pgqueue._without_members(seal_group.group_id, array_remove(v_waits, v_open)))) q;
 			return;
 		end if;
-		-- Members that joined after the snapshot are invisible, so this transaction must not unblock the group's task, now or in a later
-		-- call. This setting makes _decide_group leave the decision to maintenance.
+		-- This transaction cannot see members that joined after its snapshot was taken, so it must not unblock the group's task, either now
+		-- or in a later call. This setting makes _decide_group leave that decision to maintenance.
 		perform set_config('pgqueue.sealed_in_snapshot', 'on', true);
 	end if;
 	perform pgqueue._notify(v_namespace, q)

@@ -38,8 +38,8 @@ begin
 	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_ctids)) t
 	cross join lateral (select o.worker from pgqueue.lease o where o.namespace = p_namespace and o.id = t.lease_id limit 1) l;
 	if not pgqueue._distributed() then
-		-- The insert reads the deleted rows, which the statement's snapshot still sees. Passing them through RETURNING would spill payloads
-		-- to a temporary file.
+		-- The insert reads the deleted rows from task_live, where the statement's snapshot still sees them. Passing the rows to the insert
+		-- through RETURNING would spill their payloads to a temporary file.
 		with moved as (
 			delete from pgqueue.task_live t
 			where t.namespace = p_namespace and t.ctid = any (p_ctids)
@@ -53,7 +53,7 @@ begin
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;
 	end if;
-	-- Citus would send the rows of the combined statement above to every node, so use two separate statements there.
+	-- On Citus, use two separate statements. With the combined statement above, Citus would send the moved rows to every node.
 	{{ $insert }}
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.ctid = any (p_ctids);

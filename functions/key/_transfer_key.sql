@@ -1,13 +1,13 @@
 -- Transfers an active key from a holder that is settled or deleted. Other tasks with this key may still be pending, such as a running task
 -- that lost the key to a newer one (see _supersede). unique_lock.beside lists those tasks, and the first one that is pending inherits the
--- key. If there is none, p_task_id gets the key. If p_task_id is null too, the holder stays the same.
+-- key. If there is none, p_task_id gets the key. If there is none and p_task_id is null, the holder stays the same.
 --
 -- With a non-null p_task_id, the result is true if p_task_id got the key. False means that another task inherited the key, or that the key
 -- or its holder changed concurrently. The caller must then read the key again.
 --
--- A concurrent retry can make the holder pending again, so the function checks the holder's status twice. The first check follows the lock
--- on the key's row. It sees any such retry, because pgqueue.retry locks the same row before it makes a task READY. The second check, in the
--- UPDATE, follows the lock on the holder's row, and sees any other status change made between the two locks.
+-- A concurrent call of pgqueue.retry can make the holder pending again, so this function checks the holder's status twice. The first check
+-- runs after the key's row is locked. It sees any such retry, because pgqueue.retry locks the same row before it makes a task READY. The
+-- second check, in the UPDATE, runs after the holder's row is locked, and sees any other status change made between the two locks.
 create or replace function pgqueue._transfer_key(p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid)
 returns boolean
 language plpgsql

@@ -1,11 +1,10 @@
--- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions).
--- Returns null if there is no lost lease. Such a transaction is recognized by an advisory lock whose key is the last 64 bits of the lease's
--- ID.
+-- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions). Such
+-- a transaction is recognized by an advisory lock whose key is the last 64 bits of the lease's ID. Returns null if there is no lost lease.
 -- p_closed: also check the lost leases that were closed in the last hour. This requires a scan of the namespace's closed leases.
 --
--- Transactions younger than half the lease length are ignored. A frozen worker's transaction is always older than that. For example, with a
--- 30-second lease, heartbeats are 10 seconds apart, so the worker froze at most 10 seconds after its last heartbeat. Its transaction began
--- before it froze, and is therefore at least 20 seconds old when the lease expires.
+-- Transactions younger than half the lease length are ignored, because a frozen worker's transaction is always older than that when the
+-- lease expires. For example, with a 30-second lease, heartbeats are 10 seconds apart, so the worker froze at most 10 seconds after its
+-- last heartbeat. Its transaction began before it froze, and is therefore at least 20 seconds old when the lease expires.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -15,8 +14,8 @@ declare
 	v_ids uuid[];
 	v_lengths interval[];
 begin
-	-- Collect the IDs and lengths of the lost leases. _end_lease may have set lease.length to 0. The original length is then lost_at -
-	-- renewed_at, the time from the last heartbeat to the expiry.
+	-- Collect the IDs and lengths of the lost leases. Because _end_lease may have set lease.length to 0, the length is also computed as the
+	-- time from the last heartbeat (renewed_at) to the expiry (lost_at), and the greater value is used.
 	--
 	-- If a worker calls close_lease while one of its tasks is locked, the lease's expires_at, lost_at and closed_at are all left null. Such
 	-- a lease counts as lost a minute after its last heartbeat.

@@ -1,5 +1,6 @@
--- Terminates the sessions that hold a transaction open for a lost lease that is not closed yet (see _abandoned_sessions), and waits up to
--- 500 ms for each to exit. If the schema's owner lacks the privilege to terminate a session, it only raises a warning.
+-- Terminates the sessions that still hold a transaction open for a worker that has lost its lease (see _abandoned_sessions), and waits up
+-- to 500 ms for each session to exit. Leases that are already closed are not checked. If the schema's owner lacks the privilege to
+-- terminate a session, the function raises a warning instead of an error.
 create or replace function pgqueue._end_abandoned_sessions(p_namespace text, p_now timestamptz)
 returns void
 language plpgsql

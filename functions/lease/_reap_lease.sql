@@ -17,7 +17,8 @@ declare
 	v_statuses pgqueue.task_status[] := array[]::pgqueue.task_status[];
 begin
 	if pgqueue._lock_expired_lease(p_lease, p_now, v_heartbeat_age) then
-		-- Try all tasks in one batch. After an error, continue one by one and skip those that fail.
+		-- Try to reclaim all tasks in one batch. If that raises an error, reclaim them one at a time, and skip each task that raises an
+		-- error.
 		while cardinality(v_statuses) < p_limit loop
 			begin
 				v_ids := null;
@@ -36,8 +37,9 @@ begin
 		end loop;
 	end if;
 	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
-		-- If tasks were reclaimed, the worker's next heartbeat must fail, so the lease must be ended. In that case the last argument,
-		-- p_force, is true. It ends the lease even if the worker has a claim in progress that has stalled.
+		-- The lease has no running task left, so try to end it. If this call reclaimed any tasks, the lease must end, so that the worker's
+		-- next heartbeat fails. The last argument, p_force, is true in that case, which ends the lease even if a stalled claim is still in
+		-- progress under it.
 		begin
 			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then

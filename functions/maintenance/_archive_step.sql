@@ -79,9 +79,9 @@ begin
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	-- If work is left, make the job due no later than p_due_by, so that the caller's next call runs the job again. v_now alone could be too
-	-- late, because p_due_by can be in the past. For example, wake_step passes the time 10 minutes ago, so that it archives only when the
-	-- job is 10 minutes overdue.
+	-- If work is left, make the job due no later than p_due_by, so that the caller's next call runs the job again. The job runs only if it
+	-- is due by p_due_by, which can be in the past, so setting due_at to v_now would not be enough. For example, wake_step passes a time 10
+	-- minutes in the past, so that it archives only when the job is 10 minutes overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at
 	where c.namespace = p_namespace and c.name = v_chore.name;

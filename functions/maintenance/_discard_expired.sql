@@ -3,8 +3,8 @@
 -- last_time, last_id: the p_time and p_id for the next call. If the batch was not full, they are p_now and null.
 -- woken: the queues to notify.
 --
--- Resuming from a position avoids rereading rows that were locked or caused errors. It also skips the dead index entries that cannot be
--- removed while an old snapshot exists.
+-- Resuming where the previous call stopped avoids rereading rows that were locked or caused errors. It also skips the dead index entries
+-- that cannot be removed while an old snapshot exists.
 create or replace function pgqueue._discard_expired(
 	p_namespace text, p_now timestamptz, p_time timestamptz, p_id uuid, out last_time timestamptz, out last_id uuid, out woken text[])
 returns record

@@ -1,6 +1,6 @@
 -- Deletes expired rows from the table statistic, up to p_max for each time resolution (see _periods). It also deletes the totals in
--- task_count for each queue and task type that has had no tasks for as long as statistics are kept. Returns whether more expired rows may
--- be left. The caller has locked the maintenance job 'archive' (see _lock_job).
+-- task_count for each queue and task type that has had no tasks during the whole period for which statistics are kept. Returns whether more
+-- expired rows may be left. The caller has locked the maintenance job 'archive' (see _lock_job).
 create or replace function pgqueue._expire_statistics(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -27,8 +27,8 @@ begin
 			v_more := true;
 		end if;
 	end loop;
-	-- Delete the totals only when no expired statistics are left. _namespaces finds an idle namespace by its rows in task_count, so without
-	-- them, maintenance might never return to delete the remaining statistics.
+	-- Delete idle totals from task_count only when no expired statistics are left. _namespaces finds an idle namespace by its rows in
+	-- task_count, so without those rows, maintenance might never visit the namespace again to delete its remaining statistics.
 	if not v_more then
 		v_ctids := array(
 			select unnest(array_agg(c.ctid))

@@ -1,5 +1,7 @@
--- Returns the combinations of queue, type and status that have archived tasks past their retention. It reads one index entry per
--- combination. oldest: the earliest finished_at of a combination's tasks. cutoff: its tasks that finished by this time can be pruned.
+-- Returns the combinations of queue, task type and status that have archived tasks past their retention. It reads one index entry per
+-- combination.
+-- oldest: the earliest finished_at of the combination's tasks.
+-- cutoff: the combination's tasks can be pruned if they finished at or before this time.
 -- p_overrides: see _retention_override.
 create or replace function pgqueue._prunable_kinds(p_namespace text, p_now timestamptz, p_overrides interval[])
 returns table (queue text, name text, status pgqueue.task_status, oldest timestamptz, cutoff timestamptz)

@@ -1,10 +1,11 @@
 -- Deletes up to p_max tasks that are past their retention, and up to p_max expired window keys. It also deletes the closed leases whose
 -- tasks have all been archived.
 -- p_overrides: see _retention_override.
--- p_exhaustive: if true, the function continues until it has deleted p_max tasks or can delete no more. That includes tasks that are still
--- in task_live, which it archives first. If false, it prunes only task_history, with a single call of _prune_history.
--- tasks, windows: the numbers of deleted tasks and window keys. last_id: the ID of the last deleted task. unfinished: whether more may be
--- left to delete.
+-- p_exhaustive: if true, the function continues until it has deleted p_max tasks or can delete no more, and it also prunes tasks that are
+-- still in task_live, by archiving them first. If false, it prunes only task_history, with a single call of _prune_history.
+-- OUT tasks, windows: the numbers of deleted tasks and window keys.
+-- OUT last_id: the ID of the last deleted task.
+-- OUT unfinished: whether more may be left to delete.
 create or replace function pgqueue._prune(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean,
 	out tasks bigint, out windows bigint, out last_id uuid, out unfinished boolean)

@@ -1,5 +1,5 @@
 -- Allows up to p_max archived group members to be pruned, by clearing their kept_for. That column holds the ID of the task that waits for
--- the member's group (see _delete_archived), and is cleared if that task is no longer pending.
+-- the member's group (see _delete_archived). The function clears it only if the waiting task is no longer pending.
 -- The recursive query is a loose index scan, which reads one index entry per distinct kept_for.
 create or replace function pgqueue._release_kept(p_namespace text, p_max bigint)
 returns void

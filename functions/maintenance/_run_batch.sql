@@ -1,13 +1,12 @@
 -- Calls _run_operation to apply p_operation to all of p_items together. If an item's data causes an error, this function bisects the batch
--- to find that item and skips it with a warning, so that one bad row does not stop maintenance. Other errors reach the caller.
--- failed: the skipped items. See _run_operation for p_numbers, p_substitute and the other outputs.
+-- to find that item and skips it with a warning, so that one bad row does not stop maintenance. Other errors reach the caller. The output
+-- "failed" lists the skipped items. See _run_operation for p_numbers, p_substitute and the other outputs.
 --
--- p_isolate: if false, the operation runs once, without a subtransaction, and every error reaches the caller.
---
--- That option avoids a cost of catching errors, which requires a subtransaction. If a row is locked outside the subtransaction and deleted
--- inside it, its xmax becomes a multixact. Index scans cannot tell that such a row is dead, so they keep visiting it until its page is
--- pruned or vacuumed. Callers that delete many wide rows therefore first try p_isolate => false, inside their own exception block. They
--- lock the rows in that block too, so that the lock and the delete belong to the same subtransaction.
+-- If p_isolate is false, the operation runs once, and every error reaches the caller. This avoids the subtransaction that catching errors
+-- requires, which can slow down later scans: if a row is locked outside a subtransaction and deleted inside it, its xmax becomes a
+-- multixact. Index scans cannot tell that such a row is dead, so they keep visiting it until PostgreSQL prunes or vacuums its heap page.
+-- Callers that delete many wide rows therefore first try p_isolate => false, inside their own exception block. They lock the rows in that
+-- block too, so that the lock and the delete belong to the same subtransaction.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
 	p_numbers integer[] default null, p_isolate boolean default true,

@@ -40,7 +40,7 @@ begin
 		perform pgqueue._apply_tallies(p_namespace, v_tallies, p_now), pgqueue._count_expired(p_namespace, v_expired, p_now);
 	elsif p_operation = 'prune' then
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
-	elsif p_operation = 'release followers' then -- items: IDs of settled tasks that a newer task waits for (see _end_superseded)
+	elsif p_operation = 'release followers' then -- items: IDs of settled tasks that still block a follower (see _end_superseded)
 		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
 	elsif p_operation in ('supersede', 'expire') then
 		-- The items are IDs of locked tasks that have expired or that a newer task supersedes (see _end_superseded). Although this call
@@ -71,7 +71,8 @@ begin
 		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
 	elsif p_operation in ('wake', 'wake from floors') then
 		-- Items: resource keys. For each key with free slots, unblock the first tasks that wait for it. 'wake' searches all of the key's
-		-- waiting tasks. 'wake from floors' starts at the index positions that claims have saved (see _move_floors), to skip dead entries.
+		-- waiting tasks. 'wake from floors' skips dead index entries by starting at the key's floors, which are due times that claims have
+		-- saved as starting points for this search (see _move_floors).
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)
 		into v_free, v_slots, opens_at
 		from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(p_items), p_now) r;

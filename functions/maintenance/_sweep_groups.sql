@@ -61,7 +61,7 @@ begin
 		last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
 	end if;
 	-- Shuffle the members. _advance_groups processes only a limited number of memberships per call. In a fixed order, a task that belongs
-	-- to very many groups could come first in every step and use up that limit, starving the other members.
+	-- to very many groups could come first in every call and use up that limit, starving the other members.
 	select array_agg(m.id order by random()) into v_members
 	from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,

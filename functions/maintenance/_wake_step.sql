@@ -1,7 +1,7 @@
 -- Runs one bounded step of all maintenance for waiting tasks. The progress is saved in the table chore, in the row of the job 'wake'. If
 -- that job is not due by p_due_by or cannot be locked (see _lock_job), the function does nothing and all outputs are null.
 -- pause: the time until the next step is due. woken: the queues to notify.
--- unfinished: true if more work is ready for expiry, groups, signals, sequences or pauses.
+-- unfinished: true if more work is ready for expiry, groups, signals, sequences, or paused task types and fairness keys.
 -- more_keys: true if the step reached its limit of 1000 resource keys with waiting tasks, so more such keys may remain.
 --
 -- Searching the indexes for waiting tasks is slow while an old snapshot prevents vacuuming, because the search reads every dead index
@@ -49,7 +49,7 @@ begin
 	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
 	woken := woken || v_sequences.woken;
 	unfinished := unfinished or v_sequences.unfinished;
-	-- Pauses come before resource keys, so that a key's free slots do not go to paused tasks.
+	-- Process pauses before waking the tasks that wait for resource keys, so that a key's free capacity does not go to paused tasks.
 	v_pauses := pgqueue._sweep_pauses(p_namespace, v_chore, v_now, v_searching);
 	v_chore := v_pauses.chore;
 	woken := woken || v_pauses.woken;
@@ -69,12 +69,12 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Choose the time until the next step, which is normally one second. It is shorter in three cases:
-	-- - Work or resource keys remain to be processed.
-	-- - A resource key that is blocked by its rate limit or by close_scope becomes available sooner (opens_at).
-	-- - This step found a task to unblock: a LATEST follower, a suspended task, the next task of a sequence or a task that waits for a
-	--   resource key. Normally the transaction that ends the wait unblocks the task, but it can miss one, for example one that is being
-	--   enqueued concurrently. If that has just happened, it is likely to happen again soon.
+	-- Choose the time until the next run of this job, which is normally one second. The time is shorter in three cases:
+	-- - More work is ready (unfinished), or more resource keys with waiting tasks may remain (more_keys).
+	-- - A resource key that is blocked by its rate limit or by close_scope becomes available in less than a second (opens_at).
+	-- - This run found a task to unblock: a LATEST follower, a suspended task, the next task of a sequence or a task that waits for a
+	--   resource key. Normally the transaction that ends the wait unblocks the task, but it can miss a task that, for example, is being
+	--   enqueued concurrently. If a task has just been missed, another is likely to be missed soon.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

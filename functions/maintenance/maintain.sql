@@ -22,9 +22,9 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	-- The max_steps argument for wake_step. If tasks form a chain in which each depends on the previous one, discarding the first discards
-	-- all the others. v_steps is enough steps to do that for a chain of max_tasks tasks. One step discards 200 of them: it gives
-	-- _advance_groups a budget (p_budget) of 1000, and each task of a chain uses 5.
+	-- The max_steps argument for wake_step: enough steps to discard a chain of max_tasks tasks. In a chain, each task depends on the
+	-- previous one, so discarding the first discards all the others. One step discards 200 tasks of a chain, because it gives
+	-- _advance_groups a budget (p_budget) of 1000 and each task uses 5 of that.
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin

@@ -32,7 +32,8 @@ begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is null then
-		-- Workers written for schema version 4 call no function that archives, so archive here once the archive job is 10 minutes overdue.
+		-- Workers written for schema version 4 call wake_step without max_steps, and never call archive_step. So archive on their behalf
+		-- once the maintenance job 'archive' is 10 minutes overdue.
 		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'archive' and c.due_at > v_archive_due_by;
 		if not found then
 			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);
@@ -46,8 +47,8 @@ begin
 		and (
 			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
 			order by t.lease_id, t.expires_at limit 1) is null then
-		-- There is nothing to do. Return without locking the job, so that the function "maintain", which visits every namespace, writes
-		-- nothing in an idle namespace.
+		-- There is nothing to do. Return before _wake_step locks this job's row in the table chore, so that the function "maintain", which
+		-- visits every namespace, writes nothing in an idle namespace.
 		return interval '1 second';
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
@@ -56,9 +57,9 @@ begin
 		exit when (v_step.unfinished or v_step.more_keys) is not true;
 	end loop;
 	if v_step.pause is null then
-		-- _wake_step did nothing, because another session is running the step or has just run it. Return the time until the next step is
-		-- due, but at least 0.1 seconds, if that step may have a task to wake: a blocked task, or a suspended task with a row in
-		-- step_check. Otherwise return 1 second.
+		-- _wake_step did nothing, because another session is running it or has just run it. If there is a blocked task, or a suspended task
+		-- with a row in step_check, the next run may have a task to wake. In that case, return the time until that run is due, but at least
+		-- 0.1 seconds. Otherwise return 1 second.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
 		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (

@@ -1,6 +1,6 @@
 -- Completes those of the given tasks whose retention is 0, by deleting them and their dependent rows. It counts them as SUCCESSFUL in the
 -- statistics, and calls _on_ended to release their keys. It skips a task that is locked, may be a member of a group or has an oversized
--- result. The caller must complete the tasks that were not deleted in the normal way.
+-- result. The caller must use its normal UPDATE to complete any task that was not deleted.
 -- done: the IDs of the deleted tasks, or null if there are none. woken: the queues to notify.
 create or replace function pgqueue._complete_and_delete(
 	p_namespace text, p_task_ids uuid[], p_lease_numbers integer[], p_results jsonb[], out done uuid[], out woken text[])

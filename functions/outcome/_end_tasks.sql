@@ -100,8 +100,9 @@ begin
 			-- ends.
 			suspended_in = case when p_refund then t.suspended_in end,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
-			-- crash_limit marks a task as suspected of crashing workers. Keep or replace it if the task is being taken from its worker's
-			-- lease (p_fence). Otherwise the task has ended without a crash, so clear it.
+			-- crash_limit marks a task as suspected of crashing workers. If the task is being taken away from its worker (p_fence), store
+			-- the new limit from p_crash_limits, or keep the current one if none is given. Otherwise the task has ended without a crash, so
+			-- clear crash_limit.
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end,
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
@@ -110,10 +111,10 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- If a newer task has superseded this one, the newer task must replace it in its groups. _on_ended does that only for tasks that
-		-- are reported as group members here. So report every superseded task as one, because t.grouped can still be unset for a task that
-		-- has just joined a group (see UNTRACKED in _insert_members). The replacement cannot be left to maintenance, because the newer task
-		-- could finish and be deleted first.
+		-- If a newer task has superseded this one, _on_ended must replace this task with the newer one in its groups. It does so only for
+		-- tasks that are passed to _to_release as group members. So pass every superseded task as a member, regardless of t.grouped, which
+		-- can still be unset for a task that has just joined a group (see UNTRACKED in _insert_members). The replacement cannot be left to
+		-- maintenance, because the newer task could finish and be deleted first.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

@@ -1,6 +1,8 @@
--- Describes what a task must release, for _on_ended. A settled task releases its active key, resource keys, groups and sequence, and a task
--- that is READY again only its resource keys. Returns null if there is nothing to release. Every statement that may end a task calls it in
--- RETURNING, where it is inlined. The result is a one-element array, so that array_agg can combine the results of many tasks.
+-- Returns the input for _on_ended that describes what a task must release, or null if there is nothing to release. A settled task releases
+-- its active key, resource keys, groups and sequence. A task that has returned to READY releases only its resource keys.
+--
+-- Every statement that may end a task calls this function in its RETURNING clause, where PostgreSQL inlines it. The result is a one-element
+-- array, so that array_agg can combine the results of many tasks.
 create or replace function pgqueue._to_release(
 	p_id uuid, p_status pgqueue.task_status, p_lock_key uuid, p_resource_keys text[], p_grouped boolean, p_sequence_key text)
 returns pgqueue._ended_task[]

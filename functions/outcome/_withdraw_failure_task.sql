@@ -20,8 +20,8 @@ declare
 	v_locked boolean := false;
 	v_detail text;
 begin
-	-- If p_task_id is itself a failure task that was withdrawn (r.outdated), it must not be revived. Above READ COMMITTED, FOR SHARE raises
-	-- a serialization failure if r.outdated was set after this transaction's snapshot, so a stale value is never used.
+	-- If p_task_id is itself a failure task that was withdrawn (r.outdated), it must not be made READY again. Above READ COMMITTED, FOR
+	-- SHARE raises a serialization failure if r.outdated was set after this transaction's snapshot, so a stale value is never used.
 	select r.outdated, r.failed_task_id into v_outdated, v_id
 	from pgqueue.failure_record r
 	where r.namespace = p_namespace and r.task_id = p_task_id

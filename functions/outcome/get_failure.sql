@@ -24,9 +24,9 @@ begin
 	end if;
 	select r.outdated into v_outdated from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = get_failure.task_id;
 	if not v_outdated then
-		-- Merge in the failed task's current steps, because the copy in failure_record can be incomplete. If the task was ended at
-		-- REPEATABLE READ or SERIALIZABLE, that transaction could not see steps saved after its snapshot. Nothing is merged if the record
-		-- is outdated, which means that the task was retried, so its current steps may be from a later run.
+		-- Merge in the failed task's current steps, because the copy in failure_record can be incomplete: if the transaction that ended the
+		-- task ran at REPEATABLE READ or SERIALIZABLE, it could not see steps saved after its snapshot. Nothing is merged if the record is
+		-- outdated. In that case the failed task has been retried, so its current steps may be from a later run.
 		v_failure.steps := v_failure.steps || pgqueue._step_results(v_namespace, v_failure.failed_task_id);
 	end if;
 	return next v_failure;

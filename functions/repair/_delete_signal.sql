@@ -2,8 +2,8 @@
 -- `signal` records that timeout instead, and the function deletes that row. Returns false if there is no row.
 --
 -- If there was a row, the function also deletes the steps that received the signal, and an await_signal step that timed out waiting for it.
--- It keeps steps that are still waiting, and await_any_signal steps that timed out. The column step.signals tells the two kinds of step
--- apart: it is null for await_signal.
+-- It keeps steps that are still waiting, and await_any_signal steps that timed out. The column step.signals is null for an await_signal
+-- step, and is set for an await_any_signal step.
 -- p_generation: the ID under which the task's signals are stored, as returned by _lock_for_repair.
 create or replace function pgqueue._delete_signal(p_namespace text, p_task_id uuid, p_generation uuid, p_name text)
 returns boolean

@@ -1,6 +1,9 @@
--- Locks a task, and returns its generation, which is the ID under which its signals are stored. The generation changes when an enqueue with
--- on_duplicate LATEST replaces the task's payload. If the task is READY, the function also writes a new version of its row. Raises PQ008 if
--- the task does not exist, and PQ009 if its status is not in p_statuses.
+-- Locks a task and returns its generation. The generation is the ID under which the task's signals are stored, and it changes when an
+-- enqueue with on_duplicate LATEST replaces the task's payload. Raises PQ008 if the task does not exist, and PQ009 if its status is not in
+-- p_statuses.
+--
+-- If the task is READY, the function also updates its row, so that a transaction whose snapshot is too old to see the caller's changes
+-- cannot claim the task.
 -- p_what, p_allowed: the action and the allowed statuses, as text for the error message.
 create or replace function pgqueue._lock_for_repair(
 	p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_what text, p_allowed text)

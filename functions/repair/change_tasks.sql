@@ -52,9 +52,10 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- Call _reopen for the finished tasks that will be changed. It moves an archived task back to task_live, subtracts it from its queue's
-	-- count of archived tasks, and adds an outcome that is not counted yet to the statistics. These counts belong to the task's old queue,
-	-- so _reopen must run before the queue changes. If a new start time is given (v_due), no finished task is changed or reopened.
+	-- Call _reopen for the finished tasks that will be changed. If a task is archived, _reopen moves it back to task_live and subtracts it
+	-- from its queue's count of archived tasks. If the statistics do not include the task's outcome yet, _reopen adds it. Both updates must
+	-- apply to the task's old queue, so _reopen must run before the queue changes. If a new start time is given (v_due), no finished task
+	-- is changed or reopened.
 	v_settled := array(
 		select t.id
 		from unnest(v_ids) i (id)

@@ -21,8 +21,8 @@ declare
 begin
 	v_deleted := pgqueue._delete_signal(v_namespace, delete_signal.task_id, v_generation, delete_signal.name);
 	-- Also delete this signal's await_signal step if it is past its deadline. Such a step has timed out, but the timeout is recorded only
-	-- when the handler next runs, so _delete_signal may have kept it. The condition "s.signals is null" excludes await_any_signal steps.
-	-- The task needs no wake-up, because it became due at the deadline.
+	-- when the handler next runs. Until then the step is still WAITING, and _delete_signal keeps waiting steps. The condition "s.signals is
+	-- null" excludes await_any_signal steps. The task needs no wake-up, because it became due at the deadline.
 	delete from pgqueue.step s
 	where s.namespace = v_namespace and s.task_id = delete_signal.task_id and s.name = delete_signal.name
 		and s.kind = 'SIGNAL' and s.signals is null and s.deadline <= v_now;

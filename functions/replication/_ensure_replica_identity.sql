@@ -1,8 +1,8 @@
--- Sets the replica identity of task_live to FULL if a publication needs it (see _root_publications). FULL is not the default, because it
--- makes every update also write the old row to the WAL.
+-- Sets the replica identity of task_live to FULL if a publication needs it (see _root_publications). pgqueue does not use FULL otherwise,
+-- because FULL makes every update also write the old row to the WAL.
 --
--- Returns false only if the change is needed but the table could not be locked. The caller must then postpone archiving, because the
--- subscriber could not apply archiving's deletes from task_live, and would keep those rows.
+-- Returns false only if the change is needed but the table could not be locked. The caller must then postpone archiving. Archiving deletes
+-- rows from task_live, and without FULL the subscriber could not apply those deletes and would keep the rows.
 create or replace function pgqueue._ensure_replica_identity()
 returns boolean
 language plpgsql

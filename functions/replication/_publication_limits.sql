@@ -1,6 +1,7 @@
--- Returns the row filter and column list of each queue table that a publication names. id: the table. filtered: the columns that its row
--- filter uses. listed: its column list, or null if it has none. PostgreSQL 14 lacks the catalog columns for both features, so the query
--- reads them through to_jsonb.
+-- Returns the row filter and column list of each pgqueue table that is named in a publication.
+-- id: the table. filtered: the columns that its row filter uses. listed: its column list, or null if it has none.
+-- PostgreSQL 14 lacks the catalog columns for row filters and column lists (prqual and prattrs). The query reads them through to_jsonb, so
+-- that it is valid on that version too.
 create or replace function pgqueue._publication_limits(out publication name, out id regclass, out filtered name[], out listed name[])
 returns setof record
 language sql

@@ -1,4 +1,5 @@
--- Parses the items of enqueue_many as requests, once _items_error has accepted them. p_more: fields to add to each.
+-- Converts the JSON items of enqueue_many to requests. The caller must already have checked them with _items_error. p_more is a JSON object
+-- whose fields are added to every item.
 create or replace function pgqueue._parse_items(p_items jsonb, p_more jsonb)
 returns pgqueue._request[]
 language plpgsql

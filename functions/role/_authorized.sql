@@ -3,8 +3,8 @@
 --
 -- EXECUTE privileges decide which functions a role may call at all, so the namespace check is needed only if some row in role_grant is for
 -- a single namespace. To avoid reading that table on every call, a privilege serves as a flag: the check runs only if PUBLIC has USAGE on
--- the type _namespaced_grants (see _apply_grants). PostgreSQL grants that privilege by default, so after a restore without ACLs the flag is
--- set until renew_grants is called.
+-- the type _namespaced_grants (see _apply_grants). PostgreSQL grants that privilege by default, so after a restore without ACLs the check
+-- is enabled, whether or not it is needed, until renew_grants updates the flag.
 create or replace function pgqueue._authorized(p_function text, p_namespace text, p_default text default 'default')
 returns text
 language sql

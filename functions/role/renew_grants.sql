@@ -13,8 +13,8 @@ begin
 	perform pgqueue._authorized('renew_grants', null, null);
 	lock table pgqueue.role_grant in share row exclusive mode;
 	-- An extension update copies privileges to the objects that it recreates. PostgreSQL records those privileges as part of the extension,
-	-- so pg_dump would omit them. To make them ordinary privileges, revoke them, drop the object from the extension, add it again, and then
-	-- grant them again.
+	-- so pg_dump would omit them. To turn them into ordinary privileges, revoke them, remove the object from the extension and add it back,
+	-- and then grant the privileges again.
 	for v_object in
 		select o.type, o.identity, case when o.type = 'view' then 'table' else o.type end as kind, coalesce(p.proacl, c.relacl) as acl,
 			coalesce(p.proowner, c.relowner) as owner

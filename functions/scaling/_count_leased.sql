@@ -1,10 +1,11 @@
--- Counts the RUNNING tasks of p_queues (null for all) whose lease has expired or, if p_expired is false, whose lease has not expired. A
--- task of an expired lease is not counted if its queue, type or fairness key is paused. p_pauses: the result of _current_pauses.
+-- Counts the RUNNING tasks in p_queues (null for all queues). If p_expired is true, it counts those whose lease has expired, except tasks
+-- whose queue, type or fairness key is paused. If p_expired is false, it counts those whose lease has not expired. p_pauses is the result
+-- of _current_pauses.
 --
 -- An exact count can be expensive, because the index task_lease_idx also contains a lease's finished tasks until they are archived. So the
--- function also computes an estimate, which assumes one task for each matching lease that serves these queues. It reads at most p_limit
--- tasks, and if it reaches that limit, it returns the larger of its count and the estimate. While archiving is deferred (see
--- _cleanup_deferred), it reads no tasks and returns the estimate.
+-- function also computes an estimate, which assumes one task for each lease that matches p_expired and serves these queues. The function
+-- reads at most p_limit tasks, and if it reaches that limit, it returns the larger of its count and the estimate. While archiving is
+-- deferred (see _cleanup_deferred), it reads no tasks and returns the estimate.
 create or replace function pgqueue._count_leased(
 	p_namespace text, p_queues text[], p_pauses text[], p_expired boolean, p_limit integer, p_now timestamptz)
 returns bigint

@@ -16,8 +16,8 @@ declare
 	v_free jsonb;
 	v_count bigint;
 begin
-	-- Reading a key's state is the main cost, so the first iteration examines only the first p_target tasks. If some of them cannot start,
-	-- a second iteration examines all tasks.
+	-- Reading the state of the resource keys is the main cost, so the first iteration examines only the first p_target tasks. If some of
+	-- those tasks cannot start, a second iteration examines all tasks.
 	foreach v_size in array array[p_target, jsonb_array_length(p_tasks)] loop
 		v_keys := array(
 			select distinct k.key

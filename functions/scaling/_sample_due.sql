@@ -67,10 +67,10 @@ begin
 		) t
 		limit 2 * p_limit
 	) s;
-	-- Estimate how many index entries this function read needlessly: take the entries that it read, and subtract the expected cost of 2 for
-	-- each counted task and 50 for each range. If many remain, save a position (see "Positions" in README.md) so that later scans skip
-	-- them. Also call _save_position if a position already exists (searched_from is set), because it may need updating. A read-only
-	-- transaction cannot save a position.
+	-- Estimate how many index entries this function read needlessly: the entries that it read, minus an expected 2 for each counted task
+	-- and 50 for each range. If the estimate is high, save a position (see "Positions" in README.md) so that later scans skip the needless
+	-- entries. Also call _save_position if a position already exists (searched_from is set), because the position may need updating. A
+	-- read-only transaction cannot save a position.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
 	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null)
 		and not current_setting('transaction_read_only')::boolean then

@@ -19,8 +19,8 @@ declare
 	v_known text[] := pgqueue._due_schedule_queues(v_namespace, pgqueue._current_pauses(v_namespace), v_now);
 begin
 	-- The search of task_claim_idx at the end of this function misses a new queue that has only running or blocked tasks. To find such
-	-- queues, sample the newest tasks and the tasks of unclosed leases. Skip the sampling while an old snapshot prevents cleanup (see
-	-- _cleanup_deferred), because it could then read any number of dead index entries.
+	-- queues, sample the newest tasks and the tasks of unclosed leases. While an old snapshot prevents vacuuming (see _cleanup_deferred),
+	-- skip the sampling, which could then read any number of dead index entries.
 	if not pgqueue._cleanup_deferred(v_namespace) then
 		v_known := v_known || array(
 			(select t.queue from pgqueue.task_live t where t.namespace = v_namespace order by t.id desc limit 1000)

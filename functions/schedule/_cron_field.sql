@@ -28,8 +28,8 @@ begin
 		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
 		v_from := case when v_part[1] is null then p_min else pgqueue._cron_value(v_part[1], p_min, p_names) end;
 		v_to := case
-			-- Sunday is 7 at the end of a range, as in fri-sun. The first condition does not test v_weekdays, so other fields also read
-			-- "sun" as 7 there. This is kept because schedules that are already stored may rely on it.
+			-- At the end of a range, as in fri-sun, Sunday is 7. The test for 'sun' does not check v_weekdays, so a range that ends in
+			-- "sun" ends at 7 in the other cron fields too. This behavior is kept because schedules that are already stored may rely on it.
 			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
 			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_min, p_names)
 			when v_part[1] is null then p_max

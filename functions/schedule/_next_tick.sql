@@ -55,7 +55,7 @@ begin
 	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sunday,monday,tuesday,wednesday,thursday,friday,saturday}');
 
 	v_day := (v_after at time zone v_zone)::date;
-	v_last := v_day + 15000; -- search 41 years: the rarest match, 29 February on a given weekday, recurs within 40
+	v_last := v_day + 15000; -- search 41 years; the rarest date (29 February on a given weekday) recurs within 40 years
 	while v_tick is null loop
 		v_by_date := extract(day from v_day) = any (v_days) or v_days[1] = -1 and extract(day from v_day + 1) = 1;
 		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays)

@@ -1,8 +1,9 @@
--- Applies the limits of resource keys to the tasks that a claim has just marked RUNNING. A task starts if all its keys have a free slot,
--- and is recorded as their holder. Otherwise it returns to READY, waits for one of its full keys and takes no slot of any key. A key that
--- another claim has locked counts as full, so that claims do not wait for each other.
--- tasks: the tasks that may start, with their fencing tokens (see _take_resource_keys).
--- woken: the queues in which this function woke waiting tasks, to use the slots that the claimed tasks left free.
+-- Applies the limits of resource keys to the tasks that a claim has just marked RUNNING. A task starts if each of its keys has a free slot,
+-- and is then recorded as a holder of those keys. Otherwise it returns to READY, waits for one of its full keys and takes no slot of any
+-- key. A key that another claim has locked counts as full, so that claims do not wait for each other.
+--
+-- OUT tasks: the tasks that may start, with their fencing tokens (see _take_resource_keys).
+-- OUT woken: the queues of the waiting tasks that this function woke because their keys still had free slots (see _wake_for_spare_slots).
 create or replace function pgqueue._admit(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_now timestamptz, out tasks pgqueue.claimed_task[], out woken text[])
 returns record

@@ -1,6 +1,6 @@
--- Returns whether any task of p_queues and p_task_names (null for all) waits for a resource key that has free capacity or may have it
--- within a second. The latter applies if the key was closed by close_scope or has reached its rate limit, and that restriction ends within
--- a second. Tasks in the paused queues p_paused do not count.
+-- Returns whether any task waits for a resource key that has free capacity now or may have some within a second. A key may have capacity
+-- within a second if it was closed by close_scope or has reached its rate limit, and that restriction ends within a second.
+-- Only tasks in the queues p_queues and of the types p_task_names count (null means all). Tasks in the paused queues p_paused do not count.
 create or replace function pgqueue._any_key_opening(
 	p_namespace text, p_queues text[], p_paused text[], p_task_names text[], p_now timestamptz)
 returns boolean

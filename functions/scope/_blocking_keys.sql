@@ -1,7 +1,9 @@
--- For each task, in order, returns the resource key that blocks it, or null if it may start. All tasks are from one queue.
+-- Returns an array with an element for each of p_tasks: the resource key that blocks the task, or null if the task may start. All tasks are
+-- from one queue.
 --
--- A task that starts takes one slot of each of its keys. A key that is missing from p_capacities counts as full. A task must also leave one
--- slot for each task that precedes it in claim order and either waits for the key or has reserved a slot of it (see _reserve_slots).
+-- p_capacities has each resource key's free slots, that is, how many more tasks may start under its limits. A key that is missing from
+-- p_capacities counts as full. A task that starts takes one slot of each of its keys. It must also leave one slot free for each task that
+-- precedes it in claim order and that either waits for the key or has reserved one of the key's slots (see _reserve_slots).
 create or replace function pgqueue._blocking_keys(p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._room[])
 returns text[]
 language plpgsql

@@ -1,9 +1,9 @@
--- Records task starts in resource_start, for each rate-limited resource key in p_capacities. The field "asking" lists the tasks that start
--- now. Starts are counted in time buckets, each 1% as long as the rate's period.
+-- Records task starts in resource_start, for each rate-limited resource key in p_capacities. In each element of p_capacities, the field
+-- "asking" lists the key's tasks that start now. Starts are counted in time buckets, each 1% as long as the rate's period.
 --
 -- The function also deletes buckets that are older than two periods, unless the key's field "floors" is set. That field is set only while
--- an old snapshot prevents the removal of dead rows (see _move_floors). Deleted buckets would then remain as dead index entries, which
--- every later claim would have to read.
+-- an old snapshot prevents the removal of dead rows (see _move_floors). Buckets deleted during that time would remain as dead index
+-- entries, which every later claim would have to read.
 create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

@@ -36,7 +36,8 @@ cross join lateral (
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
 	offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 ) l (capacity, rate, per, closed_until)
--- Convert the rate's period to seconds, because the length of a day would depend on the session's time zone.
+-- Convert the rate's period to seconds. When an interval in days is added to a timestamp, the length of a day depends on the session's time
+-- zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
 	-- Read the key's state from resource_state or, if it has no row there, from resource_key. The state moves to resource_state on its
@@ -65,8 +66,9 @@ cross join lateral (
 		where t.status = 'RUNNING' and a.key = any (t.resource_keys))
 	offset 0
 ) h (holders)
--- The task for which a slot is reserved (see _reserve_slots). The reservation counts only until first_until, and only if the task is READY
--- or in p_requests, is due and unexpired, still needs this key, and waits for nothing other than a resource key.
+-- Find the task for which one slot of the key's capacity is reserved (see _reserve_slots). The reservation is valid only until first_until.
+-- The task must also be READY, unless it is among the tasks that request the key in p_requests. In either case, it must be due and
+-- unexpired, still need this key, and wait for nothing other than a resource key.
 left join lateral (
 	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
 	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1

@@ -1,12 +1,12 @@
--- Adds the tasks that start (listed in the field "asking" of each element of p_capacities) to the holders of their resource keys, and
--- stores the fencing token p_fence. The caller has locked the keys' rows.
+-- Adds the tasks that are starting to the holders of their resource keys, and stores the fencing token p_fence. p_capacities has one
+-- element per resource key, whose field "asking" lists those tasks. The caller has locked the keys' rows.
 --
--- The state of a frequently used key is kept in resource_state: the key's eighth write moves it there from resource_key. That write also
--- updates the row in resource_key. A transaction whose snapshot predates the move therefore gets a serialization failure when it locks that
--- row, and cannot use the outdated state in it.
+-- A key's state starts out in resource_key. The eighth write of that state moves it to resource_state, which holds the state of frequently
+-- used keys. That write also updates the row in resource_key. Above READ COMMITTED, a transaction whose snapshot predates the move
+-- therefore gets a serialization failure when it locks that row, and cannot use the outdated state in it.
 --
--- p_min_writes and p_max_writes are the lowest and highest value of the field "writes" in p_capacities. They let the function skip
--- statements that would change nothing.
+-- p_min_writes and p_max_writes are the lowest and highest value of the field "writes" in p_capacities, which counts the earlier writes of
+-- a key's state. They let the function skip statements that would change nothing.
 create or replace function pgqueue._save_holders(
 	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
 returns void
@@ -25,7 +25,8 @@ begin
 		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
-			-- Skip a new key's row if _add_resource_keys has already inserted it with these holders and this token.
+			-- Skip the row of a new resource key if _add_resource_keys has already inserted it with the holders r.asking and the fencing
+			-- token p_fence.
 			and (s.fence <> p_fence or s.holders <> r.asking);
 		if p_max_writes >= 7 then
 			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence)

@@ -1,9 +1,11 @@
 -- Locks the rows in resource_key for the keys of p_requests, and inserts the missing rows. It skips keys that another transaction has
--- locked.
--- p_tasks: the number of claimed tasks, which get consecutive fencing tokens.
--- taken: the requests whose keys it locked or inserted.
--- fence: the last task's token. The tokens start above both the current time in microseconds and the tokens stored in the locked rows, so
--- that they exceed the tokens of earlier tasks with these keys. _admit raises them further if a key has a higher token in resource_state.
+-- locked. It also chooses consecutive fencing tokens for the claimed tasks. The tokens start above both the current time in microseconds
+-- and the tokens stored in the locked rows, so that they exceed the tokens of earlier tasks with these keys. _admit raises them further if
+-- a key has a higher token in resource_state.
+--
+-- p_tasks: the number of claimed tasks.
+-- taken: the requests whose keys were locked or inserted.
+-- fence: the last task's token.
 create or replace function pgqueue._take_resource_keys(
 	p_namespace text, p_requests pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
 returns record

@@ -15,8 +15,9 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
-		-- The scope named * holds a default capacity that only an upgrade creates (see _resource_capacity). It can be removed but not
-		-- declared. _scope_error rejects that name, so for a removal (no capacity and no rate), validate only the namespace.
+		-- The scope named * holds a default capacity, and is created only by an upgrade (see _resource_capacity). A caller may remove this
+		-- scope but not declare it. _scope_error always rejects the name *, so when the call removes this scope (it passes no capacity and
+		-- no rate), validate only the namespace.
 		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0
 			then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,

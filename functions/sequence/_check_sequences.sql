@@ -1,10 +1,9 @@
--- Maintenance for sequences whose first entry, the one that has the turn to run, no longer has a task. p_ctids: those rows of
--- sequence_entry. The function passes the turn to the next task or, if there is none, has _retire_sequences mark the sequence as idle or
--- delete it. The OUT parameters are:
+-- Advances sequences in which the entry that has the turn to run no longer has a task. Maintenance calls this function with those rows of
+-- sequence_entry in p_ctids. For each sequence, it skips the entries without a task and passes the turn to the next task. If there is no
+-- next task, _retire_sequences marks the sequence as idle or deletes it. The OUT parameters are:
 -- woken: the queues to notify, or null if no turn was passed.
--- more: true if the caller should call again. A call skips at most v_max_skip taskless entries per sequence, and some sequence reached
--- that maximum.
--- changed: how many sequences were advanced, marked or deleted.
+-- more: true if the caller should call again, because some sequence reached the limit of v_max_skip skipped entries per call.
+-- changed: how many sequences were advanced, marked as idle or deleted.
 create or replace function pgqueue._check_sequences(
 	p_namespace text, p_ctids tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
 returns record

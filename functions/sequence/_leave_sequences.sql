@@ -58,8 +58,9 @@ begin
 	else
 		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 	end if;
-	-- If some sequences did not advance, clear their ended tasks' entries and ask maintenance to check them. v_ctids also lists the entries
-	-- of the sequences that did advance, but _pass_turns has deleted those rows.
+	-- If some sequences did not advance, remove the ended task from each one's sequence_entry row, and set check_at so that maintenance
+	-- checks the sequence. v_ctids also lists the rows of the sequences that did advance, but the update does not find those, because
+	-- _pass_turns has deleted them.
 	if cardinality(v_passed) is distinct from cardinality(v_keys) then
 		update pgqueue.sequence_entry e
 		set task_id = null, halts = false, check_at = v_now

@@ -1,8 +1,8 @@
 -- Puts a task back into its sequence when _revive makes it READY again. If the task still has its row in sequence_entry, it keeps its
 -- position and stops halting the sequence. Otherwise it is appended. The caller has locked the sequence and the task.
 --
--- p_waits lists what the task waits for (see _set_waits). The function returns that list, with the sequence included only if another entry
--- precedes the task's.
+-- p_waits lists the task's wait reasons (see _set_waits). The function returns an updated list, which includes the wait reason for the
+-- sequence only if another entry is ahead of the task in the sequence.
 create or replace function pgqueue._rejoin_sequence(p_namespace text, p_task_id uuid, p_sequence_key text, p_waits text[])
 returns text[]
 language plpgsql

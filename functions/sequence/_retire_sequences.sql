@@ -1,6 +1,6 @@
--- Marks an empty sequence as idle, or deletes it if it is already idle. Marking schedules the next check (check_at), and thus the deletion,
--- for an hour later. Without that delay, a key in regular use would leave a dead row in sequence_lock each time its sequence became empty.
--- Returns the keys of the marked and the deleted sequences.
+-- Marks each empty sequence as idle, or deletes it if it is already idle. Marking sets check_at so that the sequence is checked again in an
+-- hour, and deleted if it is still idle then. Without that delay, a sequence key in regular use would leave a dead row in sequence_lock
+-- each time its sequence became empty. Returns the keys of the marked and the deleted sequences.
 --
 -- p_keys and p_numbers identify each sequence's first entry, which has no task and which the caller has locked. The sequence is empty if no
 -- entry follows. A sequence is skipped if another transaction has locked its row in sequence_lock, because a producer may have added an
@@ -47,8 +47,8 @@ begin
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
 	-- Mark the entry as idle, and change its number from n to n + 1. The new number guards against a producer whose old snapshot still
-	-- shows a task in entry n. That producer would append a blocked task that is never unblocked, because the task ahead of it has already
-	-- ended. Its insert of entry n + 1 conflicts with this row instead, and raises a serialization failure.
+	-- shows a task in entry n. If the number stayed n, that producer would append a task as entry n + 1, blocked forever behind a task that
+	-- has already ended. With the new number, the producer's insert conflicts with this row and raises a serialization failure.
 	update pgqueue.sequence_entry e
 	set number = e.number + 1, idle = true, check_at = v_delete_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);

@@ -1,5 +1,6 @@
--- Hashes a sequence key to its key in sequence_lock and sequence_entry, or returns null for null. It hashes the key like an active key, but
--- with an empty task name. Real task names are never empty, so the result cannot equal the hash of an active key.
+-- Returns the hash that identifies a sequence key in sequence_lock and sequence_entry, or null if p_sequence_key is null. The hash is
+-- computed like that of an active key, but with an empty task name. Real task names are never empty, so the result cannot equal the hash of
+-- an active key.
 create or replace function pgqueue._sequence_id(p_sequence_key text)
 returns uuid
 language sql

@@ -1,9 +1,9 @@
 -- Removes vacant entries, those without a task, from the front of sequences. An entry whose task was deleted manually counts as vacant.
 -- p_keys and p_numbers identify each sequence's first row in sequence_entry, which is vacant and is locked by the caller.
 --
--- The function finds the last of the consecutive vacant entries, at most p_max_skip ahead, and deletes the entries before it. That entry
--- thus becomes the first, so the function sets its has_turn. It also sets its check_at to p_now, so that maintenance examines it. Returns
--- the number of each sequence's first entry after these changes, in input order.
+-- In each sequence, the function looks at most p_max_skip positions ahead, and deletes all of the leading vacant entries except the last.
+-- The entry that it keeps is now the first, so it gets has_turn = true, and check_at = p_now so that maintenance examines it. Returns the
+-- number of each sequence's first entry after these changes, in input order.
 create or replace function pgqueue._skip_vacant_entries(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_max_skip integer, p_now timestamptz)
 returns bigint[]

@@ -12,7 +12,7 @@ stable
 as $$
 declare
 	v_period record;
-	v_covered timestamptz := timestamptz 'infinity'; -- the rows read so far from the table statistic cover this time and later
+	v_covered timestamptz := timestamptz 'infinity'; -- rows already read from the table "statistic" cover the period from this time on
 	v_first_id uuid := pgqueue._min_id_at(p_since);
 	v_covered_id uuid;
 begin

@@ -1,5 +1,6 @@
 -- Adds tallies (see _new_tally) to the tables task_count and statistic. Only the session that has locked the archive job (see _lock_job)
--- calls it, so these rows are never contended. Histogram elements are 1000 * count + bucket (see _bucket).
+-- calls this function, so there is no contention for the rows that it writes. A histogram is stored as an array whose elements are 1000 *
+-- count + bucket (see _bucket).
 create or replace function pgqueue._apply_tallies(p_namespace text, p_tallies pgqueue._tally[], p_now timestamptz)
 returns void
 language plpgsql

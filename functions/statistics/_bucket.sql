@@ -1,5 +1,6 @@
--- The histogram bucket of a duration. Bucket n represents 10^(n/24) microseconds, which is within 5% of every duration in it, and bucket 0
--- represents zero. A histogram is an array whose elements are 1000 * count + bucket.
+-- Returns the number of the histogram bucket for a duration. Bucket n represents 10^(n/24) microseconds, which is within 5% of every
+-- duration in that bucket. Bucket 0 represents zero. A histogram is an array in which each element encodes a bucket's number and its count
+-- as 1000 * count + number.
 create or replace function pgqueue._bucket(p_duration interval)
 returns integer
 language sql

@@ -1,5 +1,5 @@
--- Adds p_tallies to the column statistic.expired. They are the counts of expired tasks that _log_expired wrote to count_log. The caller has
--- locked the archive job (see _lock_job), so the rows of statistic are never contended.
+-- Adds p_tallies, the counts of expired tasks that _log_expired wrote to count_log, to the column statistic.expired. The caller has locked
+-- the archive job (see _lock_job), so the rows of statistic are never contended.
 create or replace function pgqueue._count_expired(p_namespace text, p_tallies pgqueue._expiry_tally[], p_now timestamptz)
 returns void
 language plpgsql

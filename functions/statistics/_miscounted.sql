@@ -1,5 +1,5 @@
--- Compares the stored counts of archived tasks with a full scan of task_history, and returns each queue, type and status for which they
--- differ. missing: the actual number minus the stored one.
+-- Compares the stored counts of archived tasks with a full scan of task_history, and returns each combination of queue, task type and
+-- status whose stored count is wrong. The column "missing" is the actual number of tasks minus the stored count.
 create or replace function pgqueue._miscounted(p_namespace text)
 returns table (queue text, name text, status pgqueue.task_status, missing bigint)
 language sql

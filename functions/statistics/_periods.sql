@@ -1,5 +1,6 @@
--- Returns the lengths, in seconds, of the periods for which the table statistic has rows. kept_from: the start of the oldest period of that
--- length that is still kept. The one-second periods serve only the last-minute gauges of the view metrics.
+-- Returns the lengths, in seconds, of the periods for which pgqueue.statistic has rows. The one-second periods are used only for the
+-- last-minute gauges of the view pgqueue.metrics.
+-- kept_from: the start of the oldest period of that length that is still kept.
 create or replace function pgqueue._periods(p_now timestamptz)
 returns table (seconds integer, kept_from timestamptz)
 language sql

@@ -1,5 +1,6 @@
--- Whether a wait for the children in a group is over: they meet its condition p_until, or no child is pending. It agrees with the output
--- "met" of _child_outcomes, but is cheaper, because it stops at the first child that decides the result.
+-- Returns whether a parent's wait for the children in a group is over, because the children meet the wait's condition (p_until) or none of
+-- them is pending. The result equals the output "met" of _child_outcomes. This function is cheaper, because it stops at the first child
+-- that decides the result.
 create or replace function pgqueue._children_ready(p_namespace text, p_group_id uuid, p_until pgqueue.child_condition)
 returns boolean
 language plpgsql

@@ -1,5 +1,5 @@
--- Locks a task without waiting, if it is still suspended under this lease number, and returns true. Otherwise it returns false and keeps no
--- lock, because a lock could block the task's worker.
+-- Locks a task without waiting, and returns true if it got the lock and the task is still suspended under the lease number p_lease_number.
+-- Otherwise the function returns false and keeps no lock, because a lock could block a worker that has claimed the task in the meantime.
 create or replace function pgqueue._lock_suspended(p_namespace text, p_task_id uuid, p_lease_number integer)
 returns boolean
 language plpgsql

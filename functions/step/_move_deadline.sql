@@ -1,6 +1,6 @@
 -- Sets the deadlines of a suspended task's sleeps and waits to p_due, the task's new due time. If an awaited signal or child outcome has
--- already ended one of the waits (see "decided" in _open_waits), it also clears task.suspended_in. The caller must have locked and
--- rescheduled the task.
+-- already ended one of the waits (see "decided" in _open_waits), the function also clears task.suspended_in, because the task is no longer
+-- suspended. The caller must have locked and rescheduled the task.
 -- p_only_sleeps: if true, waits for signals and children keep their deadlines.
 create or replace function pgqueue._move_deadline(p_namespace text, p_task_id uuid, p_due timestamptz, p_only_sleeps boolean default false)
 returns void

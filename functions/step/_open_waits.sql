@@ -1,7 +1,8 @@
--- Returns the waits at which a task is suspended. The column "step" is the wait's name in pgqueue.step. The column "name" is for display,
--- and has the same value except that a wait of await_any_signal lists its signals, as in "a or b".
--- "decided" is true if pgqueue.signal has a row for an awaited signal (it was sent or has timed out), or if _children_ready finds a wait
--- for children to be over.
+-- Returns what a suspended task is waiting for, with one row for each sleep, wait for a signal or wait for child tasks. Among the columns:
+--   - step: the name of the waiting step in pgqueue.step.
+--   - name: a name for display. It equals step, except that for await_any_signal it lists the awaited signals, as in "a or b".
+--   - decided: true if pgqueue.signal has a row for an awaited signal (it was sent or has timed out), or if _children_ready reports that
+--     the wait for child tasks is over.
 create or replace function pgqueue._open_waits(p_namespace text, p_task_id uuid)
 returns table (kind pgqueue.step_kind, name text, deadline timestamptz, decided boolean, step text)
 language plpgsql

@@ -1,6 +1,6 @@
--- Makes a suspended task due as soon as its handler can continue. That is now if a signal or child outcome has ended one of its waits (see
--- "decided" in _open_waits), and otherwise the earliest deadline of its waits. The task is never postponed. Returns the queues to notify.
--- The caller must have locked the task.
+-- Sets the due time of a suspended task to the time at which its handler can continue. If a signal or child outcome has ended one of the
+-- task's waits (see "decided" in _open_waits), the task becomes due now. Otherwise it becomes due at the earliest deadline of its waits.
+-- The function never postpones the task. Returns the queues to notify. The caller must have locked the task.
 create or replace function pgqueue._resume(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns setof text
 language plpgsql

@@ -1,4 +1,4 @@
--- Formats an error for a list: on one line and without ANSI escape sequences.
+-- Formats an error text for display in a list and for searching: puts it on one line and removes ANSI escape sequences.
 create or replace function pgqueue._error_line(p_error text)
 returns text
 language sql

@@ -1,7 +1,8 @@
--- Returns the IDs of the archived tasks that find_tasks must check, newest first, if an index narrows them down to a small set. The limit
--- is v_max_by_key tasks for the index on the active key, and v_max_by_type tasks for the index on queue, type and status.
--- For a larger set it returns null, and find_tasks scans the history in ID order instead. Neither index is in ID order, so using one means
--- reading all its matches again for every page of results.
+-- Returns the IDs of the archived tasks that find_tasks must check, newest first, if an index narrows them down to a small set. A set is
+-- small if it has at most v_max_by_key tasks when it comes from the index on the active key, or at most v_max_by_type tasks when it comes
+-- from the index on queue, type and status.
+-- For a larger set the function returns null, and find_tasks scans the history in ID order instead. The reason is that neither index is in
+-- ID order, so using one means reading all its matches again for every page of results.
 create or replace function pgqueue._history_candidates(
 	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
 returns uuid[]

@@ -1,7 +1,7 @@
 -- Returns whether a task is in one of the states p_states. A state is either a task status or one of RETRYING, SCHEDULED and BLOCKED, which
 -- are derived from the other columns of a READY task.
--- p_attempt: task.attempt plus task.earlier_failures. A task that supersedes a failed one (on_duplicate LATEST) inherits its backoff.
--- Adding earlier_failures makes such a task RETRYING, although it has had no attempt of its own.
+-- p_attempt: task.attempt plus task.earlier_failures. The sum matters when a task supersedes a failed one (on_duplicate LATEST) and
+-- inherits that task's backoff. The new task has had no attempt of its own, but its earlier_failures makes it count as RETRYING.
 create or replace function pgqueue._in_states(
 	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_suspended boolean,
 	p_now timestamptz)

@@ -1,5 +1,6 @@
--- Raises the error for an operation that does not apply to a task: PQ008 if the task does not exist, or else PQ009 with its status. For the
--- message, p_what names the operation and p_allowed the statuses that it accepts.
+-- Raises the error for an operation that cannot be applied to a task: PQ008 if the task does not exist, and otherwise PQ009, which reports
+-- the task's status. p_what and p_allowed are used in the error message: p_what names the operation, and p_allowed lists the statuses that
+-- the operation accepts.
 create or replace function pgqueue._raise_invalid_state(p_namespace text, p_what text, p_task_id uuid, p_allowed text)
 returns void
 language plpgsql

@@ -1,5 +1,6 @@
--- Turns floors on or off for resource keys that the caller has locked. A floor lets a scan for the key's waiting tasks skip dead index
--- entries (see _move_floors), so it is useful only while an old snapshot prevents the removal of those entries.
+-- Turns floors on or off for resource keys that the caller has locked. A floor is a due time at which scans for a key's waiting tasks
+-- start, so that they skip dead index entries (see _move_floors). Floors are therefore useful only while an old snapshot prevents the
+-- removal of those entries.
 --
 -- A key is checked on every 128th write of its state by a claim. The ID of the transaction that ran the previous check is in
 -- resource_state.checked_xid. If a snapshot older than that transaction still exists, the key's floors are created or kept. Otherwise they

@@ -1,8 +1,9 @@
--- Ends the wait of READY tasks for the earlier tasks of their sequences, and returns the queues to notify. The caller has locked the tasks'
--- rows, p_ctids. A task becomes claimable if it has no other wait reason (see _is_wait).
+-- Removes the sequence wait reason from READY tasks that were waiting for earlier tasks in their sequences, and returns the queues to
+-- notify. A task becomes claimable if it has no other wait reason (see _is_wait). p_ctids identifies the tasks' rows, which the caller has
+-- locked.
 --
--- The sequence's reason is always the last of a task's reasons (see _ordered_waits). So it is stored in waits_for if it is the only one,
--- and in also_waits_for otherwise.
+-- The sequence wait reason always comes last among a task's reasons (see _ordered_waits). So it is stored in waits_for if it is the only
+-- reason, and in also_waits_for otherwise.
 create or replace function pgqueue._end_sequence_waits(p_namespace text, p_ctids tid[], p_now timestamptz)
 returns text[]
 language plpgsql

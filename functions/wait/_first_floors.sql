@@ -1,6 +1,6 @@
--- Computes the initial floors of a resource key (see _move_floors). For each queue and priority, the floor is the earliest due time of the
--- tasks that wait for the key. This function is slow while an old snapshot prevents vacuuming, because it reads all of the key's dead
--- entries in task_wait_idx.
+-- Computes the initial floors of a resource key. A floor is the due time at which to start scanning task_wait_idx for the key's waiting
+-- tasks of one queue and priority (see _move_floors). Initially, it is the earliest due time of those tasks. This function is slow while an
+-- old snapshot prevents vacuuming, because it reads all of the key's dead entries in that index.
 create or replace function pgqueue._first_floors(p_namespace text, p_key text)
 returns pgqueue._wait_floor[]
 language plpgsql

@@ -1,8 +1,8 @@
--- Returns a task's wait reasons (see _is_wait) without duplicates, in the order in which they are stored. The order by kind is: member,
--- task, group ('open', 'success', 'end'), sequence.
+-- Returns a task's wait reasons (see _is_wait) without duplicates, sorted in the order required for storing them in waits_for and
+-- also_waits_for. The order by kind is: member, task, group ('open', 'success', 'end'), sequence.
 --
 -- If p_status is READY, a reason of the kind "task" is sorted first instead. Only the first reason (waits_for) is indexed, and
--- _release_followers uses that index to look up reasons of this kind.
+-- _release_followers uses that index to look up reasons of the kind "task".
 --
 -- Reasons for a resource key or a pause are dropped. A task has such a reason only when nothing else blocks it, and the next claim of the
 -- task checks resource keys and pauses again.

@@ -1,5 +1,5 @@
--- Whether the wait reasons p_waits (see _group_wait) show that task p_task_id waits for the members of its group to succeed or settle, and
--- that the group is sealed (closed to new members).
+-- Whether task p_task_id waits for the members of its group to succeed or settle, and the group is sealed (closed to new members).
+-- p_waits: the task's wait reasons (see _group_wait).
 create or replace function pgqueue._waits_for_members(p_task_id uuid, p_waits text[])
 returns boolean
 language sql

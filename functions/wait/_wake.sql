@@ -1,9 +1,9 @@
--- For each resource key in p_keys and each queue, wakes the tasks that are first in line for the key. Returns the queues to notify. Waking
--- only makes a task claimable: the next claim checks the key's limits and decides whether the task starts. Tasks that another transaction
--- has locked are skipped, and maintenance wakes them later.
+-- For each resource key in p_keys, wakes the first tasks that wait for that key in each queue. Returns the queues to notify. Waking only
+-- makes a task claimable: the next claim checks the key's limits and decides whether the task starts. Tasks that another transaction has
+-- locked are skipped, and maintenance wakes them later.
 -- p_slots: for each element of p_keys, how many tasks to wake per queue. The default is 1.
--- p_exhaustive: if true, scan a key's entries in task_wait_idx from the beginning. By default, if the key has floors (saved due times that
--- let a scan skip dead entries; see _move_floors), the scan starts there.
+-- p_exhaustive: if true, always scan a key's entries in task_wait_idx from the beginning. If false, start at the key's floors, if it has
+-- any. Floors are saved due times that let a scan skip dead index entries (see _move_floors).
 create or replace function pgqueue._wake(
 	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
 returns setof text

@@ -1,9 +1,10 @@
--- For _wake: makes the first tasks that wait for each resource key claimable, in each queue, and returns the queues in which it woke a
--- task. It skips locked tasks.
+-- Unblocks the first tasks that wait for each resource key, in each queue, for _wake. Skips locked tasks. Returns the queues in which it
+-- unblocked a task.
 --
--- p_reasons: the wait reasons (see _key_wait) of the keys whose waiting tasks are read from the front of task_wait_idx.
--- p_floored_keys: the keys whose waiting tasks are read starting at their floors (see _move_floors).
--- p_slots, p_floored_slots: how many tasks to wake per queue, for each element of p_reasons and p_floored_keys respectively.
+-- The resource keys are passed in two lists, depending on where the scan of task_wait_idx for their waiting tasks starts:
+-- p_reasons: the keys to scan from the front, each given as its wait reason (see _key_wait).
+-- p_floored_keys: the keys to scan from their floors, which are saved due times that let a scan skip dead index entries (see _move_floors).
+-- p_slots, p_floored_slots: how many tasks to unblock per queue, for each element of p_reasons and p_floored_keys respectively.
 create or replace function pgqueue._wake_first(
 	p_namespace text, p_reasons text[], p_slots bigint[], p_floored_keys text[], p_floored_slots bigint[])
 returns text[]

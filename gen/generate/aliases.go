@@ -14,8 +14,8 @@ import (
 // does not rewrap, so the lines must be short enough for a terminal.
 const docWidth = 100
 
-// alias is a type of package gen that package pgqueue exports under its own name. Godoc shows nothing of an alias's target, so the
-// generator lists the target's fields or values in the alias's doc comment.
+// alias is a type of package gen (the target) that package pgqueue exports as a type alias. Godoc does not show the fields or values of an
+// alias's target, so the generator lists them in the alias's doc comment.
 type alias struct {
 	name, target string
 	// doc is the first paragraph of the doc comment. It starts with name.

@@ -119,8 +119,8 @@ func (e emitter) structType(s structType) {
 }
 
 // target returns the Go expression to pass to Scan in order to fill a struct field. The parameter field is the field's expression, such as
-// "r.ID", and t is its type. A nullable enum is scanned through the type label of package gen, which turns NULL into "". JSON is scanned as
-// raw bytes. A UUID is scanned as its 16 bytes, because pgx would otherwise convert it through a string, which is slower.
+// "r.ID", and t is its type. A nullable enum is converted to gen's helper type "label", which scans NULL as "". JSON is scanned as raw
+// bytes. A UUID is scanned as its 16 bytes, because pgx would otherwise convert it through a string, which is slower.
 func target(field string, t goType) string {
 	if t.empty {
 		return "(*label)(&" + field + ")"

@@ -93,7 +93,7 @@ type builder struct {
 	model
 	catalog catalog
 	enumFor map[string]string // maps each enum's qualified SQL name to its Go name
-	taken   map[string]string // the SQL object that uses each Go name
+	taken   map[string]string // maps each reserved Go name to the SQL object that it is reserved for
 }
 
 func build(c catalog) (model, error) {

@@ -81,7 +81,7 @@ func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 // parallel, because the UI stops its live updates in a background tab.
 var browser = sync.OnceValues(startBrowser)
 
-// closeBrowser shuts down the shared browser. It does nothing until startBrowser replaces it.
+// closeBrowser shuts down the shared browser. It is a no-op until startBrowser assigns the real function to this variable.
 var closeBrowser = func() error { return nil }
 
 // unusedFeatures lists the Chromium features that the tests disable, to save CPU time on each page load and new window. These features keep

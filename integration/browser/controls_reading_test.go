@@ -122,7 +122,8 @@ func (s *site) showsSearch(_ string, query url.Values) {
 	s.lists("#found .what a", "select unnest(("+findTasks(query, 50)+"))")
 }
 
-// showsValue checks that the page shows a query's result, with any white space between its words.
+// showsValue checks that the page's text contains the result of a SQL query. Each run of white space in the page's text counts as one
+// space.
 func (s *site) showsValue(query string, args ...any) {
 	s.t.Helper()
 	want := s.text(query, args...)
@@ -261,7 +262,8 @@ func (s *survey) useSearches() {
 		}
 	}
 
-	// The search form shows the fields "error" and "cause" only if they are in the URL, so first open it with a dummy value.
+	// The search form shows the fields "error" and "cause" only if they are in the URL. So first open the page with a dummy value for the
+	// field.
 	const kind = "tasks: GET tasks"
 	for field, value := range map[string]string{"error": "card declined", "cause": s.text("select min(cause) from pgqueue.list_causes()")} {
 		s.visit("/tasks?" + field + "=000000000000")

@@ -34,8 +34,8 @@ type control struct {
 	Page string
 }
 
-// findControls is JavaScript that returns a control value for each link and button on the page. It also stores the Kind in each element's
-// data-kind attribute, and configures htmx to keep that attribute during live updates.
+// findControls is JavaScript that describes each link and button on the page, as an object with the fields of the type control. It also
+// stores each element's Kind in its data-kind attribute, and configures htmx to keep that attribute during live updates.
 const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.querySelectorAll("a[href], button")].map((e) => {
 	const form = e.form, link = e.matches("a");
 	if (!link && !form) return e.dataset.kind = "script: " + e.id, {Kind: e.dataset.kind, Route: "script", Page: location.href};
@@ -60,7 +60,8 @@ type survey struct {
 	found map[string]control
 	// pending holds the read-only controls that have been found but not yet used.
 	pending []control
-	// used records the Kind of each control that has been used. A form field that has been filled has the key Kind + " " + field name.
+	// used is the set of controls and form fields that have been used. A control's map key is its Kind. A filled field's map key is its
+	// control's Kind, a space and the field's name.
 	used map[string]bool
 }
 
@@ -108,8 +109,8 @@ func (s *survey) use(kind string, fields map[string]string) {
 	s.scan()
 }
 
-// TestBrowser_EveryControl finds the links and buttons on all pages, and uses one of each Kind. For a read-only control, it compares the
-// resulting page with the database. For a control that writes, it checks the change in the database.
+// TestBrowser_EveryControl finds the controls (links and buttons) on all pages, and uses one control of each kind (see control.Kind). For a
+// read-only control, it compares the resulting page with the database. For a control that writes, it checks the change in the database.
 // The test fails if a control or form field has no check, or if a template contains a control that no page has shown.
 func TestBrowser_EveryControl(t *testing.T) {
 	s := &survey{site: newSite(t, asOperator), found: map[string]control{}, used: map[string]bool{}}
@@ -138,7 +139,7 @@ func TestBrowser_EveryControl(t *testing.T) {
 
 var (
 	controlTag = regexp.MustCompile(`<(?:a|button|form)\b(?:\{\{.*?\}\}|[^>])*>`)
-	// unpredictable matches the part of an HTML tag from its first {{if}} to its end, whose output depends on the template's data.
+	// unpredictable matches an HTML tag in a template from its first {{if}} onward. The output of that part depends on the template's data.
 	// expression matches a single template action, such as {{.Name}}.
 	unpredictable, expression = regexp.MustCompile(`\{\{if .*`), regexp.MustCompile(`\{\{.*?\}\}`)
 )
@@ -173,7 +174,8 @@ func (s *survey) templatesWereShown() {
 	}
 }
 
-// populate creates the data for every control, and returns the pages from which the survey starts.
+// populate creates the data needed for every control of the web UI to appear. It returns the paths of the pages from which the survey
+// starts looking for controls.
 func (s *survey) populate() (paths []string) {
 	// Create more queues, failure causes, tasks and audit entries than fit on one page, so that the paging links appear.
 	s.exec("select pgqueue.enqueue('old', queue => 'old ' || i) from generate_series(1, 201) i")

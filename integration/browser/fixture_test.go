@@ -21,8 +21,8 @@ var fixtures = map[string][]string{
 		enqueue + ", max_attempts => 1, expires_after => '1 day')", claim, "select pgqueue.save_step(ID, 1, 'charge', '1')",
 		"select pgqueue.send_signal('paid', '0', ID)", "select pgqueue.await_signal(ID, 1, 'paid', '1 hour')", "select pgqueue.fail(ID, 1, 'card declined')",
 	},
-	// The compensated task was discarded because a task that it depends on was discarded. That triggered its on_failure task, a refund,
-	// which has succeeded.
+	// The task "compensated" was discarded because a task that it depends on was discarded. Discarding "compensated" enqueued its failure
+	// task, a refund, which has succeeded.
 	"compensated": {
 		"select pgqueue.declare_task(NAME || ' refund', NAME || ' refund')",
 		"select pgqueue.declare_task(NAME, on_failure => NAME || ' refund', on_failure_discarded => true)",

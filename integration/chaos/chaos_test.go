@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fixture is test evidence for checkAll. newFixture returns a run without faults: one task with the window key "w" was created, ran once and
-// succeeded. Test cases then modify it.
+// fixture holds the evidence that a test passes to checkAll. newFixture returns the evidence of a chaos run without faults: one task with
+// the window key "w" was created, ran once and succeeded. Test cases then modify that evidence.
 type fixture struct {
 	*evidence
 
@@ -44,9 +44,9 @@ func newFixture() *fixture {
 	return s
 }
 
-// earlier makes the fixture's task run twice. The existing, successful execution becomes the second one, with lease number 2. earlier adds
-// a first execution with lease number 1, and returns it. The parameter how is the way that this first execution ended, or "" if it never
-// ended.
+// earlier makes the fixture's task run twice. It adds a first execution with lease number 1, and returns that execution. The existing,
+// successful execution becomes the second one, with lease number 2. The parameter how says how the first execution ended, and is "" if it
+// never ended.
 func (s *fixture) earlier(how string) *execution {
 	s.run.leaseNumber, s.task.LeaseNumber, s.task.ResultLease, s.settled[s.id][0].LeaseNumber = 2, 2, 2, 2
 	s.run.begin = s.at.Add(800 * time.Millisecond)

@@ -33,7 +33,7 @@ type taskRow struct {
 	FinishedAt   time.Time
 }
 
-// finishRecord is an audit record of a write that finished a task, or that changed a finished one.
+// finishRecord is a row of the table chaos.settled (see audit.sql). It records an update that settled a task or changed a settled one.
 type finishRecord struct {
 	TaskID      uuid.UUID
 	FromStatus  string
@@ -277,8 +277,9 @@ func (e *evidence) checkSettled(t *task, v *verdict) {
 	}
 }
 
-// checkOutcome checks that a task's final status agrees with its attempts. For a SUCCESSFUL or FAILED task, the status must also agree with
-// the last execution in the worker's journal. DISCARDED is always a problem, because the suite discards no task.
+// checkOutcome checks that a task's final status agrees with its recorded attempts. For a SUCCESSFUL or FAILED task, the status must also
+// agree with what the worker's journal says about the task's last execution. A DISCARDED task is always reported as a problem, because the
+// chaos suite never discards tasks.
 func (e *evidence) checkOutcome(t *task, executions []*execution) {
 	i := slices.IndexFunc(executions, func(x *execution) bool { return x.leaseNumber == t.LeaseNumber })
 	var x *execution

@@ -39,8 +39,8 @@ type cluster struct {
 	pool    *pgxpool.Pool // connects to the primary directly, bypassing the proxies
 }
 
-// startCluster starts a server, migrates it and runs auditSQL. The parameter settings overrides the server settings in the map durable. The
-// parameter more is optional SQL to run last.
+// startCluster starts a PostgreSQL server, installs the pgqueue schema, and runs auditSQL followed by the optional SQL in the parameter
+// more. The server's configuration is the map durable, overridden by the entries in the parameter settings.
 func startCluster(ctx context.Context, settings map[string]string, more string) (*cluster, error) {
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
@@ -134,7 +134,8 @@ func dataDirectory(ctx context.Context, url string) (string, error) {
 	return data, errors.Join(err, conn.Close(ctx))
 }
 
-// baseBackup replaces the data directory of a stopped server with a copy of the primary. It runs as the directory's owner.
+// baseBackup replaces the data directory of a stopped server with a copy of the primary. It runs pg_basebackup as the user who owns the
+// directory.
 func (c *cluster) baseBackup(ctx context.Context, data string) error {
 	entries, err := os.ReadDir(data)
 	if err != nil {

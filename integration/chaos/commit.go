@@ -51,8 +51,9 @@ func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
 
 // loseCommit enqueues r in a transaction, and makes the proxy disrupt the commit. If side is upstream, the proxy drops the COMMIT. If side
 // is downstream, it drops the server's reply.
-// The result first is the ID of the task that the enqueue returned. The result sent reports whether the client got as far as sending the
-// COMMIT. The result lost reports whether the COMMIT then failed or timed out, as intended.
+//
+// The return value "first" is the task ID that the enqueue returned. "sent" reports whether the client got as far as sending the COMMIT,
+// and "lost" whether the COMMIT then failed or timed out, as intended.
 func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first uuid.UUID, sent, lost bool, err error) {
 	calling, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -72,7 +72,8 @@ func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	}
 }
 
-// isExpected reports whether an execution needs no fault to explain it: it finished the task, or its intended failure or snooze was stored.
+// isExpected reports whether the way in which execution x ended can be explained without an injected fault: x finished the task, or the
+// database recorded the failure or snooze that its handler intended.
 func (e *evidence) isExpected(t *task, x *execution) bool {
 	switch {
 	case x.leaseNumber == t.LeaseNumber && (t.Status == "SUCCESSFUL" || t.Status == "FAILED"):
@@ -92,7 +93,8 @@ func (e *evidence) endOf(t *task) time.Time {
 	return t.CreatedAt
 }
 
-// livedUntil returns when an execution ended, or when its process was killed.
+// livedUntil returns when execution x ended. If no end was recorded, it returns when x's process was killed or, if there was no such kill,
+// when x began.
 func (e *evidence) livedUntil(x *execution) time.Time {
 	if !x.end.IsZero() {
 		return x.end

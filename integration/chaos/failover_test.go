@@ -72,8 +72,8 @@ func (p *pair) silence() { p.relay.silent.Store(true) }
 func (p *pair) demote() { p.set(p.old, "default_transaction_read_only", "on") }
 
 // L20, L21: a worker and its producers move to the promoted standby, whether the old primary rejects connections, becomes read-only or
-// stops responding. A handler whose claim was lost in the failover cannot record an outcome. With -v, the test prints how long after the
-// promotion the tasks started.
+// stops responding. If a task's claim had not been replicated to the standby, the handler that the claim started cannot record an outcome.
+// With -v, the test prints how long after the promotion the tasks started.
 func TestL21_Failover(t *testing.T) {
 	for name, c := range map[string]failoverCase{
 		"refused":           {fail: (*pair).refuse, poolFollows: true},

@@ -157,7 +157,8 @@ func (l *ledger) recordOutcome(r *request, o pgqueue.Outcome) bool {
 	return true
 }
 
-// seen records the task that a reply named for r's window key, if r has one. It reports a problem if an earlier reply named another task.
+// seen records task as the task that r's window key stands for, according to the reply to an enqueue. It reports a problem if an earlier
+// reply returned a different task for that key. It does nothing if r has no window key.
 func (l *ledger) seen(r *request, task uuid.UUID) {
 	if r.work.Window == "" {
 		return

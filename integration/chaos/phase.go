@@ -24,8 +24,8 @@ type plan struct {
 }
 
 // plans lists the phases of a round. The failover phase terminates no backends, because a backend that is terminated while it waits for the
-// standby has already committed locally. Other sessions could then see data that the promotion loses, which is PostgreSQL's behavior and
-// not a bug in the queue.
+// standby has already committed locally. Other sessions could then see data that is lost when the standby is promoted. That loss is
+// PostgreSQL's behavior, not a bug in the queue.
 var plans = []plan{
 	{name: "kills and stops", tasks: 10200, length: 15 * time.Second, kills: 10, stops: 5},
 	{name: "overload", tasks: 5000, length: 12 * time.Second, stops: 2, pauses: 30, overloads: 3},
@@ -35,7 +35,8 @@ var plans = []plan{
 	{name: "failover", tasks: 10200, length: 16 * time.Second, kills: 6, stops: 2, failover: true},
 }
 
-// phase paces the producers while the faults of a plan are injected.
+// phase is a period of the test during which the faults of one plan are injected. It paces the producers, so that the plan's tasks are
+// spread over that period.
 type phase struct {
 	plan
 

@@ -20,7 +20,7 @@ type supervisor struct {
 	name string
 	url  string
 	dir  string
-	// orders is passed to the worker as workerSpec.Orders.
+	// orders makes the worker also handle the order and refund tasks of orders.go (see workerSpec.Orders).
 	orders bool
 	// onUnexpectedExit is called if a process exits unexpectedly.
 	onUnexpectedExit func(error)

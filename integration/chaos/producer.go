@@ -109,8 +109,8 @@ func (q *requests) remember(r *request) {
 	}
 }
 
-// redelivery returns a copy of a recent request with a window key, in 10% of cases with a changed payload. It returns nil if there is no
-// such request yet.
+// redelivery returns a copy of a recent request that has a window key, or nil if there is no such request yet. In 10% of cases, it changes
+// the copy's payload.
 func (q *requests) redelivery(random *rand.Rand) *request {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -109,8 +109,8 @@ func addToxic(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remov
 	return func() error { return proxy.Toxics.RemoveToxic(context.Background(), toxic.Name) }, nil
 }
 
-// blackhole drops all data in one direction. Upstream, the server never receives a call or its COMMIT. Downstream, the server commits but
-// its reply is lost. Calling remove ends the fault and closes the connections.
+// blackhole drops all data in one direction. If direction is upstream, the server never receives a call or its COMMIT. If it is downstream,
+// the server commits but its reply is lost. Calling remove ends the fault and closes the connections.
 func blackhole(proxy *toxiproxy.Proxy, direction string) (remove func() error, err error) {
 	return addToxic(proxy, "timeout", direction, `"timeout": 0`)
 }

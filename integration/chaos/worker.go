@@ -38,8 +38,9 @@ type workerSpec struct {
 
 // work is a task's payload. It identifies the request that created the task, and tells the handler how to behave.
 type work struct {
-	// Window and Active are the task's window key and active key. Request is the request's serial number. Try is the number of times the
-	// producer sent the request before this one, and stays 0 if there is a window key.
+	// Window and Active are the task's window key and active key. Request is the request's serial number. Try is the number of times that
+	// the producer has already sent this request, which tells apart the tasks that resending may create. Try stays 0 if there is a window
+	// key, because the resent request must then be identical.
 	Window  string `json:"w,omitempty"`
 	Active  string `json:"a,omitempty"`
 	Request int    `json:"r,omitempty"`

@@ -72,8 +72,8 @@ type declined struct{ Code int }
 
 func (declined) Error() string { return "declined" }
 
-// pay charges a card, which is declined unless the file $GATES/PAYLOAD exists. After a decline, it sends an invoice and sleeps. Its payload
-// then selects the error to return. If the payload selects none, pay succeeds with the decline's code as its result.
+// pay charges a card, which is declined unless the file $GATES/PAYLOAD exists. After a decline, pay sends an invoice and sleeps, and then
+// returns the error that the task's payload selects. If the payload selects no error, pay succeeds with the decline's code as its result.
 func pay(ctx context.Context, t *task) error {
 	_, cardErr := pgqueue.Step(ctx, t, "card", func(context.Context, string) (any, error) {
 		fmt.Println("card", t.Args)

@@ -20,7 +20,7 @@ type function struct {
 	Required              int
 }
 
-// rowType is a public type or view. An enum has no columns.
+// rowType describes a public type or view of the pgqueue schema. The type may be an enum, in which case Columns is empty.
 type rowType struct {
 	Name, Comment            string
 	Columns, Types, Comments []string

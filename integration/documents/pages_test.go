@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxNotRun is the maximum number of blocks that may be marked no-run, across all pages.
+	// maxNotRun is the maximum number of code blocks that may be marked no-run, across all documentation pages.
 	maxNotRun = 5
 
 	markNotRun     = "no-run"     // "```sh no-run: REASON" is never run.
@@ -32,8 +32,8 @@ const (
 	setupCommentPrefix = "<!-- beforehand\n"
 )
 
-// TestPages runs every sh block, sql block and complete Go program of each page, in order, on a database with the schema. CONTRIBUTING.md
-// describes the conventions.
+// TestPages runs every sh block, sql block and complete Go program of each documentation page, in order, on a database in which pgqueue is
+// installed. CONTRIBUTING.md describes the conventions for these blocks.
 func TestPages(t *testing.T) {
 	slow.Test(t)
 	notRun := 0

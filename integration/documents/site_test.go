@@ -97,7 +97,8 @@ var scratchDir string
 
 func removeScratch() error { return os.RemoveAll(scratchDir) }
 
-// libpq returns variables that point a plain psql at the test's database, instead of another server on this machine.
+// libpq returns the environment variables that make psql, run without connection options, connect to the test's database instead of another
+// server on this machine.
 func libpq(t *testing.T, databaseURL string) []string {
 	t.Helper()
 	config, err := pgx.ParseConfig(databaseURL)

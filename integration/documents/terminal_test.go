@@ -21,7 +21,7 @@ import (
 // blockTimeout is how long one block may run before the test fails. It is long because some commands compile programs first.
 const blockTimeout = 10 * time.Minute
 
-// prompt is what a terminal prints when a block is done.
+// prompt is the marker that terminal.run makes the shell or psql print after each code block, to detect that the block has finished.
 const prompt = "=== documents: done ==="
 
 // terminal is a shell or psql that runs a page's blocks in order. It exits at the first error.
@@ -58,7 +58,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 		timer := time.AfterFunc(pgtest.WaitTimeout, cancel)
 		defer timer.Stop()
 		defer cancel()
-		_ = term.cmd.Wait() // a block's failure has already been reported
+		_ = term.cmd.Wait() // ignore the exit status, because a code block that failed has already been reported
 		reading.Close()
 	})
 	return term

@@ -161,7 +161,7 @@ func TestDefaultsAndNulls(t *testing.T) {
 		equal(t, "key", found.ActiveKey, nil)
 		equal(t, "no task", len(must(gen.GetTask(t.Context(), db, gen.GetTaskParams{TaskID: uuid.New()}))(t)), 0)
 
-		// An empty value differs from an omitted one, but JSON null as metadata means no metadata.
+		// An empty list is stored as empty, unlike an omitted one. In contrast, JSON null as metadata is treated like omitted metadata.
 		id = enqueue(t, db, gen.EnqueueParams{ResourceKeys: []string{}, Metadata: json.RawMessage("null")})
 		found = task(t, db, id)
 		equal(t, "empty keys", found.ResourceKeys, []string{})

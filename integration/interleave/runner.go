@@ -17,7 +17,7 @@ import (
 
 const pollInterval = 2 * time.Millisecond
 
-// runner executes one order.
+// runner executes one Order, that is, one interleaving of the sessions' steps.
 type runner struct {
 	t       testing.TB
 	ctx     context.Context
@@ -110,8 +110,8 @@ func (r *runner) step(at At) {
 		i := slices.IndexFunc(r.pending, func(p *pending) bool { return p.at.Step == name })
 		r.awaitUnblocked(r.pending[i], at.Step)
 	}
-	// All other pending steps must still be blocked. This needs no delay: had this step released a lock, the server would already have
-	// granted it to the waiter.
+	// All other pending steps must still be blocked. There is no need to wait before checking: if this step had released a lock, the server
+	// would already have granted that lock to the step waiting for it.
 	for _, other := range slices.Clone(r.pending) {
 		if other != p {
 			r.awaitBlocked(other)
@@ -247,8 +247,8 @@ func (r *runner) forget(p *pending) {
 	r.pending = slices.DeleteFunc(r.pending, func(other *pending) bool { return other == p })
 }
 
-// finish removes a step from r.pending, records its result, and compares that with what the order expects. A mismatch ends the test,
-// because the failures of later steps would only be consequences.
+// finish removes a step from r.pending, records its result, and compares the result with the one that the step's entry in the Order (p.at)
+// expects. A mismatch ends the test, because any failures of later steps would only be consequences of this one.
 func (r *runner) finish(p *pending, result Result) {
 	r.t.Helper()
 	r.forget(p)

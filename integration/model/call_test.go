@@ -22,7 +22,7 @@ const (
 	deleteByHand = "delete"
 )
 
-// args holds named SQL arguments, or the members of a batch item.
+// args holds the named arguments of a SQL call, or the fields of one item of a batch.
 type args map[string]any
 
 // arg returns an argument, or the zero value if it is absent.

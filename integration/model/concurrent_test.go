@@ -31,7 +31,7 @@ func TestConcurrent(t *testing.T) {
 type client struct {
 	session
 	name   string
-	level  string // "" outside a transaction
+	level  string // the isolation level of the open transaction, or "" if there is none
 	began  time.Time
 	events []event
 }
@@ -79,7 +79,7 @@ func (c *concurrent) step() {
 
 func (c *concurrent) act(who *client) {
 	committed := c.view
-	if c.chance(30) && who.level != "" { // act on what the transaction itself sees
+	if c.chance(30) && who.level != "" { // generate the next call from the tasks as this open transaction sees them
 		responses, err := who.send("execute tasks")
 		if err != nil {
 			same("error of task_view", who.name, rejection(err).code, "40001")

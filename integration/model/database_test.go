@@ -34,7 +34,8 @@ const prepareView = `prepare tasks as select to_json(r) from (
 		metadata, resource_keys, result, policy -> 'timeout' as timeoutms, waits_for, %s
 	from public.tasks() v) r`
 
-// explainColumns calls explain_task only for the tasks where it can report a wait reason or a superseding task that the model checks.
+// explainColumns is the SQL for the columns that come from explain_task: a task's wait reason, and the task that superseded it. It calls
+// explain_task only for tasks that can have a value that the model checks.
 const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for ~ '^(member|group) '
 	then (select e.waits_for from pgqueue.explain_task(v.id) e) end as explained,
 	case when status = 'DISCARDED' and active_key is not null
@@ -173,8 +174,8 @@ type database struct {
 	session
 	others []session
 	owner  session // for DDL
-	// currentSchema is false if the -model.schema flag installed an older schema, which lacks explain_task and the function arguments added in
-	// the same version.
+	// currentSchema is false if the -model.schema flag installed a schema from before explain_task was added. Such a schema also lacks the
+	// function arguments that were added in the same version as explain_task.
 	currentSchema bool
 	histories     int
 	decoded       map[string]*row
@@ -258,9 +259,9 @@ func (d *database) groupResults(id string) []memberResult {
 	return decode[memberResult](d.query(newCall("group_results", args{"group_id": id}).sql()))
 }
 
-// checkInvariants runs check_invariants and returns whether it reported a dependency cycle. Any other violation fails the history, with one
-// exception. Advancing the clock can free a resource key before maintenance has woken the tasks that wait for it, so that violation counts
-// only if maintained is true.
+// checkInvariants runs check_invariants and returns whether it reported a dependency cycle. Any other violation fails the test, with one
+// exception: a task that waits for a free resource key is an error only if maintained is true. Advancing the clock can free a key, and its
+// waiting tasks are then not woken until maintenance runs.
 func (d *database) checkInvariants(maintained bool) (cycle bool) {
 	for _, violation := range d.query(newCall("check_invariants", args{"namespace": namespace}).sql()).rows {
 		switch {
@@ -273,7 +274,7 @@ func (d *database) checkInvariants(maintained bool) (cycle bool) {
 	return cycle
 }
 
-// must aborts on an error of the test itself.
+// must panics if err is not nil. It is for errors in the test code, as opposed to differences between the model and the database.
 func must(err error) {
 	if err != nil {
 		panic(err)

@@ -71,8 +71,9 @@ func (m *model) expire(t *task, cause string) {
 }
 
 // dueTooLate reports whether a task that is about to become READY is discarded instead, because it would not be due before its expiry (X2).
-// A suspended task is exempt. If the task has used steps, or its expiry falls within t.slack after t.due, both results are valid and the
-// model follows the database.
+// A suspended task is exempt. In two cases, either result is valid and the model follows the database:
+//   - The task would be due too late, but has used steps.
+//   - The task's expiry is between t.due and t.due + t.slack, the range in which its exact due time lies.
 func (m *model) dueTooLate(t *task) bool {
 	shown := m.seen.status(t.id) != ready
 	return !t.suspended && (t.expiredBy(t.due) && !t.usedSteps || t.expiredBy(t.due.Add(t.slack)) && shown)

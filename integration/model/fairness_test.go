@@ -56,7 +56,7 @@ func precedes(t, u *task) bool {
 // turns in any order.
 type turns struct {
 	weights map[string]int
-	passed  map[lane]map[string]int // per waiting lane, how many tasks each other key has started during the wait
+	passed  map[lane]map[string]int // for each lane that waits for its turn, how many tasks each other fairness key has started meanwhile
 	since   time.Time
 }
 
@@ -74,8 +74,9 @@ func (s *turns) weight(key string) int {
 	return cmp.Or(s.weights[key], s.weights[fairnessClass], 1)
 }
 
-// noteWaitingLanes updates turns.passed to track only the lanes that are certain to start a task in their turn. A lane may lose its turn if
-// one of its due tasks has a resource key (J4), is paused, or is restricted after a worker crash (task.suspect).
+// noteWaitingLanes updates turns.passed to track only the lanes that are certain to start a task in their turn. A lane is the tasks of one
+// queue, priority and fairness key. It may lose its turn if one of its due tasks has a resource key (J4), is paused, or was running when a
+// worker crashed (task.suspect).
 func (m *model) noteWaitingLanes() {
 	if m.now.Sub(m.turns.since) > 29*day { // _prune_rotations forgets whose turn it is after 30 idle days, so reset the counts before then
 		clear(m.turns.passed)

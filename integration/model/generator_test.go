@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Each history uses a random subset of the features (swarm testing), which makes deep combinations of a few of them likely.
+// Each history uses a random subset of the features (swarm testing). With fewer features, a history is more likely to exercise complex
+// interactions between them.
 var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
 	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
@@ -85,8 +86,9 @@ func remember[T any](g *generator, list *[]labelled[T], value T) {
 	*list = append(*list, labelled[T]{g.random.Uint64(), value})
 }
 
-// choose picks a random element that matches. It takes the one whose label has the highest salted hash (rendezvous hashing), so removing
-// other elements from list does not change the choice.
+// choose picks a random element of list for which matches returns true. It hashes each element's label with a random salt, and takes the
+// matching element with the highest hash (rendezvous hashing). So the choice stays the same when shrinking a failing history removes other
+// elements from list (see labelled).
 func choose[T any](g *generator, list []labelled[T], matches func(T) bool) (chosen T, found bool) {
 	salt, best := g.random.Uint64(), uint64(0)
 	for _, element := range list {
@@ -97,7 +99,7 @@ func choose[T any](g *generator, list []labelled[T], matches func(T) bool) (chos
 	return chosen, found
 }
 
-// task picks a matching task, and occasionally any task, even a deleted one.
+// task picks the ID of a task for which matches returns true. Occasionally it ignores matches and picks any task, even a deleted one.
 func (g *generator) task(matches func(*row) bool) (string, bool) {
 	anyTask := g.chance(4)
 	return choose(g, g.tasks, func(id string) bool { return anyTask || g.view[id] != nil && matches(g.view[id]) })

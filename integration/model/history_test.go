@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// difference is a disagreement between the database and the model. It ends a history by panic.
+// difference is a disagreement between the database and the model. The function differ panics with it, which ends the current history.
 type difference struct {
 	rule, detail string
 	steps        int
@@ -43,7 +43,8 @@ func (c counts) String() string {
 	return b.String()
 }
 
-// plan determines a history: one seed for its features and one for each step.
+// plan holds the random seeds that determine a history (a generated sequence of calls): one seed that selects the features that the history
+// uses, and one seed for each step.
 type plan struct {
 	features uint64
 	steps    []uint64
@@ -52,7 +53,7 @@ type plan struct {
 // GoString keeps the seeds out of rapid's log.
 func (p plan) GoString() string { return fmt.Sprintf("%d steps", len(p.steps)) }
 
-// variant executes and checks the calls of a history.
+// variant is one way to execute a history (a generated sequence of calls) and check its results.
 type variant interface {
 	// step runs one generated step.
 	step()
@@ -70,7 +71,7 @@ type history struct {
 	log     []string
 }
 
-// play runs a plan and returns its first difference, or nil.
+// play runs the history that p determines. It returns the first disagreement between the database and the model, or nil if there is none.
 func play(db *database, p plan, reached counts, start func(*history) variant) (found *difference) {
 	h := &history{generator: newGenerator(p.features, db.currentSchema), db: db, reached: reached}
 	db.reset(h.now)
@@ -127,7 +128,7 @@ func (h *history) observe(seen view) {
 	h.view = seen
 }
 
-// describe appends the log to a message and shortens the ids.
+// describe returns message followed by the history's log. It replaces task and lease IDs with short names, such as t1 and lease1.
 func (h *history) describe(message string) string {
 	names := []string{"select to_json(r) from pgqueue.", "", ") r", ")"}
 	for i, t := range h.tasks {
@@ -140,8 +141,11 @@ func (h *history) describe(message string) string {
 }
 
 // claimAll runs rounds of one maintenance step followed by claims, until the first claim of a round changes nothing. It calls between()
-// after each claim. A task that must let another task acquire a resource key first (S9) can be woken and blocked again in every round, so
-// the state may never stop changing. claimAll therefore also stops after three consecutive rounds in which no task starts.
+// after each claim.
+//
+// The state may never stop changing: if a slot of a resource key is reserved for a task with several keys (S9), another task that needs
+// that key can be woken and blocked again in every round. claimAll therefore also stops after three consecutive rounds in which no task
+// starts.
 func (h *history) claimAll(v variant, between func()) {
 	lease := decode[string](v.do(newCall("open_lease", args{"worker": "w", "length": 30 * time.Second})))[0]
 	for idleRounds := 0; idleRounds < 3; idleRounds++ {

@@ -48,7 +48,8 @@ func (l *ledger) checkRows(events []event, before view) {
 		if r == nil {
 			same("L10 pending task deleted", e.id, isPending(was) && e.result == 0 && prune < 0, false)
 			e.erased = e.erased || was != "" && prune >= 0 && (events[prune].strict || isPending(was) && e.result == 0)
-			if isPending(was) && e.next != nil { // one maintain call can discard e as superseded by e.next and also prune e, so that SupersededBy is never seen
+			// a single maintain call may have superseded e with e.next and then pruned e, before the test could read e's SupersededBy
+			if isPending(was) && e.next != nil {
 				e.followers = append(e.followers, e.next)
 			}
 			e.ended = l.now
@@ -133,9 +134,10 @@ func (l *ledger) checkWaitReasons() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayMissOutcome reports whether a group may not know the outcome of its member e. docs/groups.md describes this limitation, which has two
-// cases. In the first, a prune above READ COMMITTED deletes e, and does not see that e joined the group after the prune's snapshot. In the
-// second, on_duplicate LATEST supersedes a member with a newer task, which is deleted before the enqueue that adds the member commits.
+// mayMissOutcome reports whether the outcome of e may be unknown to a group that e is a member of. docs/groups.md describes this
+// limitation, which has two cases here. In the first, a prune above READ COMMITTED deletes e without seeing that e joined the group after
+// the prune's snapshot. In the second, on_duplicate LATEST supersedes a member with a newer task, and the newer task is deleted before the
+// enqueue that adds the member commits.
 func (l *ledger) mayMissOutcome(e *entry) bool {
 	return e.erased || l.view[e.id] == nil && e.key.latest
 }

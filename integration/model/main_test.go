@@ -46,8 +46,9 @@ var seeds = rapid.Custom(func(t *rapid.T) (seed uint64) {
 	return seed
 })
 
-// maxSteps limits the length of a history, which keeps dependency graphs small. When a task fails in a large graph, the database discards
-// only some of its dependents and leaves the rest to maintenance (G13). The model does not allow for that.
+// maxSteps limits the number of steps in a generated test history, which keeps dependency graphs small. When a task fails in a large graph,
+// the database discards only some of its dependents immediately, and leaves the rest to maintenance (G13). The model does not simulate that
+// delay.
 const maxSteps = 300
 
 var plans = rapid.Custom(func(t *rapid.T) plan {

@@ -44,8 +44,9 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 	}
 	m.reached.when(len(claimed) > 1, "batch of several tasks")
 	m.reached.when(len(wanted) > 0 && !due(wanted), "batch waits")
-	// A task with resource keys may be blocked, so it need not count toward a full batch. A task that was running in a crash (task.suspect)
-	// is not batched with ordinary tasks (Y4).
+	// There are two cases in which the claim may skip tasks. First, it may return nothing if the batch is due only because of tasks with
+	// resource keys, since those tasks may be blocked. Second, it may skip tasks if any wanted task was running during a worker crash
+	// (task.suspect), because such a task is not batched with ordinary tasks (Y4).
 	counted := slices.DeleteFunc(slices.Clone(wanted), func(t *task) bool { return len(t.resources) > 0 })
 	return len(claimed) == 0 && !due(counted) || slices.ContainsFunc(wanted, func(t *task) bool { return t.suspect })
 }

@@ -130,9 +130,9 @@ func (s *sequential) checkOutcome(t *task, wait *savedStep) {
 	same("E14 outcome of a wait for children", t.id, text(got), text(wait.outcome))
 }
 
-// first returns the index of the child that ended the wait, or -1 if there is none. chosen is the index that the database reported. The
-// exact finish time of a deleted child is unknown, so if such a child could have ended the wait, first accepts any chosen child that meets
-// the condition.
+// first returns the index of the child that ended the wait by being the first to meet the wait's condition, or -1 if there is none. chosen
+// is the index that the database reported, or -1. The exact finish time of a deleted child is unknown. So if a deleted child meets the
+// condition, the method returns chosen, provided that the chosen child also meets it.
 func (f family) first(chosen int) int {
 	first, children := -1, f.of.children
 	for i, e := range children {

@@ -146,8 +146,8 @@ func (m *model) mayBeIsolated(t *task) bool {
 	return t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && u.is(running) })
 }
 
-// checkIdle checks that no task that could start is left (S5). It must be called after maintenance has run and a claim has returned
-// nothing. A task may be left if a task with several resource keys has precedence over it (S9).
+// checkIdle checks that no task is still waiting although it could start (S5). It must be called after maintenance has run and a claim has
+// returned nothing. A task is allowed to wait if another task that needs several resource keys has precedence over it (S9).
 func (m *model) checkIdle() {
 	for _, t := range m.where(m.runnable) {
 		_, must := m.hasCapacity(t)

@@ -67,9 +67,11 @@ func (m *model) enqueueFailureTask(t *task) {
 	m.reached.when(t.cause != nil, "failure task of a failure task")
 }
 
-// blockedByFailureTask reports whether t cannot be retried because its failure task has started or ended, or because t is itself the failure
-// task of a task that has since been retried (H4). evenStarted corresponds to retry's ignore_failure_task, with which t's failure task
-// prevents the retry only while it is RUNNING.
+// blockedByFailureTask reports whether a retry of t must be rejected (H4). That is the case if t's failure task has started or ended, or if
+// t is itself a failure task whose original task has since been retried. The check is also applied recursively to t's failure task.
+//
+// evenStarted corresponds to retry's argument ignore_failure_task. If it is true, a failure task that has started prevents the retry only
+// while it is RUNNING.
 func (t *task) blockedByFailureTask(evenStarted bool) bool {
 	f := t.failureTask
 	if t.outdated || f == nil {
@@ -124,8 +126,8 @@ func (t *task) postpone(earliest, latest time.Time) {
 	t.slack = latest.Sub(t.due)
 }
 
-// remainingBackoff returns the time before which replacing t must not make it due: the end of its backoff, or its current due time if that
-// is earlier. Because of jitter, the time is known only as a range.
+// remainingBackoff returns when t's backoff ends, or t's current due time if that is earlier. A LATEST request that replaces t must not
+// make t due before this time. Because of jitter, the time is known only as a range.
 func (t *task) remainingBackoff() (earliest, latest time.Time) {
 	return slices.MinFunc([]time.Time{t.backoff, t.due}, time.Time.Compare),
 		slices.MinFunc([]time.Time{t.backoff.Add(t.backoffSlack), t.due.Add(t.slack)}, time.Time.Compare)
@@ -166,8 +168,8 @@ func (s *sequential) learnFailureTasks() {
 	}
 	slices.Sort(ids)
 	links := decode[failureLink](s.db.query(newCall("list_failure_links", args{"task_ids": ids}).sql()))
-	// Record the outdated failure tasks first, because they are older. A task gets both an outdated and a current failure task if one call
-	// ends it, revives it and ends it again.
+	// A failure task is outdated if the task that failed has since been retried. Record the outdated ones first, because they are older. A
+	// task gets both an outdated and a current failure task if one call ends it, revives it and ends it again.
 	for _, outdated := range []bool{true, false} {
 		for _, link := range links {
 			if link.Outdated == outdated {

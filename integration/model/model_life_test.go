@@ -192,8 +192,8 @@ func (m *model) operate(c *call, a response) {
 	}
 }
 
-// retry models a manual retry of t (L7). It also revives the tasks that were discarded because of t (G8). If t's group has not been
-// released, t keeps waiting for its members unless ignoreMembers is set (G12).
+// retry models a manual retry of t (L7). It also revives the tasks that were discarded because of t (G8). If t's wait for its group never
+// ended (t.unreleased), t keeps waiting for the group's members, unless ignoreMembers is set and the group is sealed (G12).
 func (m *model) retry(t *task, ignoreMembers bool) {
 	m.reached.when(t.supersededBy != nil, "superseded task retried")
 	m.revive(t)
@@ -204,12 +204,14 @@ func (m *model) retry(t *task, ignoreMembers bool) {
 		m.reached.add("retry ignores members")
 	}
 	if _, culprit := m.verdict(t); culprit == nil {
-		m.advanceGroup(t) // release t's group first: in a dependency cycle, reviveDependents makes t's own members pending, which would block t
+		// end t's wait for its group first, because in a dependency cycle, reviveDependents makes the group's members pending again, which
+		// would block t
+		m.advanceGroup(t)
 	}
 	m.reviveDependents(t)
-	// If a member has failed, t stays READY and waits for it (G12), which t.blames records. But if maintenance has not yet processed the
-	// member's failure, the database may treat that failure as happening after the retry. In that case, set t.blames only if task_view
-	// shows that t waits for a member.
+	// If a member of t's group has failed, t stays READY and waits for that member (G12), which t.blames records. But if maintenance has
+	// not yet processed the member's failure, the database may treat that failure as happening after the retry. In that case, set t.blames
+	// only if task_view shows that t waits for a member.
 	if m.seen[t.id].reason("member") != "" || !m.hasUnpropagatedMember(t) {
 		_, t.blames = m.verdict(t)
 	}

@@ -18,8 +18,8 @@ func (m *model) retentionOf(t *task, override args) time.Duration {
 	return retention
 }
 
-// prunable returns the tasks that call c may prune: settled tasks past their retention (L10) that no pending task has as a group member or
-// child (G9).
+// prunable returns the tasks that call c may prune: the settled tasks that are past their retention (L10). It excludes a task that halts
+// its sequence, or that is a group member or child of a pending task (G9).
 func (m *model) prunable(c *call) []*task {
 	if !c.prunes() {
 		return nil
@@ -30,11 +30,11 @@ func (m *model) prunable(c *call) []*task {
 	})
 }
 
-// prune marks the tasks that call c has deleted. prunableBefore holds the tasks that could be pruned before the call. Tasks that became
-// prunable only during the call may be left for a later call.
+// prune marks as deleted, in the model, the tasks that call c has pruned from the database. prunableBefore holds the tasks that could be
+// pruned before the call. The call does not have to delete tasks that became prunable only while it ran.
 func (m *model) prune(c *call, prunableBefore []*task) {
-	// A task in prunableBefore may have been deleted even if it is no longer prunable. The SQL function maintain prunes first, and may then
-	// revive a task that has the deleted task as a group member.
+	// A task in prunableBefore may have been deleted even if the model no longer considers it prunable. This happens because the SQL
+	// function maintain prunes first. It may then make a discarded task READY again, and that task's group may include the pruned task.
 	for _, t := range prunableBefore {
 		t.deleted = m.seen[t.id] == nil
 		m.reached.when(t.deleted, "pruned")

@@ -15,13 +15,13 @@ const (
 	stepFailed   = "FAILED"
 )
 
-// checkpoint holds the steps that a task has saved and the signals that it has received (E1 to E9). It is reset when the task's payload is
-// replaced or the task starts over.
+// checkpoint holds the steps that a task has saved and the signals that it has received (E1 to E9). The checkpoint is reset when the task's
+// payload is replaced or the task starts over.
 type checkpoint struct {
 	steps     []*savedStep
 	signals   map[string]int
 	sent      []string // the names of the signals, in the order in which they were sent
-	waited    int      // the lease number of the last run that had to wait
+	waited    int      // the lease number of the last run that reached a sleep or wait step that was not over yet
 	suspended bool
 }
 
@@ -56,7 +56,8 @@ func (t *task) firstSignal(signals []string) string {
 	return ""
 }
 
-// canContinue reports whether the wait s can end now, regardless of its deadline.
+// canContinue reports whether the waiting step s can end now without reaching its deadline. It can if one of its signals has been sent or
+// is closed (see anyClosed), or if its wait for child tasks is over.
 func (t *task) canContinue(s *savedStep) bool {
 	return t.firstSignal(s.signals) != "" || t.anyClosed(s.signals) || s.met()
 }
@@ -238,7 +239,8 @@ func (m *model) sendSignal(c *call, a response) {
 	same("E5 disposition", t.id, decode[receipt](a)[0].Disposition, want)
 }
 
-// suspend is called when t snoozes. If the run had to wait, it marks t as suspended and makes t due as soon as one of its waits can end.
+// suspend is called when t snoozes. If the current run reached a sleep or wait that could not end yet, suspend marks t as suspended. It
+// makes t due at the earliest time at which one of t's open waits can end.
 func (m *model) suspend(t *task) {
 	t.suspended = t.waited == t.number
 	for _, s := range t.openWaits() {

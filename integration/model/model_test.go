@@ -88,7 +88,9 @@ type callState struct {
 	strict     bool // the call runs at REPEATABLE READ or SERIALIZABLE
 	maintained bool // the call runs maintenance, so it must complete all deferred work
 	ended      map[*task]bool
-	decides    map[*task]bool // the tasks whose group this call has sealed, or that a late success has revived; see mustDecide
+	// the tasks whose group this call has sealed, and the discarded tasks that it has revived because a member succeeded late; see
+	// mustDecide
+	decides map[*task]bool
 }
 
 func newModel(reached counts, askHolder func(scoped) string) *model {
@@ -215,7 +217,7 @@ func (m *model) perform(c *call, a response) {
 	}
 }
 
-// compare checks every row of task_view.
+// compare checks that the rows of task_view, as read after the call, match the model's tasks.
 func (m *model) compare() {
 	for id := range m.seen {
 		if t := m.byID[id]; t == nil || t.deleted {

@@ -96,8 +96,8 @@ func (m *model) verdict(t *task) (decided bool, culprit *task) {
 	return decided, culprit
 }
 
-// propagate applies the indirect effects of a call, such as releasing groups, until nothing more changes. If the guarantees allow an effect
-// to be deferred to maintenance, propagate applies it only if task_view shows that it has happened.
+// propagate applies the indirect effects of a call, such as unblocking the tasks that wait for a group, until nothing more changes. If the
+// guarantees allow an effect to be deferred to maintenance, propagate applies it only if task_view shows that it has happened.
 func (m *model) propagate() {
 	for {
 		m.passKeys()
@@ -113,8 +113,8 @@ func (m *model) propagate() {
 }
 
 // advanceFollower updates t if it is a follower, that is, a task that waits for an earlier task with its active key (F2). t supersedes the
-// earlier task if that task is READY again, and stops waiting if that task has settled. An expired follower no longer holds the key, so the
-// database may leave it waiting until maintenance. advanceFollower reports whether anything changed.
+// earlier task if that task is READY again, and stops waiting if that task has settled. If t has expired, it no longer holds the key, so
+// the database may leave t waiting until maintenance runs. advanceFollower reports whether anything changed.
 func (m *model) advanceFollower(t *task) bool {
 	switch ahead := t.follows; {
 	case ahead == nil || !t.pending():
@@ -155,8 +155,8 @@ func (m *model) advanceGroup(t *task) bool {
 	}
 	decided, culprit := m.verdict(t)
 	if t.blames != nil {
-		// t was retried and is waiting for an unsuccessful member (G12). If that member is no longer the culprit, t waits for the new
-		// culprit, if there is one.
+		// t was retried and is waiting for t.blames, a member of its group that did not succeed (G12). If verdict now returns a different
+		// unsuccessful member, t waits for that one instead. If it returns none, t.blames is cleared.
 		if culprit == t.blames || !m.maintained && m.seen[t.id].reason("member") == t.blames.id {
 			return false
 		}

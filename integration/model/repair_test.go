@@ -61,7 +61,7 @@ func (s *sequential) resumeAll() {
 	}
 }
 
-// pauseOf returns the name of the pause that the pause_tasks arguments a describe, such as "type plain". The same name appears in the wait
+// pauseOf returns the name of a pause, such as "type plain", given the arguments of its pause_tasks call. The same name appears in the wait
 // reason of a paused task.
 func pauseOf(a args) string {
 	if a.has("task_name") {

@@ -75,8 +75,9 @@ func (m *model) endInSequence(t *task) {
 	}
 }
 
-// passTurns unblocks the first task of each sequence. If the database may leave that to maintenance (see sequences.gaps), the model follows
-// task_view.
+// passTurns unblocks the first task of each sequence. If the sequence has an entry in sequences.gaps, the database may leave that step to
+// maintenance. The model then unblocks the task only if the current call runs maintenance, or if task_view shows that the task no longer
+// waits for its sequence.
 func (m *model) passTurns() {
 	for _, t := range m.where(func(t *task) bool { return t.position != 0 && t.waitsTurn }) {
 		shown := t.is(ready) && m.seen[t.id].reason("sequence") == ""
@@ -129,20 +130,22 @@ func (s *sequential) checkPosition(t *task) {
 		return
 	}
 	got := s.db.explainSequence(t.id)
-	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // skip sequences with a gap, whose tasks_ahead may still count a deleted task
+	// if a task has left the sequence early or was deleted (see sequences.gaps), tasks_ahead may still count it
+	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 {
 		same("Z1 tasks ahead", t.id, *got.Ahead, slices.Index(s.model.inSequence(t.sequenceKey), t))
 	}
 	same("Z1 has a place", t.id, got.Ahead != nil, t.position != 0)
 	same("Z2 halts its sequence", t.id, got.Halts, t.halts)
 }
 
-// mayHaveMoved reports whether the task may have left its sequence and then been revived, which moves it to the end (Z4).
+// mayHaveMoved reports whether the task may have settled and left its sequence, and then become pending again, for example through a manual
+// retry. Such a task moves to the end of the sequence (Z4).
 func (e *entry) mayHaveMoved() bool {
 	return (e.continues || e.mayDiscard || e.key.latest) && (e.key.revived || len(e.members) > 0)
 }
 
-// checkSequences checks that at most one task of each sequence is running (Z1). It also checks that no task that was enqueued before the
-// running one is still pending or should have halted the sequence (Z2).
+// checkSequences checks that at most one task of each sequence is running (Z1). It also checks the tasks that were enqueued before the
+// running one: none may still be pending, or have ended in a way that should have halted the sequence (Z2).
 func (l *ledger) checkSequences() {
 	for key, entries := range l.sequences {
 		started := 0

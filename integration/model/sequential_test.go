@@ -24,7 +24,8 @@ func TestSequential(t *testing.T) {
 	})
 }
 
-// sequential runs each call in its own transaction, at any isolation level.
+// sequential is the test variant without concurrency. It runs one call at a time, each in its own transaction at a random isolation level,
+// and compares the results with the model.
 type sequential struct {
 	*history
 	model *model
@@ -70,8 +71,8 @@ func (s *sequential) supported(c *call) bool {
 			return false
 		}
 	}
-	// Allow a plain DELETE only for a pending task (G6). The task must have no group members or steps, because the DELETE would leave their
-	// rows behind.
+	// Allow a plain DELETE, which deleteByHand stands for, only if the task is pending (G6). The task must also have no group members or
+	// steps, because the DELETE would leave their rows behind.
 	t := s.model.byID[arg[string](c.args, "task_id")]
 	return c.function != deleteByHand || t.pending() && len(t.members) == 0 && !t.usedSteps
 }

@@ -1,6 +1,6 @@
 package mutation
 
-// sequences lists mutations of the ordering of tasks with a sequence key.
+// sequences lists mutations of the code that runs the tasks of a sequence key in order.
 var sequences = []Mutation{
 	{
 		Name:  "turn for every task that a batch adds to an empty sequence",

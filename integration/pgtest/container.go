@@ -29,9 +29,10 @@ const (
 	dataMount = "/pgqueue-test"
 	port      = "5432/tcp"
 
-	// responseTimeout limits the wait for a Docker daemon, or a container's published port, that accepts connections but does not respond.
+	// responseTimeout limits how long to wait for a response from the Docker daemon or from a container's published port. Either may accept
+	// a connection and then never respond.
 	responseTimeout = 5 * time.Second
-	startTimeout    = 5 * time.Minute // an image that ImageEnv names may have to be pulled
+	startTimeout    = 5 * time.Minute // long enough to pull the image that ImageEnv names
 
 	ryukEnv = "TESTCONTAINERS_RYUK_DISABLED"
 )

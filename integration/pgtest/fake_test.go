@@ -23,7 +23,7 @@ func (f *fakeTB) Errorf(format string, args ...any) {
 }
 func (f *fakeTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); f.FailNow() }
 
-// fails checks that work fails its test with a message that has want in it.
+// fails runs work with a fake testing.TB, and checks that work reports a failure whose message contains want.
 func fails(t *testing.T, want string, work func(testing.TB)) {
 	t.Helper()
 	fake := &fakeTB{TB: t}

@@ -76,7 +76,7 @@ func waitBlocked(t testing.TB, q Querier, pid uint32, limit time.Duration) {
 	waitFor(t, q, pid, limit, "wait for a lock", func(b Backend) bool { return b.Blocked })
 }
 
-// WaitIdle waits until the session is idle, inside or outside a transaction. It fails like WaitBlocked.
+// WaitIdle waits until the session is idle, inside or outside a transaction. After WaitTimeout, it fails the test and lists all sessions.
 func WaitIdle(t testing.TB, q Querier, pid uint32) {
 	t.Helper()
 	waitFor(t, q, pid, WaitTimeout, "become idle", Backend.Idle)
@@ -84,7 +84,7 @@ func WaitIdle(t testing.TB, q Querier, pid uint32) {
 
 func waitFor(t testing.TB, q Querier, pid uint32, limit time.Duration, what string, reached func(Backend) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit+WaitTimeout) // extra time for the last poll and the session list
+	ctx, cancel := context.WithTimeout(t.Context(), limit+WaitTimeout) // extra time for the last poll, and for Activity to list the sessions after a failure
 	defer cancel()
 	for deadline := time.Now().Add(limit); ; time.Sleep(waitStep) {
 		found, err := Look(ctx, q, pid)

@@ -47,18 +47,18 @@ const (
 	filled = 500
 	// maxRows is the most rows that a call may read from one table or index.
 	maxRows = 250
-	// maxPages is the most extra pages that a call may read from one index (see session.counters). It catches scans that filter on a
-	// non-leading index column, which read many pages but return few rows.
+	// maxPages is the most pages that a call may read from one index, not counting an allowance for descending the B-tree (see
+	// session.counters). This limit catches scans that filter on a non-leading index column, which read many pages but return few rows.
 	maxPages = 3
 	// rowsPerPage is a low estimate of the number of entries in an index page.
 	rowsPerPage = 20
 )
 
-// namespace is as long as a namespace name may be, so that its index entries fill many pages.
+// namespace is the namespace used by the tests. Its name has the maximum length, so that its index entries fill many pages.
 var namespace = strings.Repeat("n", 48)
 
-// scan allows a function to read more than maxRows, and records why. The function may read passes*filled rows from each table or index.
-// Reading the table task_live once takes four passes, because it holds four kinds of tasks.
+// scan allows a function to read more than maxRows, and records why. The function may read passes*filled rows from each table or index. The
+// table task_live holds four kinds of tasks, and so 4*filled rows. Reading it once therefore counts as four passes.
 type scan struct {
 	passes int64
 	reason string
@@ -114,7 +114,8 @@ var states = map[string]string{
 	"another namespace": `select scenario.fixture('other', false)`,
 }
 
-// Every public function reads a bounded number of rows, with plans that were cached for small tables and with fresh plans from stale statistics.
+// Every public function reads a bounded number of rows after the tables have grown. The test checks this in a session that cached its plans
+// while the tables were small, and in a new session that makes its plans from the outdated statistics.
 func TestPlans(t *testing.T) {
 	slow.Test(t)
 	if os.Getenv(pgtest.CitusURLEnv) != "" {
@@ -133,7 +134,8 @@ func TestPlans(t *testing.T) {
 			admin.exec(t, names.Fill(prepare))
 			admin.exec(t, "vacuum analyze")
 
-			// PostgreSQL may switch to a generic plan after five calls. This session does so from the first.
+			// PostgreSQL may switch a statement to a generic plan after five executions. This session uses generic plans from the first
+			// execution.
 			cached := connect(t, db, pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan"))
 			if err := cached.QueryRow(t.Context(), "select scenario.fixture($1::text, false)", namespace).Scan(&names); err != nil {
 				t.Fatal(err)

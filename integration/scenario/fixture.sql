@@ -79,7 +79,8 @@ begin
 	perform scenario.add(ns, '{"sequence_key": "mine"}'), scenario.start(ns, healthy, '{"sequence_key": "theirs"}');
 	perform pgqueue.complete(scenario.start(ns, healthy, '{"sequence_key": "empty"}'), 1, namespace => ns);
 
-	-- An open group whose members existed before they joined.
+	-- An open group whose members are existing tasks: one running ("reused") and one READY ("held"). Each joins the group through a second
+	-- enqueue with the same active key.
 	open_group := (pgqueue.open_group('{"task_name": "t", "queue": "shared"}', ns)).task_id;
 	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
 	perform scenario.add(ns, jsonb_build_object('active_key', k, 'group_id', open_group)) from unnest('{reused,held}'::text[]) k;

@@ -16,8 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// L29: at whichever protocol message a Go worker freezes, other workers still run their tasks exactly once. After its lease has expired,
-// the frozen worker holds no tasks or locks.
+// L29: a frozen Go worker does not hold up other workers, no matter at which message of the PostgreSQL protocol it freezes. The other
+// workers still run their own tasks exactly once. After its lease has expired, the frozen worker holds no tasks or locks.
 func TestL29_FrozenWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -28,9 +28,9 @@ func TestL29_FrozenWorker(t *testing.T) {
 			for name, bytes := range map[string]int{"small": 10, "large": 1_000_000} {
 				t.Run(name, func(t *testing.T) {
 					points := (&frozenCase{pool: pool, bytes: bytes}).run(t, "")
-					// Drop redundant freeze points (see proxy). With large payloads, keep only the statements that send or receive a large
-					// message. Preparing a statement depends on neither the payload nor the isolation level, so test it only with small
-					// payloads at READ COMMITTED.
+					// Drop redundant freeze points (see proxy). With large payloads, keep only the points of statements that send or
+					// receive a large message. Preparing a statement depends on neither the payload nor the isolation level, so keep the
+					// "prepare" points only for small payloads at READ COMMITTED.
 					seen := slices.Clone(points)
 					points = slices.DeleteFunc(points, func(point string) bool {
 						return bytes > largeMessage && !hasLargeMessage(seen, point) ||
@@ -74,7 +74,7 @@ type frozenCase struct {
 }
 
 // run starts a worker behind a proxy, has it run one task of each kind, and shuts it down. If the worker reaches the given freeze point
-// (see proxy), the proxy freezes it and run calls check. It returns the points that the worker reached.
+// (see proxy), the proxy freezes the worker and run calls c.check. run returns the freeze points that the worker reached.
 func (c *frozenCase) run(t *testing.T, point string) []string {
 	t.Helper()
 	c.namespace = newNamespace()
@@ -115,8 +115,8 @@ func (c *frozenCase) run(t *testing.T, point string) []string {
 	return p.seen()
 }
 
-// startVictim starts the worker that p will freeze, and sends it on the returned channel. It does so in a goroutine, because p may freeze
-// while the client is still being created. In that case the channel receives nil.
+// startVictim starts the worker that p will freeze, and sends the worker on the returned channel. It does so in a goroutine, because p may
+// freeze the connections while the worker's client is still being created. In that case the channel receives nil.
 func (c *frozenCase) startVictim(t *testing.T, p *proxy) chan *worker {
 	t.Helper()
 	poolConfig := c.pool.Config()

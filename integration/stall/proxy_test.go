@@ -138,7 +138,7 @@ func (p *proxy) relay(from, to net.Conn, untyped bool, name func(kind byte, size
 type session struct {
 	mu        sync.Mutex
 	statement string
-	function  string            // the last pgqueue function called; distinguishes commits, as in "commit guard"
+	function  string            // the last pgqueue function called; added to the point name of a commit or rollback, as in "commit guard"
 	prepared  map[string]string // SQL by statement name
 	responded bool
 }

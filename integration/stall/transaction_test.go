@@ -17,7 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// A21: an open transaction blocks only the rows that its call concerns, even if the call raced with a concurrent commit.
+// A21: a transaction that stays open after a pgqueue call blocks only other calls that need the same keys, tasks or leases. This holds even
+// if its call raced with another transaction's commit.
 func TestA21_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -78,7 +79,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// openCase is one run of a scenario, in its own namespace and with an open transaction in the stalled session.
+// openCase is one run of a scenario, in its own namespace and with an open transaction on the connection rig.stalled.
 type openCase struct {
 	*rig
 	scenario.Scenario
@@ -148,7 +149,8 @@ func (c *openCase) rival(t *testing.T) {
 		`select pgqueue.wake_step('{ns}', 1)`,
 		`select pgqueue.claim('{healthy}', '{*}', 100, namespace => '{ns}')`,
 	} {
-		// A step may fail because the stalled call has already locked a row that it needs, or has changed the task or lease that it uses.
+		// A statement may fail because the stalled call has already locked a row that the statement needs, or has changed the task or lease
+		// that the statement uses.
 		_, err := c.other.Exec(t.Context(), "set local lock_timeout = '20ms'; "+c.Fill(step))
 		if err != nil && !hasCode(err, "55P03", "PQ008", "PQ009") {
 			t.Fatalf("%s: %v", step, err)
@@ -156,8 +158,9 @@ func (c *openCase) rival(t *testing.T) {
 	}
 }
 
-// check verifies that other work proceeds while the stalled transaction is open, and then ends that transaction. The optional argument
-// raced is the error of a call that raced with c.rival, which is allowed to fail because of the race.
+// check verifies that other work proceeds while the stalled transaction is open, and then ends that transaction. If the stalled call raced
+// with c.rival, pass the call's error as raced. If that is one of the errors that a race may cause, check does nothing. Any other error
+// fails the test.
 func (c *openCase) check(t *testing.T, raced ...error) {
 	t.Helper()
 	if err := errors.Join(raced...); hasCode(err, "40001", "PQ008", "PQ009") {
@@ -173,7 +176,7 @@ func (c *openCase) check(t *testing.T, raced ...error) {
 	checkInvariants(t, c.other, c.Names["ns"])
 }
 
-// want runs a query in the other session, which must return true without waiting for the stalled one.
+// want runs a query in the session c.other. The query must return true without waiting for the stalled session.
 func (c *openCase) want(t *testing.T, what, query string) {
 	t.Helper()
 	var ok *bool
@@ -185,8 +188,8 @@ func (c *openCase) want(t *testing.T, what, query string) {
 }
 
 // checkHealthyWorker verifies that the stalled transaction does not keep another worker from renewing its lease and completing its tasks.
-// That worker's lease is {healthy}, a placeholder that c.Fill replaces. A task is skipped if the stalled call both received its ID as an
-// argument and updated its row, because the call is allowed to keep such a row locked.
+// In the SQL below, {healthy} is a placeholder that c.Fill replaces with that worker's lease ID. The check skips a task if the stalled call
+// both received the task's ID as an argument and updated its row, because the call is allowed to keep such a row locked.
 func (c *openCase) checkHealthyWorker(t *testing.T) {
 	t.Helper()
 	c.want(t, "heartbeat", `select (pgqueue.renew_lease('{healthy}', '{ns}')).renewed`)

@@ -24,7 +24,7 @@ type worker struct {
 	err   error // set before ended is closed
 
 	mu   sync.Mutex
-	runs map[string]int // by task ID
+	runs map[string]int // number of handler calls, by task ID
 }
 
 func newWorker(ctx context.Context, pool *pgxpool.Pool, namespace string, config pgqueue.WorkerConfig, handle pgqueue.HandlerFunc) (*worker, error) {
@@ -78,8 +78,9 @@ func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []strin
 	}
 }
 
-// checkRunningWorker leaves the scenario's call uncommitted while a Go worker runs several tasks, and checks that the worker still completes the
-// unrelated ones. If the call takes running tasks as arguments, it gets that worker's tasks.
+// checkRunningWorker leaves the scenario's call uncommitted while a Go worker runs several tasks, and checks that the worker still
+// completes the tasks that the call does not involve. If the call takes running tasks as arguments, it is given tasks that this worker is
+// running.
 func (c *openCase) checkRunningWorker(t *testing.T) {
 	t.Helper()
 	const batch = 6

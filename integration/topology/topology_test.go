@@ -138,7 +138,7 @@ func TestN3_Views(t *testing.T) {
 	}
 }
 
-// N4: rebalancing shards under load loses no task and never lets two tasks hold the same key.
+// N4: rebalancing shards under load loses no task and never lets two tasks hold the same active key.
 func TestN4_Rebalance(t *testing.T) {
 	for _, mode := range []string{"block_writes", "auto"} {
 		t.Run(mode, func(t *testing.T) {

@@ -115,7 +115,7 @@ func (*traffic) progress(t *testing.T, tenants []*tenant) {
 	}
 }
 
-// split returns the tenants that a node stores, and the others.
+// split returns the tenants whose namespaces are stored on the given Citus node, and the remaining tenants.
 func (l *traffic) split(t *testing.T, admin *pgxpool.Pool, node *devserver.Server) (stored, others []*tenant) {
 	t.Helper()
 	for _, n := range l.tenants {

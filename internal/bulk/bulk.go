@@ -28,8 +28,9 @@ type Action struct {
 	plan func(context.Context, *Plan) error
 }
 
-// Narrow restricts a filter to the tasks that the action applies to. If the action accepts none of the filter's states, the result has no
-// Statuses. Do not search with such a filter, because it would match tasks in every state.
+// Narrow restricts a filter to the tasks that the action applies to. A filter without Statuses first gets the action's defaults. If the
+// action accepts none of the filter's Statuses, the result has none. Do not search with such a result, because a filter without Statuses
+// matches tasks in every state.
 func (a Action) Narrow(filter pgqueue.TaskFilter) pgqueue.TaskFilter {
 	if len(filter.Statuses) == 0 {
 		filter.Statuses = a.Default
@@ -41,7 +42,7 @@ func (a Action) Narrow(filter pgqueue.TaskFilter) pgqueue.TaskFilter {
 	return filter
 }
 
-// Check validates the action's arguments, so that a mistake shows before a long search. It changes nothing.
+// Check validates the action's arguments, so that a mistake is reported before a long search for the tasks to act on. It changes nothing.
 func (a Action) Check(ctx context.Context, c *pgqueue.Client) error {
 	if a.check == nil {
 		return nil
@@ -73,7 +74,7 @@ type Plan struct {
 	chunkSize int
 	// ordered keeps chunks from running concurrently.
 	ordered bool
-	// accepts predicts whether the database will accept a task.
+	// accepts predicts, for Preview, whether the database will allow the action on a task.
 	accepts func(context.Context, pgqueue.TaskSummary) (bool, error)
 }
 

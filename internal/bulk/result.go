@@ -50,7 +50,7 @@ type Result struct {
 	Replaced bool
 	// Resumed means that after changing a signal or step, the action also retried the task or ended its backoff; see SignalOptions.Retry.
 	Resumed bool
-	// Awaited are the signals that the task still waits for after Signal.
+	// Awaited lists the signals that the task still waits for after the action Signal has been applied.
 	Awaited []string
 
 	// locked means that the task was skipped because another transaction has locked it, so it is worth a second try.
@@ -74,7 +74,7 @@ func (t *Totals) Add(r Result) {
 	}
 }
 
-// Tried returns the number of results.
+// Tried returns the number of tasks on which the action was tried, whatever the outcome.
 func (t Totals) Tried() int { return t.Changed + t.Unchanged + t.Skipped + t.Rejected }
 
 // IsRejection reports whether an error concerns only one task, so that it makes sense to continue with the next.

@@ -12,8 +12,9 @@ import (
 
 // SignalOptions control [Signal].
 type SignalOptions struct {
-	// Replace overwrites a task's stored signal if its value differs. A task that has not received the signal is left unchanged, so that a
-	// broad filter cannot report an event that never happened to that task. See Named for the one exception.
+	// Replace overwrites the value of a signal that a task has already received, if the new value differs. A task that has not received the
+	// signal is left unchanged. Otherwise a broad filter could signal an event to tasks for which it never happened. See Named for the one
+	// exception.
 	Replace bool
 	// Named is true if the operator selected the tasks by ID instead of with a filter. Only then does Replace also send the signal to a
 	// task that has timed out waiting for it.
@@ -126,7 +127,7 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 
 // resume retries a FAILED or LOST task, or ends the backoff of a READY one, and returns r updated accordingly. Other tasks are left
 // unchanged, so that no sleep or delay is cut short. The parameter "done" describes the change that the caller has already made, such as
-// "the signal was sent". It becomes the start of the error message if the retry is rejected.
+// "the signal was sent". If the retry is rejected, the error message starts with that text.
 func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result, done string) (Result, error) {
 	tasks, err := c.ListTasks(ctx, []pgqueue.TaskID{id})
 	if err != nil || len(tasks) == 0 {

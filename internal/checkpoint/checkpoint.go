@@ -1,4 +1,5 @@
-// Package checkpoint defines where a handler's steps are stored, so that pgqueuetest can replace the database.
+// Package checkpoint defines the interface through which a handler's steps are stored, so that pgqueuetest can keep them in memory instead
+// of in the database.
 package checkpoint
 
 import (

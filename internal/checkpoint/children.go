@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Child is a child task that was spawned in a Memory store. It never runs: a test ends it with Finish.
+// Child is a child task that was spawned in a Memory store. It is never executed. Instead, a test sets its outcome by calling Finish.
 type Child struct {
 	ID      uuid.UUID       `json:"-"`
 	Name    string          `json:"task_name"`

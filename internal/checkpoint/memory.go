@@ -24,7 +24,7 @@ const maxTotalBytes = 16 << 20
 
 // Memory is an in-memory Store for tests. Its clock moves only when Advance is called.
 type Memory struct {
-	// Pool provides the transactions of SaveTx.
+	// Pool is the connection pool on which SaveTx opens its transactions. If it is nil, SaveTx returns an error.
 	Pool *pgxpool.Pool
 	// Progress is the task's saved progress, which Load returns.
 	Progress json.RawMessage
@@ -39,8 +39,8 @@ type Memory struct {
 	signals    map[string]json.RawMessage
 	sent       []string // the signals' names, in the order in which they were sent
 	children   map[string][]*Child
-	outcomes   map[string][]gen.ChildTask // the children's states when each wait last checked them, by the wait's name
-	ended      int                        // number of times that a child has ended
+	outcomes   map[string][]gen.ChildTask // for each wait for children, by its name: the children's states when the wait last checked them
+	ended      int                        // how often children have ended, in total; each end is numbered with this count
 }
 
 // NewMemory returns an empty store.
@@ -170,8 +170,8 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 	return result, nil
 }
 
-// closed reports whether it is too late to send a signal, because an await_signal for it has passed its deadline. The caller must hold
-// m.mu.
+// closed reports whether it is too late to send the named signal, because the deadline of the wait for that signal has passed. A wait for
+// any of several signals does not count. The caller must hold m.mu.
 func (m *Memory) closed(signal string) bool {
 	step := m.steps[signal]
 	return step.Kind == gen.StepKindSignal && step.Signals == nil && m.deadlines[signal] <= m.now

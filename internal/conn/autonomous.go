@@ -99,7 +99,7 @@ func (a autonomous) Exec(ctx context.Context, sql string, args ...any) (pgconn.C
 	return rows.CommandTag(), rows.Err()
 }
 
-// callState is what autonomous keeps for each connection.
+// callState holds the data that the type autonomous keeps for each connection.
 type callState struct {
 	config *pgx.ConnConfig // cached, because Config makes a deep copy
 	uses   map[string]int

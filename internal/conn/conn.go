@@ -24,10 +24,10 @@ type Purpose int
 const (
 	// Statement is one statement on the application's pool.
 	Statement Purpose = iota
-	// Transaction is several statements on the application's pool.
+	// Transaction is a transaction of several statements on the application's pool.
 	Transaction
-	// Handler is one statement that is run for a task's handler, on the application's pool. It holds no lock while the server waits for
-	// this process (see the type autonomous).
+	// Handler is one statement that is run for a task's handler, on the application's pool. The statement holds no lock while the server
+	// waits for the client, so a frozen client blocks no other session (see the type autonomous).
 	Handler
 	// Worker is like Handler, but uses the pool that is reserved for workers. It requires a DB returned by [DB.ForWorker].
 	Worker
@@ -81,7 +81,8 @@ func (d *DB) Routed(ctx context.Context, router *Router, namespace string, log *
 	return &routed
 }
 
-// Unrouted returns a copy of d that calls the pool's own server instead of a Citus node. It returns nil if d has no Router.
+// Unrouted returns a copy of d that sends calls to the server that the pool connects to, instead of routing them to the Citus node that
+// stores the namespace. It returns nil if d has no Router.
 func (d *DB) Unrouted() *DB {
 	if d.locator == nil {
 		return nil

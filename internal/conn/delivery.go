@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// deliveryTimeout is how long a committed notification may take to arrive.
+// deliveryTimeout is how long checkDelivery waits for its test notification to arrive.
 const deliveryTimeout = 2 * time.Second
 
 var errSharedSession = errors.New("the connection shares its server session")
@@ -72,8 +72,8 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	if err == nil || errors.Is(err, errSharedSession) {
 		return err
 	}
-	// The check with a second connection failed, perhaps because a session pooler had no free session. It is then enough that conn still
-	// sees its token.
+	// The check with a second connection failed, perhaps because a session pooler had no free session. Fall back to checking only that conn
+	// still sees its token.
 	limited, cancel = context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	return expect(limited, conn, true)

@@ -20,7 +20,8 @@ const hostTimeout = 3 * time.Second
 // query. The timeout is long because the query may have to wait for a free session at a pooler.
 const trackTimeout = 30 * time.Second
 
-// connectTimeout bounds a connection attempt whose hooks or DNS lookups hang.
+// connectTimeout limits how long tracker.withConn may take to connect, in case a connection hook or DNS lookup hangs. If the sum of the
+// hosts' own timeouts is longer, withConn uses that sum instead.
 const connectTimeout = 10 * time.Second
 
 const stopDialingKey = "pgqueue.stopDialing"
@@ -30,8 +31,8 @@ type host struct {
 	port uint16
 }
 
-// multiHost reports whether config names several hosts. Counting Fallbacks is not enough: with sslmode=prefer, they list the same host
-// again, without TLS.
+// multiHost reports whether config names several hosts. Counting config.Fallbacks is not enough, because with sslmode=prefer that list also
+// has an entry for the same host without TLS.
 func multiHost(config *pgx.ConnConfig) bool {
 	return slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 }
@@ -110,8 +111,9 @@ func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 }
 
 // makeDialsAbortable lets the tracker close all sockets that were dialed for a connection made with c. It stores a function for that
-// purpose in the connection's CustomData. This is needed because pgx dials again when a connection breaks, to send a cancel request. If the
-// host is unresponsive, that request would occupy the connection's slot in the pool for 15 seconds.
+// purpose in the connection's CustomData. Closing only the connection's main socket is not enough: when a connection breaks, pgx dials a
+// second socket to send a cancel request. If the host is unresponsive, that request would keep the connection's place in the pool occupied
+// for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
 	stop := trackSockets(c)
 	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })

@@ -20,7 +20,8 @@ const listenCheckInterval = 10 * time.Second
 type Subscription struct {
 	Channel  string
 	Payloads []string
-	// Wake is called for each notification with one of the payloads, and whenever notifications may have been missed. It must not block.
+	// Wake is called for each notification on Channel whose payload is in Payloads, and whenever notifications may have been missed. It
+	// must not block.
 	Wake func()
 	// Direct, if not nil, is used for the LISTEN connection instead of the pool's connection settings.
 	Direct *pgx.ConnConfig

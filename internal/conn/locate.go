@@ -22,8 +22,8 @@ type location struct {
 	server  Server
 }
 
-// locator tracks which Citus node stores one namespace. Calls never wait for it to look up the node. They may use an outdated result,
-// because Citus forwards their queries from any node to the right one, which is slower but still correct.
+// locator tracks which Citus node stores one namespace. Database calls never wait for a lookup of that node, so they may go to a node that
+// no longer stores the namespace. That is slower but still correct, because Citus forwards queries from any node to the right one.
 type locator struct {
 	router    *Router
 	namespace string
@@ -62,8 +62,8 @@ func (l *locator) refresh(ctx context.Context) {
 	l.due.Store(new(time.Now().Add(l.router.refresh)))
 }
 
-// lookUp finds the namespace's node and stores it as the current location. It asks the coordinator, because a node that was removed keeps
-// outdated metadata. If the coordinator is down, the location stays unchanged.
+// lookUp finds the Citus node that stores the namespace, and saves it as the current location. It asks the coordinator, because a node that
+// was removed from the cluster keeps outdated metadata. If the coordinator is down, the location stays unchanged.
 func (l *locator) lookUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -92,7 +92,8 @@ func (p *prefixed) send(ctx context.Context, sql string, args []any) error {
 	return nil
 }
 
-// finish closes the open batch, if any. An error from committing that batch is reported only by this call.
+// finish closes the open pgx batch, if any. The caller must check the result, because an error from committing that batch is reported
+// nowhere else.
 func (p *prefixed) finish() error {
 	open := p.open
 	if p.open = nil; open == nil {

@@ -85,8 +85,8 @@ func (r *failoverRoute) handleFailover() {
 	r.failover.send()
 }
 
-// newPool returns a pool with the settings and hooks of the application's pool, whose connections follow the primary. It opens up to size
-// connections on demand, and keeps at least keep of them open.
+// newPool returns a new pool whose connections follow the primary after a failover. It copies the settings and hooks of the application's
+// pool. The new pool opens up to size connections on demand, and keeps at least keep of them open.
 func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
@@ -118,8 +118,8 @@ func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgx
 	return again
 }
 
-// resetPool replaces the connections of pool. It resets the application's pool at most once per stallTimeout: that pool also serves reads,
-// which would suffer if a server that stays read-only caused a reset on every call.
+// resetPool replaces the connections of pool. If that is the application's pool, it is reset at most once per stallTimeout. Otherwise a
+// server that stays read-only would cause a reset on every call, which would disrupt the reads that also use that pool.
 func (r *failoverRoute) resetPool(pool *pgxpool.Pool) {
 	if pool = r.choose(pool); pool != r.pool {
 		pool.Reset()

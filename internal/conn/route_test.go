@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// L21: if the pool has a long connect_timeout, one probe for a new primary waits for that long. Probes with the shorter hostTimeout
-// continue to run in the meantime.
+// L21: if the pool has a long connect_timeout, one of the connections that probe for a new primary uses that timeout. While that probe
+// waits, further probes run with the shorter hostTimeout.
 func TestProbesHonorConnectTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config, err := pgxpool.ParseConfig("postgres://user@127.0.0.1/db?sslmode=disable&connect_timeout=60")

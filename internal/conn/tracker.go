@@ -34,8 +34,8 @@ type session struct {
 	aborted bool
 }
 
-// replaces reports whether the connection of old must be closed, given that s is a session on a new primary. If old uses the same pooler as
-// s, its connection stays usable, because the pooler itself reconnects to the new primary.
+// replaces reports whether old's connection must be closed, given that s is a session on a new primary. If old uses the same pooler as s,
+// old's connection stays usable, because the pooler itself reconnects to the new primary.
 func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
@@ -147,7 +147,7 @@ func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte,
 func aborter(conn *pgconn.PgConn) func() {
 	socket := conn.Conn()
 	if encrypted, ok := socket.(*tls.Conn); ok {
-		socket = encrypted.NetConn() // closing TLS writes to the peer, which can block
+		socket = encrypted.NetConn() // bypass TLS, because closing a TLS connection writes to the peer, which can block
 	}
 	stopDialing, _ := conn.CustomData()[stopDialingKey].(context.CancelFunc)
 	return func() {

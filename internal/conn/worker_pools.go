@@ -28,7 +28,8 @@ var sharedWorkerPools = struct {
 }{of: make(map[*pgxpool.Pool]*workerPools)}
 
 // maxWorkerConnections is the maximum size of each of the workers' pools. It is far more than the workers use at one time, because a dead
-// connection occupies its pool slot until pgx has closed it, which can take 15 s. Calls must not have to wait for a free slot meanwhile.
+// connection counts toward its pool's size until pgx has closed it, which can take 15 s. Calls must not have to wait for a connection
+// meanwhile.
 const maxWorkerConnections = 1000
 
 // connect returns the shared workerPools for an application's pool, creating them if needed, and counts one more worker as using them.

@@ -27,8 +27,8 @@ type Error struct {
 	Type    string `json:"type,omitempty"`
 	// Methods is true if the original has methods besides Error, Unwrap and Is, and so may implement an interface that the copy does not.
 	Methods bool `json:"methods,omitempty"`
-	// Fields holds the original error's non-zero struct fields by name or, if it is not a struct, its value under the name "". A field of
-	// type error holds an index into Causes. Fields is nil if the original cannot be restored.
+	// Fields holds the original error's non-zero struct fields by name. If the original is not a struct, Fields holds its value under the
+	// name "". A field of type error is stored as an index into Causes. Fields is nil if the original cannot be restored.
 	Fields map[string]json.RawMessage `json:"fields"`
 	Causes []*Error                   `json:"causes,omitempty"`
 	// Matches holds the targets for which errors.Is returned true on the original, although they equal neither this error nor any of its
@@ -63,7 +63,8 @@ func (r *Recorder) Is(target error) bool {
 }
 
 // As calls errors.As on Err and returns the result. It records every true result, and records a false result only if target points to an
-// interface.
+// interface. The copy cannot otherwise tell that the original did not implement that interface, whereas it can rule out a concrete type by
+// its name.
 func (r *Recorder) As(target any) bool {
 	found := errors.As(r.Err, target)
 	r.mu.Lock()
@@ -77,11 +78,13 @@ func (r *Recorder) As(target any) bool {
 	return found
 }
 
-// standardTargets are the sentinel errors that Is methods in the standard library match. Copy always tests the original error against them.
-// A later run of the handler may call errors.Is with one of them for the first time, and by then only the copy exists.
+// standardTargets are the sentinel errors that Is methods in the standard library match. Copy always tests the original error against them,
+// even if the handler has not. The reason is that a later run of the handler, which has only the copy, may be the first to call errors.Is
+// with one of them.
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
-// Copy returns a copy of Err with the results recorded so far. After the first call, it returns nil unless there are new results.
+// Copy returns a copy of Err that includes the results of the Is and As calls recorded so far. After the first call, Copy returns nil
+// unless there are new results.
 func (r *Recorder) Copy() *Error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -197,8 +200,9 @@ func (e *Error) any(match func(*Error) bool) bool {
 	return match(e) || slices.ContainsFunc(e.Causes, func(cause *Error) bool { return cause.any(match) })
 }
 
-// As rebuilds the original error in target and returns true, if target points to the original's type and the fields can be restored.
-// Otherwise it returns false, after calling e.unrestorable if the original might have matched target.
+// As implements errors.As for the copy. If target points to a value of the original error's type and the fields can be restored, As
+// rebuilds the original error there and returns true. Otherwise it returns false. Before it does, it calls e.unrestorable if the original
+// might have matched target.
 func (e *Error) As(target any) bool {
 	v := reflect.ValueOf(target).Elem()
 	name := v.Type().String()

@@ -89,8 +89,8 @@ func plain(t reflect.Type, depth int) bool {
 	return true
 }
 
-// restore rebuilds the original error from e's stored fields in target, which has the original's type. It returns false if no fields were
-// stored or one cannot be decoded, as after a change to that type.
+// restore rebuilds the original error from e's stored fields and assigns it to target, which has the original's type. It returns false if
+// no fields were stored or one cannot be decoded, for example because the type's definition has changed.
 func (e *Error) restore(target reflect.Value) bool {
 	if e.Fields == nil {
 		return false

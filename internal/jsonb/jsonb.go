@@ -36,7 +36,8 @@ func Size(text []byte) (size int, bad []byte) {
 	return size, nil
 }
 
-// stringSize returns the size that PostgreSQL prints for the JSON string that starts at text[start], and the index of its closing quote.
+// stringSize measures the JSON string that starts at text[start]. It returns the string's length in bytes as PostgreSQL would print it,
+// including the quotes, and the index of its closing quote in text.
 func stringSize(text []byte, start int) (size, end int) {
 	size = len(`""`)
 	for end = start + 1; text[end] != '"'; end++ {

@@ -65,7 +65,7 @@ func Blocking(ctx context.Context, c *pgqueue.Client, task *pgqueue.TaskInfo) (*
 	for _, name := range names {
 		key, err := resource.Explain(ctx, c, name)
 		if errors.Is(err, pgqueue.ErrInvalidArgument) {
-			continue // explain_scope rejects a key with a misplaced wildcard, such as a*b, but a task may have one
+			continue // explain_scope rejects a key with a misplaced wildcard, such as a*b, but tasks may have such keys
 		} else if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Worker describes the database, queues and task types that a worker claims tasks from.
+// Worker describes which tasks a worker claims: their database, namespace, queues and types.
 type Worker struct {
 	DB        gen.DB
 	Namespace string

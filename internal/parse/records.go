@@ -94,7 +94,7 @@ func readHead(lines *lineReader) ([]Record, error) {
 	}
 	records, err := splitDocument(text, first.Line)
 	if err != nil && !more && text[0] == '{' {
-		return []Record{first}, nil // JSON Lines whose only line is bad
+		return []Record{first}, nil // treat the file as JSON Lines with a single, invalid line
 	}
 	return records, err
 }

@@ -108,7 +108,7 @@ func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, optio
 	return p, nil
 }
 
-// explain returns what a task waits for. A task that has been deleted meanwhile waits for nothing.
+// explain returns what a task waits for. If the task has been deleted, it returns an empty explanation and no error.
 func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExplanation, error) {
 	found, err := p.client.ExplainTask(ctx, id)
 	if errors.Is(err, pgqueue.ErrUnknownTask) {
@@ -120,8 +120,8 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 // order divides the tasks into p.Rounds. If a task was discarded because a member of its group did not succeed, the task is put in a later
 // round than that member. Retrying the member then makes the task READY again.
 //
-// RetryOptions.IgnoreMembers asks that the task run without waiting for the members, and reverses the order. If the member were retried
-// first, the task would become READY without that option, and would wait for the members again.
+// With RetryOptions.IgnoreMembers, the task must run without waiting for the members, so the order is reversed. If the member were retried
+// first, that retry would make the task READY without applying IgnoreMembers, and the task would wait for the members again.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {
@@ -185,19 +185,19 @@ func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) 
 func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgqueue.Retried, error) {
 	revived := pgqueue.Retried{TaskID: id}
 	if before.depth > 0 {
-		// The earlier retry of a group member has probably made this task READY again. Since then, the task may even have run and failed,
-		// and retrying it now would be a second retry. So retry it only if it is still DISCARDED. The task may also be missing, because a
-		// retention period of 0 deletes tasks on completion.
+		// This task was discarded because of a group member that the plan has already retried, and that retry has probably made this task
+		// READY again. Since then, the task may even have run and failed, and retrying it now would be a second retry. So retry it only if
+		// it is still DISCARDED. The task may also be missing, because a retention period of 0 deletes tasks on completion.
 		now, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 		if err != nil || len(now) == 0 || now[0].Status != pgqueue.Discarded {
 			return revived, err
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// ErrInvalidState can mean that the retry of another task has already made this task READY, even if its depth is 0. For example, this
-	// task was discarded because of group member B, and B because of member A. If the plan includes A but not B, order does not see the
-	// dependency, yet retrying A makes both B and this task READY. So count the task as retried, unless its expiry or a failure task
-	// explains the error.
+	// ErrInvalidState can mean that the retry of another task has already made this task READY, even if this task's depth is 0. For
+	// example, this task was discarded because of group member B, and B because of member A. If the plan includes A but not B, Plan.order
+	// does not see the dependency, yet retrying A makes both B and this task READY. So count the task as retried, unless its expiry or a
+	// failure task explains the error.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

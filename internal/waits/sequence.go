@@ -10,8 +10,8 @@ import (
 // may be higher.
 const countLimit = 10_000
 
-// Place describes a task's position in its sequence. ahead is true if other tasks come before it. The text then ends with the word "task",
-// and the caller must append the ID of the sequence's first task.
+// Place describes a task's position in its sequence. ahead is true if other tasks come before this one. In that case the text ends with the
+// word "task", and the caller must append the ID of the sequence's first task.
 func Place(s *gen.SequenceExplanation) (text string, ahead bool) {
 	switch {
 	case s.TasksAhead == nil:

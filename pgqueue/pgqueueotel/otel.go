@@ -212,8 +212,8 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 	}
 }
 
-// outcome returns the metric label for a handler's result. An error after the worker canceled the handler's context, at shutdown or on
-// losing its lease, gets the label broken_off, because that is not a failure of the task.
+// outcome returns the metric label for a handler's result. The worker cancels the handler's context when it shuts down or loses its lease.
+// An error that the handler returns after that is not a failure of the task, so it gets the label broken_off.
 func outcome(ctx context.Context, err error) string {
 	cause := context.Cause(ctx)
 	switch {

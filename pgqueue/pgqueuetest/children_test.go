@@ -110,8 +110,8 @@ func TestRetriedChild(t *testing.T) {
 	}
 }
 
-// If a child has failed and the handler returns an error of its own instead of the error from AwaitAll, a retry of the parent still checks
-// the children again.
+// After a child has failed, the handler returns an error of its own instead of the error from AwaitAll. The parent's next attempt must
+// still check the children again, and so succeed if the child has been retried successfully in the meantime.
 func TestRetriedChildAfterOwnError(t *testing.T) {
 	s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
 		_, err := children.AwaitAll(s.ctx, time.Hour)

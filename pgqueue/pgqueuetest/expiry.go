@@ -42,9 +42,10 @@ func lifetimeOf(r pgqueue.Request) lifetime {
 
 func (l *lifetime) endsWithin(d time.Duration) bool { return l.limited && l.left <= d }
 
-// status applies the expiry to the status that an attempt has produced, given the handler's error err. If the status is READY and the task
-// would expire before the end of the delay that err requests, it returns DISCARDED. Otherwise it returns the status unchanged. A sleep or
-// wait is exempt, because it can end early. l.expired records whether the task was discarded here.
+// status applies the task's expiry to the status that an attempt has produced, given the handler's error err. It returns DISCARDED if the
+// status is READY and the task would expire before the end of the delay that err requests. Otherwise it returns the status unchanged. A
+// task that is suspended in a sleep or wait is not discarded here, because the sleep or wait can end early. l.expired records whether the
+// task was discarded here.
 func (l *lifetime) status(status pgqueue.TaskStatus, err error) pgqueue.TaskStatus {
 	l.expired = status == pgqueue.Ready && l.endsWithin(pgqueue.RequestedDelay(err)) && !checkpoint.IsSuspension(err)
 	if l.expired {

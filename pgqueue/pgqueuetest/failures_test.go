@@ -63,8 +63,8 @@ func (s *script) finish(want string) (o pgqueuetest.Outcome) {
 	return o
 }
 
-// E8: a retry runs a failed step again only if the handler returned that step's error, or an error or snooze of its own. In each case,
-// steps a and b fail on their first execution.
+// E8: a retry runs a failed step again only if the handler returned that step's error, or returned an error or snooze that came from no
+// step. In every test case, steps a and b fail on their first execution.
 func TestRetryAfterHandledErrors(t *testing.T) {
 	once := []error{errDeclined}
 	for want, handler := range map[string]func(s *script) error{
@@ -176,8 +176,9 @@ func TestUnstorableResultEndsTheTask(t *testing.T) {
 }
 
 // E10: if a handler combines a failure and the suspension error from Sleep with errors.Join, the failure takes precedence. The cases that
-// want Ready are the combinations in which the task is still suspended or snoozed. For example, an ordinary error that fmt.Errorf wraps
-// together with the suspension only describes it (see joinsFailure in package pgqueue).
+// want Ready are the combinations in which the task is still suspended or snoozed. For example, if fmt.Errorf wraps an ordinary error
+// together with the suspension error, the ordinary error counts as a description of the suspension, not as a failure (see joinsFailure in
+// package pgqueue).
 func TestFailureWinsOverSuspension(t *testing.T) {
 	for i, c := range []struct {
 		outcome func(suspended error) error

@@ -70,8 +70,8 @@ func (w *world) runInMemory(t *testing.T) (last pgqueuetest.Outcome, elapsed tim
 }
 
 // summary describes the task's final outcome and the side effects of its steps. The description must be the same whether or not the handler
-// was interrupted. A step may have its effect twice only after a crash, and only with the same idempotency key. Any other repetition
-// changes the description.
+// was interrupted. After a crash, a step may perform its side effect a second time with the same idempotency key, so the description does
+// not show that repetition. Any other repetition changes the description.
 func (w *world) summary(last pgqueuetest.Outcome) string {
 	effects := slices.Sorted(maps.Values(w.effects))
 	for i, name := range effects {
@@ -125,7 +125,8 @@ func TestGeneratedHandlers(t *testing.T) {
 	}
 }
 
-// A generated handler has the same effects and result with a real worker and database as in an uninterrupted run in memory.
+// Each randomly generated handler must have the same effects and result when a real worker runs it against a database as when it runs
+// uninterrupted in memory.
 func TestGeneratedHandlersWithWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// A generated child succeeds with its argument, or fails if that is negative. One with the argument 0 never runs.
+// generatedChild is the type of the child tasks that generated handlers spawn. A child with a positive argument succeeds and returns the
+// argument as its result. A child with a negative argument fails, and one with the argument 0 never runs.
 var generatedChild = pgqueue.Define("generated child", pgqueue.TaskOptions[int]{MaxAttempts: 1})
 
 func runChild(_ context.Context, task *pgqueue.Task[int]) error {

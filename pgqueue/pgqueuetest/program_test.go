@@ -101,7 +101,8 @@ func (x *execution) heal(name string) {
 }
 
 // call runs a step that simulates a call to an external system. If outage is not nil, the step fails with that error until x.healed[name]
-// is set. Otherwise the step records its side effect, sets x.healed[heals] so that the step of that name stops failing, and returns result.
+// is set. When the step succeeds, it records its side effect and returns result. It also sets x.healed[heals], so that the step named by
+// heals stops failing.
 func call[R any](x *execution, name string, result R, outage error, heals string) (R, error) {
 	return pgqueue.Step(x.ctx, x.task, name, func(_ context.Context, key string) (R, error) {
 		defer x.survive("inside " + name)
@@ -178,15 +179,16 @@ func classify(x *execution, err error) string {
 		status.code, status.Retry, path, x.task.StatusAfter(err) == pgqueue.Discarded)
 }
 
-// fallback returns a statement whose first step fails with outage, after which it runs a fallback step and the statement "then". Once the
-// handler has acted on the error, the first step is made to succeed. So if a later run wrongly repeats that step instead of replaying its
-// stored error, the statement's result changes.
+// fallback returns a statement whose first step fails with the error outage. The statement then runs a fallback step, followed by the
+// statement in the parameter "then". Once the handler has acted on the error, the first step is changed to succeed if it runs again. So if
+// a later run wrongly repeats that step instead of replaying its stored error, the statement's result changes.
 func fallback(outage error, then statement) statement {
 	return statement{fmt.Sprintf("on %q {%s}", outage, then.text), then.duration, func(x *execution, name string) (string, error) {
 		outage := outage
-		// Replace throttledError if this statement runs in a goroutine started by parallel, in which case name contains "/". throttledError
-		// matches errDeclined only through its Is method, so its stored copy matches only if errors.Is was called before the error was
-		// stored. A step in another goroutine can store the error before classify makes that call. docs/steps.md documents this limitation.
+		// If this statement runs in a goroutine started by parallel (name then contains "/"), use an error that wraps errDeclined instead
+		// of throttledError. throttledError matches errDeclined only through its Is method. Its stored copy therefore matches only if the
+		// handler called errors.Is on the original before it was stored. classify makes that call, but a step in another goroutine can
+		// store the error first. docs/steps.md documents this limitation.
 		if inGoroutine := strings.Contains(name, "/"); inGoroutine && errors.Is(outage, throttledError{}) {
 			outage = fmt.Errorf("throttled: %w", errDeclined)
 		}
@@ -207,9 +209,9 @@ func fallback(outage error, then statement) statement {
 	}}
 }
 
-// retried returns a statement whose first step fails once. The statement runs a second step that simulates reporting the error, and then
-// returns the error, formatted with verb (such as %w). Because the handler returns the step's error, pgqueue must run that step again
-// instead of replaying the stored error.
+// retried returns a statement whose first step fails once. After that failure, the statement runs a second step that simulates reporting
+// the error. It then returns the error, formatted with verb (such as %w). Because the handler returns the first step's error, the next
+// attempt must run the first step again instead of replaying its stored error.
 func retried(verb string) statement {
 	return statement{text: "retry with " + verb, run: func(x *execution, name string) (string, error) {
 		_, failure := call(x, name, 0, errDeclined, "")

@@ -288,8 +288,8 @@ func bulkLinks(search url.Values, filter pgqueue.TaskFilter) (all []link) {
 	return all
 }
 
-// export sends the tasks that match a search as a file, in the format that "pgqueue enqueue --ndjson" reads. requestTimeout does not apply
-// to it.
+// export sends the tasks that match a search as a file, in the format that "pgqueue enqueue --ndjson" reads. An export is not limited by
+// requestTimeout.
 func (s *Handler) export(w http.ResponseWriter, r *http.Request) {
 	filter, err := filterFrom(r.URL.Query())
 	if err != nil {

@@ -23,7 +23,7 @@ type counts struct {
 	Findings []pgqueue.Finding // warnings and critical findings, most severe first
 }
 
-// workerLine is a row of the workers table, with durations as of the snapshot.
+// workerLine is a row of the table of workers. Its durations are measured up to the time at which the counts were read.
 type workerLine struct {
 	pgqueue.WorkerSession
 

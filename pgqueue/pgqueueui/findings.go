@@ -68,9 +68,9 @@ var actionsOfFunction = map[string][]string{
 	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
 }
 
-// withOffers returns the cached results of Client.Diagnose, with buttons for their suggested fixes. It drops a result about a pause that
-// has since ended. Other results may be outdated too, which is safe because each button leads to a confirmation page that reads the current
-// state.
+// withOffers returns the cached findings of Client.Diagnose, with buttons for their suggested fixes. It drops a finding about a pause that
+// has since ended. Other findings may be outdated too, which is safe because each button leads to a confirmation page that reads the
+// current state.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	for _, found := range cached {
 		f := finding{Finding: found}

@@ -53,8 +53,8 @@ type taskData struct {
 	KeyHolder *pgqueue.TaskID
 }
 
-// sequence is a task's position in its sequence, which Text describes. If Ahead is set, Text ends in mid-sentence, and the template appends
-// a link to the sequence's first task.
+// sequence describes a task's position in its sequence, for the task's web page. Text is the description. Ahead means that other tasks are
+// ahead of this one. Text then ends in mid-sentence, and the template appends a link to the sequence's first task.
 type sequence struct {
 	*pgqueue.SequenceExplanation
 

@@ -107,9 +107,12 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
-// setContinuation sets d.Found and d.Shown and, unless next is nil, the URL that continues the search from that ID. Each FindTasks call
-// scans a bounded number of tasks, so the browser requests that URL automatically until it has a full page, at most maxAutoContinues times.
-// The URL always carries Shown. For an automatic request, it also carries Found and the number of such requests ("looks").
+// setContinuation adds the number of tasks in d.Tasks to the counts from earlier requests, and stores the totals in d.Found and d.Shown. If
+// next is not nil, it also sets d.NextURL, which continues the search from that task ID.
+//
+// Each FindTasks call scans a bounded number of tasks, so it may return less than a full page. The browser then requests d.NextURL
+// automatically until the page is full, at most maxAutoContinues times. The URL always has the parameter "shown". For an automatic request,
+// it also has "found" and "looks", the number of automatic requests so far.
 func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	autoContinues, _ := strconv.Atoi(query.Get("looks"))

@@ -81,8 +81,9 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	overdue := s.State == gen.StepStateWaiting && s.Deadline != nil && time.Until(*s.Deadline) <= 0
 	switch e.Step = s.Name; {
 	case s.Kind == gen.StepKindSignal && (overdue || s.State == gen.StepStateTimedOut):
-		// The wait for a signal has timed out. Offer to delete its step, so that the handler can wait again. Offer delete-step, because the
-		// action delete-signal removes a timed-out step only if AwaitSignal made it, not if AwaitAnySignal did.
+		// The wait for a signal has timed out. Offer to delete its step, so that the handler can wait again. The action is delete-step
+		// rather than delete-signal, because delete-signal removes a timed-out step only if AwaitSignal created it, not if AwaitAnySignal
+		// did.
 		e.Delete = "delete-step"
 	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
 	case s.Kind == gen.StepKindSignal:

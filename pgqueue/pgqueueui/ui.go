@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// requestTimeout limits the database calls of one HTTP request.
+// requestTimeout limits how long the database calls of one HTTP request may take.
 const requestTimeout = 10 * time.Second
 
 // Options configure the web UI.
@@ -120,7 +120,8 @@ type view struct {
 	template string
 	title    string
 	data     any
-	// counted records when the cached values in data were computed, and any error from refreshing them. It is zero if data has none.
+	// counted records when the cached values in data were computed, and any error from refreshing them. It is zero if data contains no
+	// cached values.
 	counted freshness
 	// location, if set, is a redirect target relative to the start page.
 	location string

@@ -194,7 +194,7 @@ func mkdirTraversable(dir string, user account) error {
 		return errors.Join(err, os.Remove(fresh))
 	}
 	err = os.Rename(fresh, dir)
-	if errors.Is(err, fs.ErrExist) { // another process created it first and is already using it
+	if errors.Is(err, fs.ErrExist) { // another process created dir first and is already using it
 		return os.Remove(fresh)
 	}
 	return err

@@ -18,8 +18,9 @@ begin
 		) f (name, arguments, types, defaults, result, is_set, is_procedure) on f.name = p.proname
 		where p.pronamespace = 'pgqueue'::regnamespace and case
 			-- The new version has no function of this name. If the name starts with _, the function is an obsolete internal one, so drop
-			-- it. The exceptions are retired functions, which are dropped later, and the functions that track the steps in sql/after. A
-			-- function whose name does not start with _ must be the user's own, because no release removes a public function, so keep it.
+			-- it. The exceptions are the functions named _retired_*, which the template "drop retired" drops later, and the functions that
+			-- track the steps in sql/after. A function whose name does not start with _ must be the user's own, because no release removes
+			-- a public function, so keep it.
 			when f.name is null then p.proname ~ '^_' and p.proname !~ '^(_retired_.*{{ range .After }}|{{ .Function }}{{ end }})$'
 			else (f.is_set = p.proretset and f.is_procedure = (p.prokind = 'p') and f.defaults >= p.pronargdefaults
 				and (f.result = '' or to_regtype(nullif(f.result, '')) = p.prorettype)

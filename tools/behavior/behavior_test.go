@@ -37,7 +37,7 @@ func TestVerifyDifferences(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		listed   []difference
-		accepted []string // the contents of the page for which the fake check passes
+		accepted []string // the fake check passes only if docs/page.md has one of these contents
 		want     string
 	}{
 		{"same", nil, []string{"a=2 b=2"}, ""},

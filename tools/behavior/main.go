@@ -34,10 +34,11 @@ const (
 	// corrected means that the release's check expects a wrong result, which has since been fixed. The check must fail without this
 	// difference.
 	corrected kind = iota + 1
-	// internal means that the check uses something internal that has changed: a table, a name that starts with _ or an internal package.
-	// The difference must not change the results that the check expects.
+	// internal means that the release's check uses something internal that has since changed: a table, a name that starts with _ or an
+	// internal package. A difference of this kind adapts the check to that change, and must not alter the results that the check expects.
 	internal
-	// added means that the JSON of an error's DETAIL has a new key. The check must fail without this difference.
+	// added means that the JSON in an error's DETAIL has gained a field since the release. The release's check must fail unless this
+	// difference is applied to it.
 	added
 )
 
@@ -96,8 +97,9 @@ func newestRelease(root string) (string, error) {
 	return lines[len(lines)-1], nil
 }
 
-// verifyDifferences applies the listed differences, and requires that the named checks pass. It then leaves out one difference at a time,
-// except those of kind internal, and requires that the affected check fails. That finds differences that are no longer needed.
+// verifyDifferences applies the listed differences to the release's checks, and requires that the named checks pass. To find differences
+// that are no longer needed, it then leaves out one at a time, and requires that the affected check fails. Differences of kind internal are
+// never left out.
 func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {

@@ -26,7 +26,8 @@ const (
 	releasedInternal = "released/"
 )
 
-// isCheck reports whether a file belongs to the checks, and so is taken from the release rather than from the working tree.
+// isCheck reports whether a file belongs to the integration tests, examples or documentation. These files are taken from the release rather
+// than from the working tree.
 func isCheck(file string) bool {
 	top, _, nested := strings.Cut(file, "/")
 	return top == "integration" || top == "examples" || top == "docs" || !nested && path.Ext(file) == ".md"
@@ -76,13 +77,14 @@ func (t tree) addWorkingTree(root string) error {
 func (t tree) addCurrent(root, file string) error {
 	info, err := os.Stat(filepath.Join(root, file))
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // deleted, but not yet committed
+	case errors.Is(err, fs.ErrNotExist): // git still lists a file whose deletion has not been staged
 		return nil
 	case err != nil:
 		return err
 	case strings.HasPrefix(file, referenceExamples):
-		// The release's generator of the SQL reference needs an example for every function, so write a placeholder. The release's own
-		// examples overwrite the placeholders, except those of functions added since.
+		// The release's generator of the SQL reference needs an example for every function, including functions added after the release. So
+		// write a placeholder for each example in the working tree. addReleased later overwrites the placeholders for which the release has
+		// an example.
 		return t.write(file, []byte("select 1;\n"), info.Mode())
 	case isCheck(file):
 		return nil
@@ -142,7 +144,8 @@ func (t tree) addRequirements(releasedText []byte) error {
 	return t.write("go.mod", modfile.Format(current.Syntax), 0o644)
 }
 
-// originals validates the listed differences, and returns the unchanged text of each file that they edit, by path.
+// originals validates the accepted differences in listed. It returns a map from the path of each file that they edit to the file's text
+// before any edit.
 func (t tree) originals(listed []difference) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, d := range listed {

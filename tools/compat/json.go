@@ -97,8 +97,9 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 	return fields
 }
 
-// encodedArguments returns the arguments of a call that reach encoding/json, directly or through the "any" parameters of helpers. callers
-// has the helpers that are already being examined, to stop at recursive calls.
+// encodedArguments returns the arguments of a call that reach encoding/json, directly or through the "any" parameters of helper functions.
+// The parameter callers lists the helpers that are already being examined, so that a recursive helper does not cause infinite recursion
+// here.
 func encodedArguments(declared map[types.Object]declaration, info *types.Info, call *ast.CallExpr, callers []*types.Func) []ast.Expr {
 	f := typeutil.StaticCallee(info, call)
 	if f == nil || slices.Contains(callers, f) {

@@ -84,8 +84,8 @@ func readSurface(dir, work, name string) (surface, error) {
 //go:embed probe.go.txt
 var probe []byte
 
-// buildWithProbe builds the CLI in dir with one extra file, and returns the binary's path. That file adds "compat-probe", which prints all
-// commands and flags. Parsing the help text instead would miss the deprecated ones.
+// buildWithProbe builds the CLI in dir together with the extra file probe.go.txt, and returns the binary's path. The extra file adds the
+// command "compat-probe", which prints all commands and flags. Parsing the help text instead would miss the deprecated ones.
 func buildWithProbe(dir, work string) (string, error) {
 	source, overlay, binary := filepath.Join(work, "probe.go"), filepath.Join(work, "overlay.json"), filepath.Join(work, "pgqueue")
 	text, err := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(dir, "cmd/pgqueue/zz_probe.go"): source}})

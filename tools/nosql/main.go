@@ -70,7 +70,8 @@ func sources(dir string) ([]string, error) {
 	return paths, err
 }
 
-// check reports unmarked SQL in one file, and markers on lines without SQL. It reads the file if src is nil.
+// check reports the SQL in one file that lacks the comment //sql:connection, and any such comment on a line without SQL. It reads the file
+// from path if src is nil.
 func check(path string, src any) ([]string, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, path, src, parser.ParseComments)
@@ -107,7 +108,7 @@ func check(path string, src any) ([]string, error) {
 			if err != nil || !isSQL(text) {
 				return false
 			}
-			// For a literal that spans several lines, the marker may be on the first line or the last.
+			// For a literal that spans several lines, the //sql:connection marker may be on the first line or the last.
 			first, last := fset.Position(n.Pos()).Line, fset.Position(n.End()).Line
 			if marked[first] || marked[last] {
 				delete(unused, first)

@@ -1,6 +1,6 @@
 -- Counts the tasks and the inconsistencies in the database at the end of the demo, for comparison with the enqueue receipts.
 -- $1: the namespace. $2: every task ID that a receipt or a conflict error named. $3: the task IDs of the CREATED receipts.
--- doubled: active keys that have a pending task that unique_lock does not list. See progress.sql.
+-- The column "doubled" counts the active keys for which a pending task is missing from the key's row in unique_lock. See progress.sql.
 select
 	t.tasks, t.successful, t.failed, t.lost, t.discarded, t.pending,
 	a.failed - t.failed as retried, a.lost as reaped,

@@ -1,7 +1,7 @@
-// Package demo implements pgqueue demo. Concurrent producers enqueue the lines of a file, with duplicates, while worker
-// processes run them and one is killed. The receipts are then checked against the database.
+// Package demo implements the command "pgqueue demo". Concurrent producers enqueue the lines of a file as tasks, with duplicates, while
+// worker processes run the tasks and one worker is killed. The receipts are then checked against the database.
 //
-// It is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
+// The package is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
 package demo
 
 import (
@@ -24,7 +24,8 @@ import (
 
 // Options configure the demo.
 type Options struct {
-	// DatabaseURL is a migrated database, in which the demo uses its own namespace. If empty, a temporary server is started.
+	// DatabaseURL is the URL of a migrated database, in which the demo uses its own namespace. If it is empty, the demo starts a temporary
+	// server.
 	DatabaseURL string
 	// File is an NDJSON file whose lines are enqueued. If empty, the demo uses the log of the system's package manager, or else the
 	// embedded sample webhooks.

@@ -26,7 +26,7 @@ type workerState struct {
 	name, state string
 }
 
-// display shows snapshots: as a block that is redrawn in place on a terminal, and as log lines otherwise.
+// display shows snapshots of the demo's state. On a terminal, it redraws a block of lines in place. Otherwise it prints log lines.
 type display struct {
 	out      io.Writer
 	terminal *os.File // nil if out is not a terminal

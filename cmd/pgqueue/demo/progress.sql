@@ -1,8 +1,8 @@
 -- Counts the tasks by state, for the demo's live display. $1: the namespace.
 -- retried: failed attempts after which the task returned to READY.
 -- reaped: attempts that were lost because their worker's lease expired.
--- doubled: active keys that have a pending task that is missing from the key's row in unique_lock. This count must always be 0. In the
--- demo, that row lists only one task, so the count includes every key that has two pending tasks.
+-- doubled: the number of active keys that violate uniqueness, which must always be 0. A key is counted if one of its pending tasks is not
+-- listed in the key's row in unique_lock. In the demo, that row lists only one task, so any key with two pending tasks is counted.
 select
 	t.ready, t.scheduled, t.running, t.settled, a.failed - t.failed as retried, a.lost as reaped,
 	(

@@ -33,7 +33,7 @@ type run struct {
 	victim           string // name of the worker that was killed
 	held             int
 	polls            int
-	maxDuplicateKeys int // highest number of active keys with several pending tasks that any poll found
+	maxDuplicateKeys int // highest number, in any one poll, of active keys that had more than one pending task
 }
 
 // run starts the workers and producers, and checks the results. It stops all its processes before it returns.

@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A worker process gets its settings from environment variables, because other users could read the database password on a command line. It
-// reads the commands "hold" and "stop" from stdin.
+// A worker process gets its settings from environment variables instead of arguments, because other users can see a process's arguments and
+// the database URL may contain a password. The process reads the commands "hold" and "stop" from stdin.
 const (
 	workerURL       = "PGQUEUE_DEMO_DATABASE_URL"
 	workerNamespace = "PGQUEUE_DEMO_NAMESPACE"
@@ -74,7 +74,7 @@ func RunWorker(ctx context.Context, commands io.Reader) error {
 // taskHandler is the demo's task handler, with the channels that control it.
 type taskHandler struct {
 	stop <-chan struct{} // closed when the worker must stop
-	hold chan struct{}   // closed when handlers must hang until stop
+	hold chan struct{}   // closed by the command "hold", which makes handlers hang until the worker stops
 }
 
 func (h *taskHandler) work(ctx context.Context, url, namespace, name string) error {
@@ -97,7 +97,8 @@ func (h *taskHandler) work(ctx context.Context, url, namespace, name string) err
 }
 
 // handle simulates work that takes 5 to 40 ms. 5% of tasks fail their first attempt, and 1% also their second. The duration and the
-// failures depend only on the payload. After the command "hold", it hangs until the worker stops.
+// failures depend only on the payload. Once the worker process has received the command "hold" (see RunWorker), handle hangs until the
+// worker stops.
 func (h *taskHandler) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 	took := time.Duration(5+hashRandom("work", task.Payload)%36) * time.Millisecond
 	if !sleep(ctx, took) {

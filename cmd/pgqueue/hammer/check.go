@@ -173,8 +173,9 @@ func (l *limits) scopeOf(key string) scope {
 	return scope{capacity: 1}
 }
 
-// checkWaiting finds the blocked tasks that could run, and passes them to checkWait. A task could run if it is due and each of its keys has
-// a free slot beyond those that are reserved or needed by the tasks ahead of it. running is the number of running tasks for each key.
+// checkWaiting finds the blocked tasks that could run, and passes them to checkWait. A task could run if it is due and each of its resource
+// keys has spare capacity, after subtracting what the tasks ahead of it need or have reserved. The parameter running holds the number of
+// running tasks for each resource key.
 func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 	ahead, reserved, waiting := map[string]int{}, map[string]int{}, map[uuid.UUID]wait{}
 	for _, t := range tasks {

@@ -36,8 +36,8 @@ type limits struct {
 	// backends holds the PIDs of the claiming sessions, for disturb to kill.
 	backends []atomic.Uint32
 	pending  atomic.Int64
-	// backlogged holds the keys that have many pending tasks. The test enqueues no more tasks for these keys, because their tasks would
-	// otherwise end up as the entire backlog.
+	// backlogged holds the resource keys that have many pending tasks. The test gives these keys to no new task. Otherwise their tasks
+	// would accumulate until they made up the entire backlog.
 	backlogged atomic.Pointer[map[string]bool]
 	wakeSteps  atomic.Int64
 	seen       observations
@@ -187,7 +187,8 @@ func (l *limits) closeFor(ctx context.Context, key string, d time.Duration) erro
 	})
 }
 
-// open lets the tasks of a resource key run. It undoes closeFor, which blocks them for a time, and sets the key's capacity to maxCapacity.
+// open lets the tasks of a resource key run. It ends any block that closeFor has put on the key, and sets the key's capacity to
+// maxCapacity.
 func (l *limits) open(ctx context.Context, key string) error {
 	if err := l.closeFor(ctx, key, -time.Second); err != nil {
 		return err

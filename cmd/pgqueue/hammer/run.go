@@ -194,9 +194,9 @@ func (r *run) add(l *ledger) {
 	maps.Copy(r.reused, l.reused)
 }
 
-// reconcile records a violation if the enqueue receipts are inconsistent. Each reused task must have been created with the same key, and
-// the number of created tasks must equal the settled plus the pending ones. Without Options.Batches, each call must also have produced a
-// receipt or an error.
+// reconcile records a violation if the enqueue receipts are inconsistent. Each reused task must have been created with the key for which it
+// was returned, and the number of created tasks must equal the number of settled and pending tasks. Without Options.Batches, each call must
+// also have produced a receipt or an error.
 func (r *run) reconcile(ctx context.Context) error {
 	for id, key := range r.reused {
 		if made, known := r.created[id]; !known {

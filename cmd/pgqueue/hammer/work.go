@@ -17,8 +17,8 @@ import (
 
 func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Keys)) }
 
-// declared is a task type whose active key the server derives from the payload, so that the batches also test keys that the client does not
-// send.
+// declared is a task type whose active key the server derives from the payload. produceBatches includes tasks of this type, so that it also
+// tests requests in which the client sends no key.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
 // produceBatches enqueues one batch per round, with a request for each key. Odd-numbered sessions reverse the order of the keys, to provoke
@@ -91,9 +91,10 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Send a window key without an active key, to test the lock order. The window key belongs to an even-numbered active key that
-			// another request of this batch sends. Concurrent single enqueues (see produceBatches) send those two keys together, so they
-			// need the same two locks as the batch, and would deadlock with it if they took them in a different order.
+			// Send a window key without an active key, to test the lock order. windowOf pairs this window key with an even-numbered active
+			// key, which another request of this batch sends. Concurrent single enqueues (see produceBatches) send both keys in one
+			// request. They therefore need the same two locks as the batch, and would deadlock with it if they took the locks in a
+			// different order.
 			key = r.windowOf(fmt.Sprint("key ", (r.options.Keys-1-n)/2*2))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:

@@ -1,5 +1,5 @@
-// Command service takes orders over HTTP. Its worker writes an invoice for each order, and sends a reminder two weeks later. It serves the
-// queue's web UI at /queue/.
+// Command service takes orders over HTTP. Its worker writes an invoice for each order, and sends a reminder two weeks later. The service
+// also serves the queue's web UI at /queue/.
 package main
 
 import (
