@@ -50,10 +50,17 @@ func cliExport(t *testing.T, bin string) {
 	exec(t, e.pool, `select pgqueue.enqueue('event', to_jsonb(n), sequence_key => 'k', namespace => 'ordered') from generate_series(1, 9) n`)
 	first := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = 'ordered' and payload = '1'")
 	exec(t, e.pool, "select pgqueue.copy_task($1::text::uuid, '0', discard_original => true, namespace => 'ordered')", first)
-	events := s.run(t, "", "export", "--namespace", "ordered", "--status", "READY")
-	if got := strings.Join(regexp.MustCompile(`"payload":\d`).FindAllString(events, -1), ""); strings.ReplaceAll(got, `"payload":`, "") != "023456789" {
-		t.Errorf("a sequence is exported in the order %s", got)
+	wantOrder := func(want string) {
+		t.Helper()
+		events := s.run(t, "", "export", "--namespace", "ordered", "--status", "READY")
+		if got := strings.Join(regexp.MustCompile(`"payload":\d`).FindAllString(events, -1), ""); strings.ReplaceAll(got, `"payload":`, "") != want {
+			t.Errorf("a sequence is exported in the order %s, want %s", got, want)
+		}
 	}
+	wantOrder("023456789")
+	// Copies that do not replace their originals are appended to the sequence, and must be in the originals' order.
+	s.run(t, "", "copy", "--namespace", "ordered", "--status", "READY", "--keep-original", "--yes")
+	wantOrder("023456789023456789")
 
 	screen := s.onTerminal(t, "", "export", "--payload", "2J")
 	wantHarmless(t, "export", screen)

@@ -193,7 +193,7 @@ func repairResult(row pgqueue.RepairResult, unchanged string) Result {
 	return r
 }
 
-// Copy enqueues an edited copy of each task. It starts with the oldest, so that the copies keep their order in a queue or sequence.
+// Copy enqueues an edited copy of each task. The copies keep the order of their originals in a queue or sequence (see enqueueOrder).
 func Copy(options pgqueue.CopyOptions) Action {
 	check := func(ctx context.Context, c *pgqueue.Client) error {
 		if options.Options == nil {
@@ -206,8 +206,12 @@ func Copy(options pgqueue.CopyOptions) Action {
 		}
 		return nil
 	}
-	return Action{From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(), check: check, plan: func(_ context.Context, p *Plan) error {
-		p.rounds, p.ordered = [][]pgqueue.TaskID{oldestFirst(p.ids)}, true
+	return Action{From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(), check: check, plan: func(ctx context.Context, p *Plan) error {
+		ids, err := enqueueOrder(ctx, p.client, p.ids)
+		if err != nil {
+			return err
+		}
+		p.rounds, p.ordered = [][]pgqueue.TaskID{ids}, true
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			receipt, err := p.client.CopyTask(ctx, id, options)
 			r := Result{CopyID: &receipt.TaskID, Replaced: receipt.Disposition == pgqueue.Replaced}

@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -15,10 +14,10 @@ import (
 const exportPageSize = 100
 
 // Export writes one line of JSON per task, in the format that "pgqueue enqueue --ndjson" reads, and returns the number of lines. It sorts
-// the tasks with exportOrder, and omits those that no longer exist. Each write to w consists of whole lines. progress, if not nil, is
+// the tasks with enqueueOrder, and omits those that no longer exist. Each write to w consists of whole lines. progress, if not nil, is
 // called with the number of tasks written so far.
 func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.Writer, progress func(done int)) (written int, err error) {
-	if ids, err = exportOrder(ctx, c, ids); err != nil {
+	if ids, err = enqueueOrder(ctx, c, ids); err != nil {
 		return 0, err
 	}
 	var lines bytes.Buffer
@@ -42,28 +41,4 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.W
 		}
 	}
 	return written, nil
-}
-
-// exportOrder returns the IDs oldest first, except that the tasks of each sequence are in sequence order, so that importing them recreates
-// that order. Sorting by ID is not enough for this: IDs from the same millisecond are unordered, and a copy that has taken its original's
-// position in a sequence has a newer ID than the tasks after it.
-func exportOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.TaskID, error) {
-	ids = oldestFirst(ids)
-	positions, err := c.SequencePositions(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(positions, func(a, b pgqueue.SequencePosition) int { return cmp.Compare(a.Number, b.Number) })
-	keyOf := map[pgqueue.TaskID]string{}
-	sequences := map[string][]pgqueue.TaskID{}
-	for _, p := range positions {
-		keyOf[p.TaskID] = p.SequenceKey
-		sequences[p.SequenceKey] = append(sequences[p.SequenceKey], p.TaskID)
-	}
-	for i, id := range ids {
-		if key, found := keyOf[id]; found {
-			ids[i], sequences[key] = sequences[key][0], sequences[key][1:]
-		}
-	}
-	return ids, nil
 }
