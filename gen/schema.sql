@@ -3175,8 +3175,8 @@ create table pgqueue.unique_lock ( -- table
 	key uuid not null,
 	-- The task that holds the key. There is no foreign key, so that pruning tasks need not check this table. A deleted task counts as settled.
 	task_id uuid not null,
-	-- Older tasks with this key that an operator has retried while the holder was pending. When the holder ends, the first of them that is
-	-- still pending gets the key.
+	-- Other pending tasks with this key, such as one that an operator retried while the holder was pending, or a running task that the holder
+	-- superseded. When the holder ends, the first of them that is still pending gets the key.
 	beside uuid[]
 );
 

@@ -209,8 +209,9 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 	c.wantSteps(t, "interrupted")
 }
 
-// relay checks that a worker in one language can resume tasks from the steps that a worker in another language saved. A failed step's error
-// keeps its message across languages, but not its type.
+// relay checks that a worker in one language can resume tasks from the steps that a worker in another language saved. The "pay" tasks check
+// this for a failed step, "card" (see pay in conformance/steps.go). The next worker must replay the saved error without running the step
+// again. The error loses its type across languages, so the handler cannot read the decline code from it and returns 0 instead of 51.
 func (c *conformanceEnv) relay(t *testing.T) {
 	const id = "relayed"
 	c.add(t, "order", id)
