@@ -69,8 +69,9 @@ begin
 	end loop;
 	if v_remaining < p_limit then
 		v_last := v_claimed.tasks[cardinality(v_claimed.tasks)];
-		-- If this claim reached p_limit and its last task has resource keys, store that task's ID in the cursor. If the task is then
-		-- blocked by a resource key, the next claim moves on to the next lane instead of finishing this lane's turn (see _take_rotation).
+		-- If this claim reached p_limit and its last task has resource keys, store that task's ID in the cursor. Later in this claim,
+		-- _admit may return the task to READY because one of its keys is full. If the next claim finds the task blocked, it moves on to the
+		-- next lane instead of finishing this lane's turn (see _take_rotation).
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);
 	end if;

@@ -1,6 +1,7 @@
 -- Returns the newest saved position (see "Positions" in README.md) for claims on these queues and types. The position's ranges are extended
--- to cover the tasks that were created or requeued since it was saved. The function writes nothing. If there is no usable position, the
--- result's field "ranges" is null, and the claim must scan task_claim_idx from the front.
+-- to cover the tasks that were created or requeued since it was saved. The function writes nothing. If no ranges were saved, or
+-- _add_arrivals has invalidated them, the result's field "ranges" is null, and the claim must scan task_claim_idx from the front. A
+-- position that has merely expired keeps its ranges.
 --
 -- The result's field searched_from is the time from which the function searched for new and requeued tasks. The field is null if no ranges
 -- were saved, and -infinity if the position has expired or become invalid.

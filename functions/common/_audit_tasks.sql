@@ -6,8 +6,9 @@
 -- audit_task row. A transaction takes no predicate lock when it reads its own rows by ctid, so SERIALIZABLE transactions do not conflict
 -- over the log.
 --
--- Users can forge the setting, so the function checks that both rows belong to the entry. A forged ctid could still point to an earlier
--- audit_task row of the right part. The next audit_task.number is then already taken, so the insert fails on the primary key.
+-- Users can forge the setting, so the function checks that both rows belong to the entry. A forged ctid that points to an earlier
+-- audit_task row of the right part passes this check, but cannot corrupt the log: the next audit_task.number is already taken, so the
+-- insert fails on the primary key.
 create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
 returns void
 language plpgsql

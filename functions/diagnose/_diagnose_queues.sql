@@ -32,7 +32,8 @@ begin
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
-				-- This query reads task_claim_idx, so tasks of equal priority come in that index's order, which is by lane (see _lane).
+				-- Sample the first 100 tasks in task_claim_idx. Within a priority, that index is sorted by lane (see _lane) before due
+				-- time, so these are not necessarily the tasks that have been due the longest.
 				order by t.priority desc
 				limit 100)
 				union all

@@ -14,7 +14,8 @@ coalesce(
 --
 -- p_heads: the lanes to visit and where to start in each, or null to find them by a loose index scan.
 -- p_turns: how many turns each lane gets in this round.
--- p_served: when resuming a lane's unfinished turn, the number of tasks already claimed in that turn. Otherwise 0.
+-- p_served: when resuming a lane's unfinished turn, the number of tasks already claimed in that turn. Otherwise 0. It is subtracted from
+-- every visited lane's share, so when resuming, p_heads must contain only that lane.
 -- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
 -- p_task_names, p_suspect_floor: restrict which tasks may be claimed (see _claim_queue).
 --

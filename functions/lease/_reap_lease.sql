@@ -1,8 +1,9 @@
 -- Reclaims up to p_limit running tasks of a lease that has expired or has been ended, and returns the tasks' new statuses. If the lease has
--- no running task left, the function calls _end_lease.
+-- no running task left, the function tries to close it (see _end_lease for a lease's states).
 --
 -- If the lease expired, the tasks' attempts count as lost (see _reap_tasks). Otherwise the worker called close_lease before the expiry, and
--- close_lease skipped these tasks because they were locked. They then return to the queue without using up an attempt (see _hand_back).
+-- close_lease skipped these tasks because they were locked or not yet visible to it. They then return to the queue without using up an
+-- attempt (see _hand_back).
 create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
 returns pgqueue.task_status[]
 language plpgsql

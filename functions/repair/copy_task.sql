@@ -95,7 +95,9 @@ begin
 	if v_copy_id <> copy_task.task_id then -- the IDs are equal if on_duplicate LATEST replaced the original's payload
 		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
 		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
-		on conflict do nothing; -- above READ COMMITTED, this clause turns a unique violation into a serialization failure
+		-- Above READ COMMITTED, the lookup in task_copy above misses an identical call that committed after this transaction's snapshot.
+		-- ON CONFLICT then makes the insert raise a serialization failure, which the caller can retry, instead of a unique violation.
+		on conflict do nothing;
 	end if;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',

@@ -118,8 +118,9 @@ func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 // For returns the action's label for a number of tasks, such as "Run 3 tasks now".
 func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(tasks)) }
 
-// unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive arguments, such as "*"
-// for any signal, so that the preview counts every task that the action could apply to, whatever the user then enters in the form.
+// unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive arguments, so that the
+// preview counts every task that the action could apply to, whatever the user then enters in the form. For example, it passes "*" (any
+// name) in the field "step", which names a signal or a step.
 func (a action) unconfirmed() (bulk.Action, error) {
 	built, err := a.build(url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}, "step": {"*"}})
 	built.From = a.from
