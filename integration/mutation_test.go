@@ -1,6 +1,9 @@
 package integration_test
 
 import (
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +22,31 @@ func TestMutationsMatchFunctionSource(t *testing.T) {
 			err := e.pool.QueryRow(t.Context(), "select pg_get_functiondef(('pgqueue.' || $1::text)::regproc)", edit.Function).Scan(&text)
 			if err != nil || strings.Count(text, edit.Old) != 1 {
 				t.Errorf("%s: function %s must have %q once (%v)", m.Name, edit.Function, edit.Old, err)
+			}
+		}
+	}
+}
+
+// Each alternative in a mutation's pattern of tests must match a test, so that renaming a test cannot leave a mutation unchecked.
+func TestMutationsNameExistingTests(t *testing.T) {
+	t.Parallel()
+	files, err := os.ReadDir(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	declaration := regexp.MustCompile(`(?m)^func (Test\w+)`)
+	var tests []string
+	for _, file := range files {
+		if strings.HasSuffix(file.Name(), "_test.go") {
+			for _, match := range declaration.FindAllStringSubmatch(readText(t, file.Name()), -1) {
+				tests = append(tests, match[1])
+			}
+		}
+	}
+	for _, m := range mutation.All {
+		for pattern := range strings.SplitSeq(m.Tests, "|") {
+			if !slices.ContainsFunc(tests, regexp.MustCompile(pattern).MatchString) {
+				t.Errorf("%s: no test matches %s", m.Name, pattern)
 			}
 		}
 	}

@@ -127,7 +127,7 @@ var All = append([]Mutation{
 	{
 		Name:  "position that a locked task holds back",
 		Edits: []Edit{{"_advance_ranges", "t.xmax not in ('0', t.xmin)", "false"}},
-		Tests: "TestL32_PositionPasses",
+		Tests: "TestL32_PositionSkips",
 	},
 	{
 		Name:  "notifications turned off for workers of other types",
