@@ -4,7 +4,7 @@ package mutation
 var batchHandlers = []Mutation{
 	{
 		Name:  "partial batch that does not wait",
-		Edits: []Edit{{"claim", "v_stop_at := v_max; -- claim nothing", ""}},
+		Edits: []Edit{{"claim", "v_stop_at := v_max;", ""}},
 		Tests: "TestY2_",
 	},
 	{
