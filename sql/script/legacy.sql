@@ -23,7 +23,7 @@ begin
 	alter type pgqueue.worker_session add attribute queues text[], add attribute task_names text[], add attribute details jsonb,
 		add attribute tasks jsonb, add attribute lost_at timestamptz;
 
-	-- These types and views gain columns in the middle, which ALTER cannot add. Rename them here, so that they can be created anew below.
+	-- These types and views gain columns in the middle, which ALTER cannot add. Rename them here, so that they can be recreated below.
 	alter type pgqueue.claimed_task rename to _upgrade_old_claimed_task;
 	alter type pgqueue.activity rename to _upgrade_old_activity;
 	alter type pgqueue.task_summary rename to _upgrade_old_task_summary;
