@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -230,5 +231,21 @@ func TestB2_RejectedItems(t *testing.T) {
 				t.Errorf("the batch says %s, the single call %s, %v", show(got[2]), show(single), err)
 			}
 		})
+	}
+}
+
+// The CLI abbreviates a task ID to its last 4 bytes, which in a batch are a counter. The counter must start at a random 30-bit value, or
+// tasks of different batches would often have the same abbreviation. A random bit is equal in all 64 batches with a probability of 2^-63.
+func TestBatch_IDSuffixesAreRandom(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	var ones, zeros uint32
+	for range 64 {
+		id := e.enqueueMany(t, e.pool, e.actives(uuid.NewString()))[0].TaskID
+		start := binary.BigEndian.Uint32(id[12:]) - 1
+		ones, zeros = ones|start, zeros|^start
+	}
+	if varying, want := ones&zeros, uint32(1<<30-1); varying != want {
+		t.Errorf("the bits that vary between batches are %032b, want %032b", varying, want)
 	}
 }

@@ -27,6 +27,7 @@ declare
 	-- enough to wait for a transaction that is already committing. If p_wait is false and the batch times out on a lock that is not a
 	-- key's, such as a table lock, it tries again with a longer timeout.
 	v_timeout_ms integer := 10;
+	v_base_id uuid;
 	v_prefix bytea;
 	v_start integer;
 	v_ids uuid[];
@@ -50,9 +51,11 @@ begin
 	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
 	-- The batch's task IDs share their first 12 bytes, and the last 4 bytes are a counter. Tasks that are due at the same time are claimed
 	-- in ID order, and therefore in the order of the batch. The counter starts at a random value, because the CLI abbreviates an ID to its
-	-- last 4 bytes. If the counter always started at 0, tasks of different batches would have the same abbreviated IDs.
-	v_prefix := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
-	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
+	-- last 4 bytes. If the counter always started at 0, tasks of different batches would have the same abbreviated IDs. The start value has
+	-- 30 bits, so that the counter cannot overflow.
+	v_base_id := pgqueue._new_id(pgqueue._now());
+	v_prefix := substring(uuid_send(v_base_id) for 12);
+	v_start := ('x' || right(v_base_id::text, 8))::bit(30)::integer;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
 		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
 		case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),

@@ -158,6 +158,11 @@ var All = append([]Mutation{
 		Tests: "TestB4_StaleKeyVanishes|TestB4_Case45_OppositeOrders",
 	},
 	{
+		Name:  "batch IDs whose suffixes have too few random bits",
+		Edits: []Edit{{"_batch", "::bit(30)::integer", "::bit(16)::integer"}},
+		Tests: "TestBatch_IDSuffixesAreRandom",
+	},
+	{
 		Name:  "type ignored by a single enqueue",
 		Edits: []Edit{{"_enqueue", "and t.name = r.task_name;", "and false;"}},
 		Tests: "TestD1_B3_",
