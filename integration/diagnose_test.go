@@ -20,14 +20,14 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
+	healthy, _ := newClockEnv(t)
+	if findings := problems(t, healthy.pool, gen.DiagnoseParams{Thorough: ptr(true)}); len(findings) > 0 {
+		t.Fatalf("a new database has problems: %s", show(findings))
+	}
 	for name, sick := range diagnosisCases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e, clock := newClockEnv(t)
-			findings := problems(t, e.pool, gen.DiagnoseParams{Thorough: ptr(true)})
-			if len(findings) > 0 {
-				t.Fatalf("before: %s", show(findings))
-			}
 			sick.cause(t, e, clock)
 			var found *gen.Finding
 			for _, f := range awaitFindings(t, e.pool, sick.check) {

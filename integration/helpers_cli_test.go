@@ -162,17 +162,6 @@ func (w *syncBuffer) await(t *testing.T, text string, times int) {
 	})
 }
 
-// eventually polls until reached() returns true. If that takes longer than waitTimeout, it fails the test with the message from
-// otherwise().
-func eventually(t *testing.T, reached func() bool, otherwise func() string) {
-	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); !reached(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal(otherwise())
-		}
-	}
-}
-
 func (s cliEnv) start(t *testing.T, stdin string, args ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*waitTimeout)

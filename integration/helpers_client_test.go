@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -28,6 +28,8 @@ type clientEnv struct {
 
 	db     *pgtest.DB
 	listen *pgx.ConnConfig
+	// admin runs the test's own statements. They share its sessions, because each new session has to compile the functions again.
+	admin *pgxpool.Pool
 }
 
 func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
@@ -37,7 +39,7 @@ func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &clientEnv{Client: client, db: db}
+	h := &clientEnv{Client: client, db: db, admin: db.DirectPool(t, atLevel(readCommitted))}
 	if os.Getenv(pgtest.PoolerURLEnv) != "" { // LISTEN does not work through a transaction pooler, so give the workers a direct connection for it.
 		if h.listen, err = pgx.ParseConfig(db.URL()); err != nil {
 			t.Fatal(err)
@@ -46,8 +48,8 @@ func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
 	return h
 }
 
-// conn opens a connection for a test's own statements. It uses READ COMMITTED regardless of the database's default. At a stricter level, a
-// statement would fail with a serialization error if a worker updated the same row concurrently.
+// conn opens a connection for a test's own statements. Like the pool h.admin, it uses READ COMMITTED regardless of the database's default.
+// At a stricter level, a statement would fail with a serialization error if a worker updated the same row concurrently.
 func (h *clientEnv) conn(t *testing.T) *pgx.Conn {
 	t.Helper()
 	return h.db.Conn(t, atLevel(readCommitted))
@@ -123,21 +125,15 @@ func (h *clientEnv) enqueue(t *testing.T, n int, options ...pgqueue.EnqueueOptio
 // await polls the database until the task satisfies a condition.
 func (h *clientEnv) await(t *testing.T, id pgqueue.TaskID, what string, is func(*pgqueue.TaskInfo) bool) *pgqueue.TaskInfo {
 	t.Helper()
-	deadline := time.Now().Add(waitTimeout)
-	for {
-		task, err := h.Task(t.Context(), id)
-		if err != nil {
+	var task *pgqueue.TaskInfo
+	eventually(t, func() bool {
+		var err error
+		if task, err = h.Task(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		if is(task) {
-			return task
-		}
-		if time.Now().After(deadline) {
-			text, _ := json.Marshal(task)
-			t.Fatalf("task is not %s in time: %s", what, text)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return is(task)
+	}, func() string { return "task is not " + what + " in time: " + show(task) })
+	return task
 }
 
 func (h *clientEnv) awaitStatus(t *testing.T, id pgqueue.TaskID, status pgqueue.TaskStatus) *pgqueue.TaskInfo {
@@ -157,7 +153,7 @@ func receive[T any](t *testing.T, c <-chan T, what string) (v T) {
 
 func (h *clientEnv) exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
-	if _, err := h.conn(t).Exec(t.Context(), sql, args...); err != nil {
+	if _, err := h.admin.Exec(t.Context(), sql, args...); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -165,14 +161,11 @@ func (h *clientEnv) exec(t *testing.T, sql string, args ...any) {
 // awaitRow polls until a query returns a row.
 func (h *clientEnv) awaitRow(t *testing.T, sql string, into ...any) {
 	t.Helper()
-	conn := h.conn(t)
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(5 * time.Millisecond) {
-		err := conn.QueryRow(t.Context(), sql).Scan(into...)
-		if err == nil {
-			return
-		}
-		if !errors.Is(err, pgx.ErrNoRows) || time.Now().After(deadline) {
+	eventually(t, func() bool {
+		err := h.admin.QueryRow(t.Context(), sql).Scan(into...)
+		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			t.Fatalf("%s: %v", sql, err)
 		}
-	}
+		return err == nil
+	}, func() string { return "no row in time: " + sql })
 }

@@ -329,3 +329,14 @@ func checkInvariantsIn(t testing.TB, db gen.DB, namespace *string) {
 		t.Errorf("check_invariants: %s, %v", show(violations), err)
 	}
 }
+
+// eventually polls until reached() returns true. If that takes longer than waitTimeout, it fails the test with the message from
+// otherwise(). The interval grows with the time already waited, so that a long wait does not take CPU time from the parallel tests.
+func eventually(t *testing.T, reached func() bool, otherwise func() string) {
+	t.Helper()
+	for start := time.Now(); !reached(); time.Sleep(min(5*time.Millisecond+time.Since(start)/8, 100*time.Millisecond)) {
+		if time.Since(start) > waitTimeout {
+			t.Fatal(otherwise())
+		}
+	}
+}

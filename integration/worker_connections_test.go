@@ -34,7 +34,7 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := &clientEnv{Client: client, db: h.db, listen: h.listen}
+	small := &clientEnv{Client: client, db: h.db, listen: h.listen, admin: h.admin}
 	w := small.newWorker(withShortLease)
 	holding, finish := make(chan struct{}, 100), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {

@@ -120,7 +120,7 @@ func (h *clientEnv) withLossyNetwork(t *testing.T, w *lossyNetwork) *clientEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &clientEnv{Client: client, db: h.db, listen: h.listen}
+	return &clientEnv{Client: client, db: h.db, listen: h.listen, admin: h.admin}
 }
 
 // A worker whose connections all die silently continues on new ones.

@@ -36,7 +36,7 @@ func (h *clientEnv) wantStatus(t *testing.T, id pgqueue.TaskID, want pgqueue.Tas
 
 func (h *clientEnv) wantCount(t *testing.T, from string, want int) {
 	t.Helper()
-	if n := value[int](t, h.conn(t), "select count(*) from "+from); n != want {
+	if n := value[int](t, h.admin, "select count(*) from "+from); n != want {
 		t.Errorf("%d rows in %s, want %d", n, from, want)
 	}
 }

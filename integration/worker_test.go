@@ -284,15 +284,8 @@ func TestWorkerListenerReconnects(t *testing.T) {
 // awaitWaiting blocks until the worker has run LISTEN and has set queue.waiting_until, which makes enqueues send notifications.
 func (h *clientEnv) awaitWaiting(t *testing.T) {
 	t.Helper()
-	conn := h.conn(t)
-	deadline := time.Now().Add(waitTimeout)
-	for waiting := false; !waiting; time.Sleep(5 * time.Millisecond) {
-		waiting = value[bool](t, conn, "select exists (select 1 from pgqueue.queue where waiting_until > now())") && value[bool](t, conn, `
-			select exists (select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle')`)
-		if time.Now().After(deadline) {
-			t.Fatal("the worker does not wait")
-		}
-	}
+	h.awaitRow(t, `select from pgqueue.queue where waiting_until > now() and exists (
+		select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle')`)
 }
 
 // I7: workers use READ COMMITTED regardless of the database's default. Case06.

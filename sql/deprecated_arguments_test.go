@@ -16,8 +16,7 @@ func TestDeprecatedRetentionArguments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := newDatabase(t).connect(t)
-	mustMigrate(t, conn, mustLoad(t))
+	conn := newMigratedDatabase(t).connect(t)
 	execute(t, conn, string(data))
 	execute(t, conn, `create or replace function pgqueue._now() returns timestamptz language sql as $$ select clock_timestamp() + interval '3 days' $$`)
 	for arguments, kept := range map[string]string{

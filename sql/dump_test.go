@@ -76,8 +76,7 @@ func (s testDB) mustRun(t testing.TB, program string, args ...string) {
 func TestU2_EveryDumpRestores(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	source := newDatabase(t)
-	mustMigrate(t, source.connect(t), mustLoad(t))
+	source := newMigratedDatabase(t)
 	source.fill(t)
 	rows := queueRows(t, source.connect(t))
 	const noPrivileges = "renew_grants"
@@ -101,11 +100,12 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			s := newDatabase(t)
-			conn := s.connect(t)
+			create := newDatabase
 			if mode.migrated {
-				mustMigrate(t, conn, mustLoad(t))
+				create = newMigratedDatabase
 			}
+			s := create(t)
+			conn := s.connect(t)
 			for _, options := range mode.dumps {
 				file := filepath.Join(t.TempDir(), "dump")
 				source.mustRun(t, "pg_dump", append(strings.Fields(options), "-f", file)...)
@@ -191,8 +191,7 @@ func TestU2_VersionComesFromTablesNotRows(t *testing.T) {
 func TestU2_IncompleteRestoreIsReported(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	source := newDatabase(t)
-	mustMigrate(t, source.connect(t), mustLoad(t))
+	source := newMigratedDatabase(t)
 	for options, want := range map[string]string{
 		"--section=pre-data --section=data":    "--section=post-data",
 		"--exclude-table=pgqueue.task_history": "lacks the tables task_history",

@@ -16,17 +16,10 @@ import (
 // next release that alters the task table, and a connection whose open transaction has read that table.
 func setUpBlockedUpgrade(t *testing.T) (s testDB, next []migration, reader *pgx.Conn) {
 	t.Helper()
-	loaded, err := load()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s = newDatabase(t)
-	if err := migrateTo(t.Context(), s.connect(t), loaded, nil); err != nil {
-		t.Fatal(err)
-	}
+	s = newMigratedDatabase(t)
 	reader = s.connect(t)
 	execute(t, reader, "set application_name = 'a long report'; begin; select from pgqueue.task")
-	return s, nextRelease(t, loaded), reader
+	return s, nextRelease(t, mustLoad(t)), reader
 }
 
 // waitBehind blocks until the session "waiter" is waiting for a lock that the session "other" holds or is queued for. It polls

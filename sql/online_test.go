@@ -173,9 +173,8 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 			if phase == "tables" {
 				next[len(next)-1].text += "do $$ begin " + pause + " end $$;"
 			}
-			s := newDatabase(t)
+			s := newMigratedDatabase(t)
 			conn, holder, killed := s.connect(t), s.connect(t), s.connect(t)
-			mustMigrate(t, conn, mustLoad(t))
 			const enqueue = "set lock_timeout = '30s'; select pgqueue.enqueue('send') from generate_series(1, 3)"
 			execute(t, conn, enqueue)
 			execute(t, holder, obstacle)
@@ -203,9 +202,8 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 func TestFailedUpgradeChangesNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := newDatabase(t)
+	s := newMigratedDatabase(t)
 	conn := s.connect(t)
-	mustMigrate(t, conn, mustLoad(t))
 	before := s.dump(t)
 	next := disruptiveRelease(t)
 	next[len(next)-1].text += "do $$ begin perform 1 / 0; end $$;"
@@ -242,8 +240,7 @@ func TestUnknownSchemaIsRejected(t *testing.T) {
 func TestUpgradeKeepsUsersObjects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	conn := newDatabase(t).connect(t)
-	mustMigrate(t, conn, mustLoad(t))
+	conn := newMigratedDatabase(t).connect(t)
 	const view = "create or replace view public.report as select * from pgqueue.queue_stats()"
 	execute(t, conn, view+"; select pgqueue.enqueue('send'); create function pgqueue.mine() returns integer return 1")
 	execute(t, conn, "select pgqueue.grant_reader('pg_monitor')")
@@ -267,8 +264,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 func TestUpgradeParsesEveryFunction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	conn := newDatabase(t).connect(t)
-	mustMigrate(t, conn, mustLoad(t))
+	conn := newMigratedDatabase(t).connect(t)
 	const functions = "select coalesce(string_agg(proname || ' ' || oid, E'\n' order by oid), '') from pg_proc where pronamespace = 'pgqueue'::regnamespace"
 	before := value[string](t, conn, functions)
 	execute(t, conn, must(t)(script{}.render("add barrier")))

@@ -90,9 +90,8 @@ func TestU2_LogicalReplica(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			publisher, subscriber := newDatabase(t), newDatabase(t)
+			publisher, subscriber := newMigratedDatabase(t), newDatabase(t)
 			conn := publisher.connect(t)
-			mustMigrate(t, conn, mustLoad(t))
 			publisher.fill(t)
 			if strings.Contains(publication, "schema") {
 				skipBeforePG15(t, conn)
@@ -119,9 +118,8 @@ func TestU2_LogicalReplica(t *testing.T) {
 func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := newDatabase(t)
+	s := newMigratedDatabase(t)
 	conn, reader := s.connect(t), s.connect(t)
-	mustMigrate(t, conn, mustLoad(t))
 	execute(t, conn, "create publication root for table pgqueue.task with (publish_via_partition_root)")
 	execute(t, conn, "select pgqueue.discard((pgqueue.enqueue('send')).task_id)")
 	execute(t, reader, "begin; select from pgqueue.task")
@@ -140,8 +138,7 @@ func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
 func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := newDatabase(t)
-	mustMigrate(t, s.connect(t), mustLoad(t))
+	s := newMigratedDatabase(t)
 	conn := s.as("postgres").connect(t)
 	execute(t, conn, "create publication moves for table pgqueue.task with (publish = 'insert, delete', publish_via_partition_root)")
 	execute(t, conn, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput', temporary => true)", s.name))
@@ -157,9 +154,8 @@ func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 func TestU2_MisconfiguredPublications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s := newDatabase(t)
+	s := newMigratedDatabase(t)
 	conn, admin := s.connect(t), s.as("postgres").connect(t)
-	mustMigrate(t, conn, mustLoad(t))
 	const rejected = "PostgreSQL rejects updates"
 	for _, test := range [][2]string{
 		{"for table pgqueue.task_history", ""},

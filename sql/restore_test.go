@@ -16,10 +16,7 @@ import (
 // not be able to make itself an admin, whichever way the owner then grants it access. renew_grants restores the original privileges.
 func TestR1_RestoreWithoutACLs(t *testing.T) {
 	slow.Long(t)
-	s := newDatabase(t)
-	if err := Migrate(t.Context(), s.connect(t)); err != nil {
-		t.Fatal(err)
-	}
+	s := newMigratedDatabase(t)
 	s.fill(t)
 	execute(t, s.as("postgres").connect(t), `do $$ begin create role clerk; exception when duplicate_object or unique_violation then null; end $$`)
 	execute(t, s.connect(t), "select pgqueue.grant_producer('clerk')")

@@ -55,10 +55,7 @@ func wantSameDump(t testing.TB, what, got, want string) {
 func TestInstallMethodsGiveTheSameSchema(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	migrated := newDatabase(t)
-	if err := Migrate(t.Context(), migrated.connect(t)); err != nil {
-		t.Fatal(err)
-	}
+	migrated := newMigratedDatabase(t)
 	want := migrated.dump(t)
 	if n := strings.Count(want, "CREATE FUNCTION"); n < 90 {
 		t.Fatalf("the dump has %d functions:\n%.2000s", n, want)

@@ -45,6 +45,10 @@ type localServer struct {
 	extension string // the directory from which the server loads extensions
 	server    *devserver.Server
 	databases atomic.Int64
+
+	templateOnce sync.Once
+	templateErr  error
+	template     string // the name of the database that newMigratedDatabase copies
 }
 
 func (l *localServer) stop() error {
@@ -157,11 +161,32 @@ type testDB struct {
 // role.
 func newDatabase(t testing.TB) testDB {
 	t.Helper()
+	return copyDatabase(t, "template0")
+}
+
+// newMigratedDatabase is like newDatabase, but the database has the current schema. It copies a template, which is about ten times faster
+// than running the migrations.
+func newMigratedDatabase(t testing.TB) testDB {
+	t.Helper()
+	local.templateOnce.Do(func() {
+		s := newDatabase(t)
+		conn := s.connect(t)
+		// Close the connection now, because PostgreSQL cannot copy a database that is in use.
+		local.template, local.templateErr = s.name, errors.Join(Migrate(t.Context(), conn), conn.Close(t.Context()))
+	})
+	if local.templateErr != nil {
+		t.Fatalf("migrate the template database: %v", local.templateErr)
+	}
+	return copyDatabase(t, local.template)
+}
+
+func copyDatabase(t testing.TB, template string) testDB {
+	t.Helper()
 	l := local.use(t)
 	s := testDB{localServer: l, name: fmt.Sprintf("test_%d", l.databases.Add(1)), role: "owner"}
 	admin := testDB{localServer: l, name: "postgres", role: "postgres"}.connect(t)
 	execute(t, admin, `do $$ begin create role owner login; exception when duplicate_object or unique_violation then null; end $$`)
-	execute(t, admin, "create database "+s.name+" owner owner template template0")
+	execute(t, admin, "create database "+s.name+" owner owner template "+template)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/tern/v2/migrate"
@@ -47,17 +48,13 @@ type migration struct {
 // load reads the embedded migrations and returns them in order, with their SQL ready to run. Only the newest migration installs the SQL
 // functions, even if older ones have the placeholder, because the current functions need the newest tables.
 func load() ([]migration, error) {
-	code, err := migrate.LoadCodePackage(functions.Files)
+	text, err := renderFunctions()
 	if err != nil {
 		return nil, fmt.Errorf("load functions: %w", err)
 	}
-	text, err := code.Eval(nil)
+	names, err := migrationNames()
 	if err != nil {
-		return nil, fmt.Errorf("load functions: %w", err)
-	}
-	names, err := fs.Glob(migrations, "*.sql")
-	if err != nil {
-		return nil, fmt.Errorf("list migrations: %w", err)
+		return nil, err
 	}
 	loaded := make([]migration, len(names))
 	for i, name := range names {
@@ -76,10 +73,28 @@ func load() ([]migration, error) {
 	return loaded, loadAfterSteps(afterFiles, loaded)
 }
 
+// renderFunctions returns the SQL that creates all functions. The result is cached, because rendering it parses hundreds of templates.
+var renderFunctions = sync.OnceValues(func() (string, error) {
+	code, err := migrate.LoadCodePackage(functions.Files)
+	if err != nil {
+		return "", err
+	}
+	return code.Eval(nil)
+})
+
+// migrationNames returns the file names of the embedded migrations, in order.
+func migrationNames() ([]string, error) {
+	names, err := fs.Glob(migrations, "*.sql")
+	if err != nil {
+		return nil, fmt.Errorf("list migrations: %w", err)
+	}
+	return names, nil
+}
+
 // Version returns the number of the latest embedded migration.
 func Version() (int, error) {
-	loaded, err := load()
-	return len(loaded), err
+	names, err := migrationNames()
+	return len(names), err
 }
 
 // Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A newer schema is left unchanged,

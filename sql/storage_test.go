@@ -8,8 +8,7 @@ import (
 // VACUUM must not truncate the queue's tables. Truncation takes an ACCESS EXCLUSIVE lock, which would cancel queries on standbys.
 func TestVacuumDoesNotTruncate(t *testing.T) {
 	t.Parallel()
-	conn := newDatabase(t).connect(t)
-	mustMigrate(t, conn, mustLoad(t))
+	conn := newMigratedDatabase(t).connect(t)
 	execute(t, conn, "select pgqueue.set_retention('0'), pgqueue.enqueue_arrays(array_fill(text 'burst', '{200}'))")
 	execute(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 200)")
 	const size = "select pg_relation_size('pgqueue.task_live')"
