@@ -23,7 +23,8 @@ func TestB4_Case45_OppositeOrders(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.declare_task('declared', active_key_selector => '$.id', namespace => $1::text)", e.ns)
-	const sessions, rounds, keys = 8, 100, 6
+	const sessions, keys = 8, 6
+	rounds := slow.Size(20, 100)
 	batchOf := func(session, round int) []batchItem {
 		var all []batchItem
 		for i := range keys {

@@ -86,7 +86,7 @@ var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: d
 // B5: one call accepts 10,000 items. The work grows linearly with the number of items, for new keys and for duplicates, whether or not the
 // batch contains a window key. Work is measured in buffer pages accessed, which does not depend on the machine's speed.
 func TestB5_GrowsLinearly(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "it reads the plan of a statement with parameters")
 	t.Parallel()
 	e := newEnv(t)

@@ -196,17 +196,10 @@ func (p *bystander) calls(f callable) (all []string) {
 // another namespace, or uses other keys, tasks and leases in the same namespace. Such a call must neither wait for the transaction's locks
 // nor fail because of them.
 func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)
 	functions := callables(t, e.pool)
-	var names []string
-	for _, f := range functions {
-		names = append(names, f.Name)
-	}
-	if known := slices.Sorted(maps.Keys(bystanderCalls)); !slices.Equal(names, known) {
-		t.Fatalf("the test calls\n%s\nthe catalog has\n%s", known, names)
-	}
 	writers := value[[]string](t, e.pool, functionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
 	first := e.newBystander(t, "a", "first", e.role(t, "first"))
 	others := []*bystander{e.newBystander(t, "a", "second", e.role(t, "second")), e.newBystander(t, "b", "third", e.role(t, "third"))}
@@ -352,5 +345,17 @@ func (e *env) freeBystanders(t *testing.T, holder *pgx.Conn, done <-chan struct{
 		}); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// bystanderCalls has an entry for each public function, so that TestA21_UnrelatedCallsDoNotBlock calls them all.
+func TestBystanderCallsAreComplete(t *testing.T) {
+	t.Parallel()
+	var names []string
+	for _, f := range callables(t, newEnv(t).pool) {
+		names = append(names, f.Name)
+	}
+	if known := slices.Sorted(maps.Keys(bystanderCalls)); !slices.Equal(names, known) {
+		t.Errorf("bystanderCalls has\n%s\nthe catalog has\n%s", known, names)
 	}
 }

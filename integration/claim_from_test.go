@@ -20,7 +20,7 @@ func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	e.ignoreOpenTransactions(t)
-	const foreign = 20000
+	foreign := slow.Size[int64](6000, 20000)
 	exec(t, e.pool, `select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'new', 'priority', i % 3 - 1)), namespace => $1::text)
 		from generate_series(1, $2::integer) i group by i % 2`, e.ns, foreign)
 	clock.forward(t, time.Minute)

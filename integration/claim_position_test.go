@@ -94,6 +94,9 @@ func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 		"a key for each":   `jsonb_build_object('fairness_key', 'a' || i)`,
 		"other queues":     `jsonb_build_object('queue', 'q' || i % 50)`,
 	} {
+		if !slow.IsLong() && name != "plain" && name != "fairness keys" {
+			continue
+		}
 		q := newOldSnapshotEnv(t, base, fields)
 		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads < deadTasks {
 			t.Fatalf("%s: the first claim read only %d entries", name, reads)
@@ -152,7 +155,7 @@ func TestL32_PositionSkipsALockedTask(t *testing.T) {
 // would rebuild the position. The test advances the clock by 30 minutes, and claims once after each minute.
 func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	notOnCitus(t, "a claim sees only the snapshots of the node that it calls")
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.savePosition(t)

@@ -44,6 +44,7 @@ func psql(t *testing.T, url, stdin string, args ...string) string {
 
 // cliSQL checks that running the output of pgqueue sql in psql installs the same schema as pgqueue migrate.
 func cliSQL(t *testing.T, bin string) {
+	slow.Long(t) // package sql tests the same scripts in the default run
 	script := cliWithURL(bin, "").run(t, "", "sql")
 	migrated, installed := pgtest.Empty(t), pgtest.Empty(t)
 	cliWithURL(bin, migrated.URL()).run(t, "", "migrate")

@@ -13,7 +13,7 @@ import (
 // TestContractsDetectViolations deliberately violates each schema rule of the contract tests, and checks that the rule's query reports the
 // violation.
 func TestContractsDetectViolations(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	const head = "create function pgqueue.careless(task_name text, namespace text default null) returns int language plpgsql volatile parallel unsafe " +

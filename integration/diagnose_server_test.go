@@ -18,7 +18,7 @@ import (
 // TestDiagnose_Server tests the checks of server-wide state. The cases would affect other tests and each other, so they run sequentially on
 // a dedicated server.
 func TestDiagnose_Server(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, conn := startOwnServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 

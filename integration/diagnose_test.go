@@ -26,6 +26,9 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	}
 	for name, sick := range diagnosisCases {
 		t.Run(name, func(t *testing.T) {
+			if sick.check == "bloat" || sick.check == "dead_rows" { // these cases need very large tables
+				slow.Long(t)
+			}
 			t.Parallel()
 			e, clock := newClockEnv(t)
 			sick.cause(t, e, clock)

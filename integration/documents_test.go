@@ -21,7 +21,7 @@ var updateDocuments = flag.Bool("update", false, "regenerate the tables of docs/
 //	go test ./integration -run Documents -update
 func TestDocumentsNumbers(t *testing.T) {
 	t.Parallel()
-	named := testsByNumber(t)
+	named := testsByNumber(t, func(_, source string) string { return source })
 	seen := map[string]bool{}
 	for _, page := range []string{guaranteesPage, casesPage} {
 		linked := numberedLine.ReplaceAllStringFunc(readFile(t, page), func(line string) string {
@@ -49,8 +49,28 @@ func TestDocumentsNumbers(t *testing.T) {
 	}
 }
 
-// testsByNumber maps each guarantee or case number to the test files that cite it, in a test's name or in a comment.
-func testsByNumber(t *testing.T) map[string][]string {
+// longTest matches a test that only the long run has, together with its comment.
+var longTest = regexp.MustCompile(`(?m)(^//.*\n)*^func Test.*\n\tslow\.Long\(t\).*\n(?s:.*?)^}$`)
+
+// go test ./... covers every guarantee. It does not run the long tests, nor the tests in integration/chaos, which is a separate module.
+func TestDefaultRunCitesEveryGuarantee(t *testing.T) {
+	t.Parallel()
+	named := testsByNumber(t, func(folder, source string) string {
+		if folder == "integration/chaos" {
+			return ""
+		}
+		return longTest.ReplaceAllString(source, "")
+	})
+	for _, line := range numberedLine.FindAllStringSubmatch(readFile(t, guaranteesPage), -1) {
+		if len(named[line[1]]) == 0 {
+			t.Errorf("no test of the default run names %s", line[1])
+		}
+	}
+}
+
+// testsByNumber maps each guarantee or case number to the test files that cite it, in a test's name or in a comment. filter returns the
+// part of a file's source to search.
+func testsByNumber(t *testing.T, filter func(folder, source string) string) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
 	for _, folder := range []string{"gen", "integration", "integration/chaos", "pgqueue", "sql"} {
@@ -62,7 +82,7 @@ func testsByNumber(t *testing.T) map[string][]string {
 			if base := filepath.Base(path); base == "documents_test.go" || base == "promises_test.go" {
 				continue
 			}
-			text := strings.NewReplacer("func Test", "", "_", " ").Replace(readFile(t, path))
+			text := strings.NewReplacer("func Test", "", "_", " ").Replace(filter(folder, readFile(t, path)))
 			found := regexp.MustCompile(`\b([A-Z]|Case)\d{1,2}\b`).FindAllString(text, -1)
 			slices.Sort(found)
 			for _, number := range slices.Compact(found) {

@@ -86,11 +86,11 @@ func TestCase05_ConcurrentEnqueuesOfOneKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {
-		conns := make([]*pgx.Conn, 32)
+		conns := make([]*pgx.Conn, slow.Size(8, 32))
 		for i := range conns {
 			conns[i] = e.session(t, level)
 		}
-		for _, racers := range []int{8, len(conns)} {
+		for _, racers := range []int{len(conns) / 4, len(conns)} {
 			for _, before := range []string{"free", "settled", "window"} {
 				t.Run(fmt.Sprintf("%s/%d/%s", level, racers, before), func(t *testing.T) {
 					e := e.newNamespace()

@@ -123,6 +123,9 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 		"by hand": retryByHand + " returning true",
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "retry" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			keeps := func(want bool) func(testing.TB, *interleave.State) {
 				return func(t testing.TB, s *interleave.State) {

@@ -116,6 +116,9 @@ func TestA18_TwoTakeovers(t *testing.T) {
 		"gone":    append(settledHolder[:3:3], "delete from pgqueue.task"),
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "settled" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			runWaits(t, setup...)
 		})

@@ -14,14 +14,14 @@ import (
 )
 
 // G1, G2, G7, G10, O20, O29: the test runs random graphs while tasks fail, are discarded or are retried, and workers restart. No task may
-// start before its dependencies have ended, and every task must end. It runs 20 graphs, multiplied by the flag -long.
+// start before its dependencies have ended, and every task must end. The flag -long multiplies the number of graphs.
 func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const workers = 8
 	e := newEnv(t)
 	lastAttempts := 3
-	for range 20 * *long {
+	for range slow.Size(6, 20) * *long {
 		items := make([]map[string]any, 1+rand.IntN(50))
 		for i := range items {
 			var after []int

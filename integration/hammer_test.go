@@ -47,13 +47,14 @@ func TestA10_Case04_Hammer(t *testing.T) {
 }
 
 // B4, Case45: sessions enqueue batches that list the same keys in opposite orders, and single tasks that have both an active key and a
-// window key. Meanwhile, workers finish tasks and so free their keys. For the full size of 100,000 enqueues, pass -long 42 or run `pgqueue
-// hammer --batches`.
+// window key. Meanwhile, workers finish tasks and so free their keys. For the full size of 100,000 enqueues, pass -long 42 in the long
+// run, or run `pgqueue hammer --batches`.
 func TestB4_Case45_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	out, err := runHammer(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: 25 * *long})
-	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 200**long, 2400**long)) {
+	rounds := slow.Size(5, 25) * *long
+	out, err := runHammer(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: rounds})
+	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 8*rounds, 96*rounds)) {
 		t.Errorf("%s%v", out, err)
 	}
 	var log bytes.Buffer

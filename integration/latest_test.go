@@ -343,7 +343,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		}
 		return nil
 	})
-	changes := 100 * *long
+	changes := slow.Size(25, 100) * *long
 	var changing sync.WaitGroup
 	for caller := range callers {
 		changing.Go(func() {

@@ -32,7 +32,7 @@ func TestLinearizable(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
-	for range 2 * *long {
+	for range slow.Size(1, 2) * *long {
 		h := newLinearHistory(t, e.newNamespace().ns, pool, e.pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {

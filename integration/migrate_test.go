@@ -196,7 +196,7 @@ func runScript(t testing.TB, conn *pgx.Conn) error {
 }
 
 func TestMigrateScript(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	conn := connectPlain(t, pgtest.Empty(t).URL())
 	if err := runScript(t, conn); err != nil {

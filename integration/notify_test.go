@@ -165,6 +165,9 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 		"due soon":     "select pgqueue.enqueue('job', '{}', delay => '10 minutes')",
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "another type" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			h := newClientEnv(t)
 			h.exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")

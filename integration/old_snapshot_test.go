@@ -92,7 +92,7 @@ func TestM7_ResourceKey(t *testing.T) {
 // next. In the case "contended", another transaction has locked the resource key, so the claim that blocks the task cannot update the
 // floors. wake_step must then wake the task.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -3,6 +3,7 @@ package integration_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -54,13 +55,14 @@ func TestM1_WorkerPrunes(t *testing.T) {
 	t.Parallel()
 	h := newClientEnv(t)
 	e := &env{db: h.db, pool: h.db.Pool(t, atLevel(readCommitted)), ns: "default"}
-	e.addFinishedTasks(t, 12000, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	old := slow.Size(1200, 12000)
+	e.addFinishedTasks(t, old, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	e.addFinishedTasks(t, 3, gen.TaskStatusFailed, 8*24*time.Hour)
 	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	startWorker(t, w)
 	var left int
-	h.awaitRow(t, "select count(*) from pgqueue.task having count(*) < 12000", &left)
+	h.awaitRow(t, fmt.Sprint("select count(*) from pgqueue.task having count(*) < ", old), &left)
 	h.awaitRow(t, "select count(*) from pgqueue.task having count(*) <= 3", &left)
 	if left != 3 {
 		t.Errorf("%d tasks are left, want those that failed", left)

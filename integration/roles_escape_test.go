@@ -76,7 +76,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 // R3: a role that was granted access to one namespace cannot access another, even when autovacuum, which runs as a superuser, calls
 // functions that the role has defined.
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	_, conn := startOwnServer(t, map[string]string{"autovacuum_naptime": "1s"})
 	exec(t, conn, `create role "bound"; create role "second"`)

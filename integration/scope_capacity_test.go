@@ -119,7 +119,8 @@ func TestS1_ManyWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	const workers, tasks = 6, 240
+	const workers = 6
+	tasks := slow.Size(48, 240)
 	capacities := map[string]int{"one": 1, "two": 2, "three": 3}
 	for key, capacity := range capacities {
 		e.limit(t, gen.DeclareScopeParams{Key: key, Capacity: &capacity})

@@ -260,7 +260,7 @@ func TestQ4_StartableUnderAnOldSnapshot(t *testing.T) {
 // While maintenance defers cleanup because of an old snapshot (see _defer_cleanup), indexes accumulate dead entries. count_startable must
 // then avoid scanning the dead entries in task_lease_idx and at the front of task_wait_idx.
 func TestQ4_StartableWhileCleanupWaits(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "the index statistics are on the other nodes")
 	t.Parallel()
 	q := newFairnessEnv(t)

@@ -80,6 +80,9 @@ func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 	t.Parallel()
 	for name, key := range map[string]string{"without fairness keys": "null", "with fairness keys": "'k' || i % 3"} {
 		t.Run(name, func(t *testing.T) {
+			if key != "null" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			h := newClientEnv(t)
 			exec(t, h.db.Conn(t), "begin isolation level repeatable read; select from pgqueue.task")

@@ -126,6 +126,9 @@ func TestL29_FrozenCallHoldsNoLocks(t *testing.T) {
 		{"save_step", 1, "repeatable read", 1},
 	} {
 		t.Run(fmt.Sprintf("%s without %d messages", c.call, c.omit), func(t *testing.T) {
+			if c.call != "complete_many" && c.bytes == 1 {
+				slow.Long(t)
+			}
 			t.Parallel()
 			const tasks = 12
 			h := newClientEnv(t, pgtest.WithIsolation(c.level))

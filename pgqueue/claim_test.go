@@ -280,6 +280,9 @@ func TestPrefetchIsBoundedInBytes(t *testing.T) {
 		"stored out of line":    "(select string_agg(md5(j::text), '') from generate_series(1, 1563) j)",
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "compressed in the row" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			r := newClaimRig(t, 300, pgqueue.Middleware{})
 			r.exec(t, "update pgqueue.task set metadata = to_jsonb("+metadata+")")

@@ -189,7 +189,7 @@ func TestU2_VersionComesFromTablesNotRows(t *testing.T) {
 
 // U2: Migrate fails on a partly restored schema, and its error names what is missing.
 func TestU2_IncompleteRestoreIsReported(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	source := newMigratedDatabase(t)
 	for options, want := range map[string]string{

@@ -101,7 +101,7 @@ func (s testDB) fill(t testing.TB) {
 // When pgqueue is installed as an extension, pg_dump and a restore preserve the rows of all tables.
 // R1: they also preserve the privileges of each role.
 func TestExtensionSurvivesDump(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
@@ -145,7 +145,7 @@ func wantRestored(t *testing.T, s testDB) {
 // If pgqueue is installed as an extension, Migrate and the install and upgrade scripts fail. Dropping the extension leaves nothing behind.
 // Conversely, the extension cannot be created over a schema that Migrate installed.
 func TestExtensionExcludesOtherInstallMethods(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
@@ -186,7 +186,7 @@ func hint(err error) string {
 // Only the schema's owner may update the extension. New functions would otherwise belong to another role, and the owner's existing
 // functions would have no privilege to call them.
 func TestExtensionUpdateByAnotherRole(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

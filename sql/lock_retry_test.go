@@ -144,7 +144,7 @@ func TestMigrateGivesUp(t *testing.T) {
 // When an open transaction blocks the upgrade or uninstall script, the script cannot retry, so it fails and names the blocking session. The
 // Go function Uninstall also names the session, but retries until the transaction has ended.
 func TestScriptsTimeOutOnLocks(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s, next, reader := setUpBlockedUpgrade(t)
 	for name, script := range map[string]string{
@@ -167,7 +167,7 @@ func TestScriptsTimeOutOnLocks(t *testing.T) {
 }
 
 func TestExtensionUpdateTimesOutOnLocks(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

@@ -154,7 +154,7 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 }
 
 func TestKilledMigrationRunsAgain(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	next := disruptiveRelease(t)
 	fresh := newDatabase(t)
@@ -165,9 +165,6 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 		"repair": "select pg_advisory_lock(1)",
 	} {
 		t.Run(phase, func(t *testing.T) {
-			if phase != "index" {
-				slow.Long(t)
-			}
 			t.Parallel()
 			next := slices.Clone(next)
 			if phase == "tables" {
@@ -214,7 +211,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 }
 
 func TestUnknownSchemaIsRejected(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for change, want := range map[string]string{
 		"alter table pgqueue.task drop grouped":                                       "different: task ",
@@ -312,7 +309,7 @@ func TestMigrateUnderAPublication(t *testing.T) {
 }
 
 func TestMigrateLeavesTheSessionAlone(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	// Hold tern's advisory lock, as an application does while it runs its own tern migrations. Migrate must not wait for that lock.
@@ -330,7 +327,7 @@ func TestMigrateLeavesTheSessionAlone(t *testing.T) {
 // The SQL in docs/install.md and docs/managed.md that creates the owner role works for an administrator who has CREATEROLE but is not a
 // superuser.
 func TestInstallAsAdministrator(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for page, owner := range map[string]string{"install": "queue_owner", "managed": "pgqueue_owner"} {
 		text, err := os.ReadFile("../docs/" + page + ".md")

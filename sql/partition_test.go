@@ -57,7 +57,7 @@ func TestPartitioningKeepsTasksVisible(t *testing.T) {
 // them right after the upgrade. Workers written for schema 4 never call archive_step, so wake_step, which they do call, must archive the
 // tasks.
 func TestUpgradeFromSchema4LeavesNoArchivingWarning(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	mustMigrate(t, conn, mustLoad(t)[:4])

@@ -152,7 +152,7 @@ func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 // U2: Migrate and pgqueue.diagnose report a publication that makes the queue's updates fail or leaves the replica incomplete. The remedy
 // that they suggest fixes the problem.
 func TestU2_MisconfiguredPublications(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newMigratedDatabase(t)
 	conn, admin := s.connect(t), s.as("postgres").connect(t)

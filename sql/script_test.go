@@ -171,7 +171,7 @@ func TestScriptsCheckPreconditions(t *testing.T) {
 
 // A failure midway leaves nothing half installed, even if psql runs without -1 and continues after an error.
 func TestScriptFailsAsAWhole(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	execute(t, s.as("postgres").connect(t), `
@@ -190,7 +190,7 @@ func TestScriptFailsAsAWhole(t *testing.T) {
 
 // A script leaves the settings of the surrounding transaction unchanged.
 func TestScriptsKeepSettings(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	s := newDatabase(t)
 	const showSettings = "\n;select current_setting('search_path'), current_setting('lock_timeout');\n"
 	uninstall := must(t)(UninstallScript())

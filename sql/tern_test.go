@@ -64,7 +64,7 @@ func (s testDB) mustTern(t testing.TB, loaded []migration) (warnings string) {
 // By default tern commits after each migration, but pgqueue works only with the newest schema. The files for tern must therefore commit all
 // pending migrations or none.
 func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	mustMigrate(t, s.connect(t), mustLoad(t)[:4])
@@ -85,7 +85,7 @@ func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
 }
 
 func TestTernRejectsWhatMigrateRejects(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for change, want := range map[string]struct{ role, message, detail string }{
 		"drop table pgqueue.chore":                        {"owner", "matches no release", "Undo any manual changes"},

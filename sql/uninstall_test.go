@@ -38,7 +38,7 @@ func TestUninstall(t *testing.T) {
 
 // Uninstall fails, and drops nothing, if a user's object depends on the pgqueue schema.
 func TestUninstallFailsWithDependentObjects(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	conn := s.connect(t)
@@ -75,7 +75,7 @@ func TestUninstallFailsWithDependentObjects(t *testing.T) {
 
 // Uninstall also drops the foreign server pgqueue_loopback, which docs/isolation.md describes, if the current role may drop it.
 func TestUninstallLoopback(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	superuser, owner := s.as("postgres").connect(t), s.connect(t)

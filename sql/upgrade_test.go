@@ -102,7 +102,7 @@ func TestUpgradeMethodsGiveTheSameSchema(t *testing.T) {
 // Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise new functions would belong
 // to another role. The existing functions run as the schema's owner, who would have no privilege to call the new ones.
 func TestMigrateByAnotherRole(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

@@ -133,7 +133,7 @@ func copyFile(from, to string) error {
 }
 
 func TestFetch(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	r := &repository{half: make(chan struct{})}
 	test, mirror := buildWithFakeChecksums(t, r), r.serve(t)
 	dir := sharedDir(t)
