@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // cliCommands tests the commands for operators.
@@ -176,6 +177,7 @@ func cliMigrate(t *testing.T, bin string) {
 // cliUninstall checks that uninstall prints the number of tasks, removes the schema only with --yes, and waits for transactions that are
 // using the queue's tables.
 func cliUninstall(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	s.created(t, "t")
 	for _, out := range []string{s.fails(t, 2, "", "nothing was done", "uninstall"), s.run(t, "", "uninstall", "--dry-run")} {

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // cliExport checks that exporting tasks and enqueueing the output in another namespace creates equal tasks, in the same order.
 func cliExport(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	items := []string{`{"task_name": "all ' \"options\"", "queue": "q 1", "priority": -7, "max_attempts": 3, "active_key": "007",
 		"metadata": {"trace": null}, "resource_keys": ["a", "b:1"], "fairness_key": "tenant:1", "sequence_key": "s", "continue_sequence": true,

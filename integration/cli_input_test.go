@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func windowsText(text string) string {
@@ -20,6 +22,7 @@ func windowsText(text string) string {
 // cliFileForms checks that enqueue --ndjson accepts variants of its input, such as a JSON array, UTF-16 or SQL parameter names. Each
 // variant must create the same tasks as the canonical input, which is in the constant named "clean".
 func cliFileForms(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	const (
 		a     = `{"task":"a","payload":"é😀","delay":"10m","priority":5,"max_attempts":100,"active_key":"42","latest":true,"resource_keys":["7","x,y"]}`
@@ -74,6 +77,7 @@ func cliFileForms(t *testing.T, bin string) {
 // cliPasteValues checks that the times, durations and IDs that one command prints are accepted as arguments by another. The receiving
 // command runs in UTC, even if the value was printed in another time zone.
 func cliPasteValues(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	in := func(zone string) cliEnv {
 		return cliEnv{bin: bin, env: append(s.env[:len(s.env):len(s.env)], "TZ="+zone)}
@@ -111,6 +115,7 @@ func cliPasteValues(t *testing.T, bin string) {
 // cliPasteRemedies checks that the fixes that doctor suggests are quoted correctly. It uses names with special characters, runs each
 // suggested command in a shell or as SQL, and checks that the command affects the intended queue or schedule.
 func cliPasteRemedies(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	shell := cliEnv{bin: "sh", env: s.env}
 	for namespace, names := range map[string][]string{

@@ -8,12 +8,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // cliBulkActions tests retry, discard and cancel (L7, L8) with a filter. Each command previews the matching tasks and, once confirmed,
 // changes exactly those.
 func cliBulkActions(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	const each = 3
 	for _, status := range []pgqueue.TaskStatus{pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded} {

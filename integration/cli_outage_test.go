@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func cliOutage(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	prints := func(want string, args ...string) {
 		t.Helper()

@@ -12,6 +12,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // prints runs a command, and expects an exit code, exactly this stdout, and these texts on stderr.
@@ -57,6 +58,7 @@ func systemUser(t *testing.T) string {
 }
 
 func cliWrongQueue(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	ids := e.enqueueItems(t, `[{"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"},
 		{"task_name": "m", "queue": "other", "delay": "1 day", "backoff": "90 seconds"}]`)
@@ -135,6 +137,7 @@ func cliBadPayload(t *testing.T, bin string) {
 }
 
 func cliTenantFlood(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	ids := e.enqueueItems(t, `[{"task_name": "a", "fairness_key": "tenant:13"}, {"task_name": "a", "fairness_key": "tenant:13"},
 		{"task_name": "a", "fairness_key": "tenant:1"}, {"task_name": "b"}]`)
@@ -169,6 +172,7 @@ func cliTenantFlood(t *testing.T, bin string) {
 }
 
 func cliSignalRepairs(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	waiting := func(key string) (*stepEnv, string) {
 		task := &stepEnv{env: e, t: t, leaseID: e.lease(t, time.Hour)}

@@ -13,6 +13,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -52,6 +53,7 @@ var erasedProgressBar = regexp.MustCompile(`.*\x1b\[2K\r`)
 // cliTerminal tests the CLI on a terminal: it asks for confirmation, its tables fit the terminal's width, and a task's text cannot inject
 // control sequences.
 func cliTerminal(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	long := strings.Repeat("漢字-long-", 15)
 	key := "\u202ekey:" + long

@@ -15,11 +15,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
 // cliKilledWorker kills a worker with SIGKILL, and checks that all its tasks are reclaimed after its lease expires.
 func cliKilledWorker(t *testing.T, bin string) {
+	slow.Long(t)
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		const tasks, running = 12, 3
 		input := ""
@@ -142,6 +144,7 @@ func awaitEnd(t *testing.T, pid string) {
 // cliInterrupts checks how pgqueue work shuts down. After one termination signal it lets running tasks finish, and after a second it
 // returns them to the queue.
 func cliInterrupts(t *testing.T, bin string) {
+	slow.Long(t)
 	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		gate := filepath.Join(t.TempDir(), "gate")
 		id := s.created(t, "t", "--unique")
@@ -182,6 +185,7 @@ func cliInterrupts(t *testing.T, bin string) {
 
 // cliExitCodes checks how the exit code of a work --exec command determines the task's status and recorded error.
 func cliExitCodes(t *testing.T, bin string) {
+	slow.Long(t)
 	s := cliWithDatabase(t, bin)
 	for i, c := range []struct {
 		command, attempts     string
@@ -211,6 +215,7 @@ func cliExitCodes(t *testing.T, bin string) {
 
 // cliTimeout checks that a work --exec command that times out and ignores SIGTERM is killed, together with its children.
 func cliTimeout(t *testing.T, bin string) {
+	slow.Long(t)
 	s := cliWithDatabase(t, bin)
 	var id string
 	var w *process
@@ -268,6 +273,7 @@ func cliResult(t *testing.T, bin string) {
 // cliEnvironment checks that a work --exec command inherits the worker's environment, except for the database settings and the web UI's
 // token. The command receives those only if --env names them.
 func cliEnvironment(t *testing.T, bin string) {
+	slow.Long(t)
 	s := cliWithDatabase(t, bin)
 	s.env = append(s.env, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")
 	seen := func(args ...string) []string {

@@ -50,7 +50,7 @@ func TestDocumentsNumbers(t *testing.T) {
 }
 
 // longTest matches a test that only the long run has, together with its comment.
-var longTest = regexp.MustCompile(`(?m)(^//.*\n)*^func Test.*\n\tslow\.Long\(t\).*\n(?s:.*?)^}$`)
+var longTest = regexp.MustCompile(`(?m)(^//.*\n)*^func .*\n\tslow\.Long\(t\).*\n(?s:.*?)^}$`)
 
 // go test ./... covers every guarantee. It does not run the long tests, nor the tests in integration/chaos, which is a separate module.
 func TestDefaultRunCitesEveryGuarantee(t *testing.T) {

@@ -40,7 +40,7 @@ func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 	for _, level := range levels {
 		for _, kind := range []string{"active", "window and active"} {
 			t.Run(level+"/"+kind, func(t *testing.T) {
-				if kind != "active" && level != readCommitted {
+				if kind != "active" && level != readCommitted || level == repeatableRead {
 					slow.Long(t)
 				}
 				t.Parallel()

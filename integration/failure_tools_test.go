@@ -84,6 +84,7 @@ func TestH2_F9_Worker(t *testing.T) {
 // H4: once a task's failure task has run, the CLI and the web UI refuse to retry the original task, unless the user asks them to ignore the
 // failure task.
 func cliFailureTasks(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	e.declareRefund(t, true)
 	refunded, refund := e.failedOrder(t)

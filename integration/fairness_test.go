@@ -200,7 +200,7 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 // J5, L13: claims do not repeatedly read the index entries of tasks that they cannot claim: tasks that are not due, tasks of types that the
 // worker does not handle, and tasks that were already claimed but whose dead entries remain because of an old snapshot.
 func TestJ5_ClaimsStayCheap(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		base.ignoreOpenTransactions(t)

@@ -50,9 +50,9 @@ func TestA10_Case04_Hammer(t *testing.T) {
 // window key. Meanwhile, workers finish tasks and so free their keys. For the full size of 100,000 enqueues, pass -long 42 in the long
 // run, or run `pgqueue hammer --batches`.
 func TestB4_Case45_Hammer(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
-	rounds := slow.Size(5, 25) * *long
+	rounds := 25 * *long
 	out, err := runHammer(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: rounds})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 8*rounds, 96*rounds)) {
 		t.Errorf("%s%v", out, err)

@@ -28,11 +28,11 @@ var long = flag.Int("long", 1, "how many times longer those tests run that look 
 // A10, A14, C2, L6, L10: many sessions enqueue singly, coalesced and in batches, and claim, complete, fail, retry, discard, reap and prune,
 // while their backends are killed. For every key, some sequential order of the calls must explain all results.
 func TestLinearizable(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
-	for range slow.Size(1, 2) * *long {
+	for range 2 * *long {
 		h := newLinearHistory(t, e.newNamespace().ns, pool, e.pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {

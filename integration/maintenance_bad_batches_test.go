@@ -13,7 +13,7 @@ import (
 // M6: rows that maintenance fails to write do not block the cleanup of later rows, even if the failing rows fill several batches. Once they
 // can be written again, maintenance processes them too.
 func TestM6_BadBatches(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	e, clock := newClockEnv(t)

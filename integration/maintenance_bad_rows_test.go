@@ -74,7 +74,7 @@ func TestM6_BadRow(t *testing.T) {
 
 // M6: maintenance, statistics and reports work with the most extreme values that calls accept.
 func TestM6_Extremes(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

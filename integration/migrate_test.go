@@ -41,7 +41,7 @@ func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 func TestCase59_ManyMigrators(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	const migrators = 20
+	migrators := slow.Size(5, 20)
 	db := pgtest.Empty(t)
 	conns := make([]*pgx.Conn, migrators)
 	for i := range conns {
@@ -247,7 +247,7 @@ func TestMigrateFails(t *testing.T) {
 
 // A role that owns the schema and has no other privileges can install and use the queue.
 func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
 	admin := connectPlain(t, db.URL())
@@ -275,7 +275,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 // The migrating session's search path has types and functions that shadow built-in ones. The installed schema must still refer to the
 // built-in ones.
 func TestR2_MigrateUnderAHostilePath(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
 	conn := connectPlain(t, db.URL("search_path", "public,pg_catalog"))

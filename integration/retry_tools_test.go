@@ -58,6 +58,7 @@ func wantInOutput(t *testing.T, output string, texts ...string) {
 }
 
 func cliRetryGraph(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := newCLIEnv(t, bin)
 	chain := e.failedChain(t, "bulk")
 	wantInOutput(t, s.run(t, "", "retry", "--status", "FAILED,DISCARDED", "--yes"),

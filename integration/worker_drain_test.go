@@ -113,7 +113,7 @@ func TestL30_DrainWaitsForLockedDueTask(t *testing.T) {
 }
 
 func TestL30_DrainWaitsOnlyForItsOwnTasks(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	h.exec(t, "select pgqueue.declare_scope('api:*', rate => 1, per => '300 ms')")

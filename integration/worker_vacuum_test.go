@@ -76,7 +76,7 @@ func (r vacuumEnv) wantVacuum(t *testing.T, when, role string, want bool) {
 }
 
 func TestWorker_Vacuums(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, admin := startOwnServer(t, map[string]string{"autovacuum": "off"})
 	r, owner := vacuumEnv{server.URL, admin}, admin.Config().User

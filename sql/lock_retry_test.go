@@ -129,7 +129,7 @@ func TestMigrateAfterDeadlock(t *testing.T) {
 
 // A migration that is cancelled reports what blocked it.
 func TestMigrateGivesUp(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s, next, reader := setUpBlockedUpgrade(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -66,7 +66,7 @@ func disruptiveRelease(t testing.TB) []migration {
 }
 
 func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	next := disruptiveRelease(t)
 	next[len(next)-2].text += "do $$ begin " + pause + " end $$;"
 	published, err := files(next, nil)
@@ -86,9 +86,6 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 		"extension": "alter extension pgqueue update; select pgqueue.renew_grants()",
 	} {
 		t.Run(method, func(t *testing.T) {
-			if method != "migrate" {
-				slow.Long(t)
-			}
 			s := newDatabase(t)
 			conn, holder := s.connect(t), s.connect(t)
 			if method == "extension" {
@@ -197,7 +194,7 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 }
 
 func TestFailedUpgradeChangesNothing(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newMigratedDatabase(t)
 	conn := s.connect(t)

@@ -82,13 +82,10 @@ func skipBeforePG15(t testing.TB, conn *pgx.Conn) {
 // U2: a logical replication subscriber receives every row and can replace the publisher as a working queue. This holds whether Migrate or a
 // restored dump created its schema.
 func TestU2_LogicalReplica(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for _, publication := range []string{"for all tables", "for all tables with (publish_via_partition_root)", "for tables in schema pgqueue"} {
 		t.Run(publication, func(t *testing.T) {
-			if publication != "for all tables" {
-				slow.Long(t)
-			}
 			t.Parallel()
 			publisher, subscriber := newMigratedDatabase(t), newDatabase(t)
 			conn := publisher.connect(t)

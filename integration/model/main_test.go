@@ -29,7 +29,7 @@ var (
 
 func TestMain(m *testing.M) {
 	// Defaults, which the command line overrides.
-	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": slow.Size("6", "40"), "rapid.steps": "130", "rapid.nofailfile": "true"} {
+	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": slow.Size("3", "40"), "rapid.steps": "130", "rapid.nofailfile": "true"} {
 		must(flag.Set(name, value))
 	}
 	pgtest.Main(m, pgtest.Options{})

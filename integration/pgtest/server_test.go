@@ -88,7 +88,7 @@ func localPrograms(t *testing.T) devserver.Programs {
 }
 
 func TestFallsBackToLocalServer(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for reason, daemon := range map[string]*fakeDaemon{
 		"no Docker daemon answers": {hangs: true},
@@ -130,7 +130,7 @@ func TestVariablesChooseServer(t *testing.T) {
 // The message that names the automatically chosen server appears on the terminal even if stdout and stderr are redirected, as they are
 // under go test.
 func TestAutomaticChoiceReachesTerminal(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cmd := new(fakeDaemon).tests(t)
 	cmd.Stdout, cmd.Stderr = io.Discard, io.Discard

@@ -21,7 +21,7 @@ import (
 func TestL29_FrozenWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, level := range []string{readCommitted, repeatableRead} {
+	for _, level := range sample([]string{readCommitted, repeatableRead}, 1) {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
 			pool := newDatabase(t, level).DirectPool(t, atLevel(readCommitted))
