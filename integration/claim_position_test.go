@@ -296,10 +296,10 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 // L33: after a random series of calls, claim and next_due return the same results whether or not they use a saved claim position. The
 // comment on deadTasks explains positions.
 func TestL33_SameTasksWithoutAPosition(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	base := newFairnessEnv(t)
-	for seed := range slow.Size[uint64](1, 3) {
+	for seed := range uint64(3) {
 		q, random := newOldSnapshotEnv(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
 		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 		exec(t, q.pool, "select pgqueue.declare_scope('one', capacity => 1, namespace => $1::text)", q.ns)

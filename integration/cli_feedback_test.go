@@ -11,7 +11,7 @@ import (
 
 // TestCLI_Feedback checks that commands preview the changes that they will make, and report the changes that they did not make.
 func TestCLI_Feedback(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	bin := cliBinary(t)
 	for name, test := range map[string]func(*testing.T, string){

@@ -74,7 +74,7 @@ func cliSQL(t *testing.T, bin string) {
 // TestExamplesInPSQL runs the scripts in examples/psql. Each runs twice on the same database, because the scripts are documented as
 // repeatable.
 func TestExamplesInPSQL(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	db := pgtest.New(t)
 	for script, want := range map[string]string{

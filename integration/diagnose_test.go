@@ -226,7 +226,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 
 // If the schema's owner lacks the privilege to inspect other sessions, diagnose reports that, with a remedy that grants the privilege.
 func TestDiagnose_OrdinaryOwner(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := ownedByRole(t)
 	found := problems(t, e.pool, gen.DiagnoseParams{})

@@ -98,6 +98,7 @@ func runWaits(t *testing.T, setup ...string) {
 		interleave.Run(t, spec)
 	})
 	t.Run("both", func(t *testing.T) {
+		slow.Test(t)
 		t.Parallel()
 		spec := twoProducers(setup...)
 		spec.Isolations = []interleave.Isolation{interleave.RepeatableRead, interleave.Serializable}
@@ -279,11 +280,11 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 // A16: an enqueue with wait => false is rejected only while another transaction has locked its active key. Sessions with distinct keys are
 // never rejected, however busy the server is.
 func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)
 	const sessions = 8
-	calls := orOnCitus(slow.Size(300, 3000), 300)
+	calls := orOnCitus(3000, 300)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(sessions))
 	rejected := make([]int, sessions)
 	runCallers(sessions, func(session int) {

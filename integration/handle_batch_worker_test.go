@@ -144,6 +144,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 
 // Y6: the metrics count each task of a batch, although the handler is called only once for the whole batch.
 func TestY6_BatchMetrics(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	collect := h.useMetrics(t)

@@ -118,7 +118,7 @@ func TestCase59_EveryFunctionOnce(t *testing.T) {
 // Migrate leaves a database with a newer schema unchanged. It succeeds, unless one of the newer versions made a breaking change, in which
 // case it returns ErrSchemaTooNew.
 func TestMigrateNewerDatabase(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	conn := migrated(t, pgtest.Empty(t))
 	own, err := sql.Version()

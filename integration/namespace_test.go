@@ -83,6 +83,7 @@ func TestDeleteNamespace(t *testing.T) {
 
 // A worker that is idle while its namespace is deleted is still notified of the next task.
 func TestDeleteNamespaceOfWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })

@@ -200,7 +200,7 @@ func TestM7_RewrittenRows(t *testing.T) {
 // M7: routine maintenance stops deleting tasks while an old snapshot is held, and catches up afterwards. An explicit call of prune deletes
 // tasks regardless.
 func TestM7_CleanupWaits(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

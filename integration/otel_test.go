@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 )
@@ -20,6 +21,7 @@ import (
 // The span of a task's execution links to the span of its enqueue. Repeating a request with the same window key does not cause a conflict,
 // even though the two requests carry different trace contexts.
 func TestOpenTelemetry(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	spans, metrics := tracetest.NewSpanRecorder(), metric.NewManualReader()

@@ -118,6 +118,7 @@ func TestUI_RetryGraph(t *testing.T) {
 }
 
 func TestUI_Superseded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})

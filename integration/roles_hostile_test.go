@@ -15,7 +15,7 @@ import (
 
 // R2: SQL in any text argument of any function is never executed, whatever the caller's role.
 func TestR2_HostileText(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)
 	admin := e.role(t, "admin")

@@ -134,6 +134,7 @@ func TestE7_RunNowEndsASleepDuringAWait(t *testing.T) {
 }
 
 func TestE10_JoinedFailureIsRecorded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	w := h.newWorker()

@@ -21,6 +21,7 @@ import (
 var signalRaces = flag.Int("signal-races", 36, "tasks in TestE5_SignalRaces")
 
 func TestE2_RetrySkipsSavedSteps(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	h.exec(t, "create table public.effect (attempt integer)")
@@ -96,6 +97,7 @@ func TestStepTxRepeatsAfterRaces(t *testing.T) {
 }
 
 func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
@@ -199,6 +201,7 @@ func TestE5_SignalRaces(t *testing.T) {
 }
 
 func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	h.exec(t, "drop function pgqueue.get_checkpoint")

@@ -159,6 +159,7 @@ func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiRespons
 }
 
 func TestUI_MountedWithTrailingSlash(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.active("k"))

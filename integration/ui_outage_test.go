@@ -52,6 +52,7 @@ func TestUI_Outage(t *testing.T) {
 }
 
 func TestUI_Limits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -82,6 +83,7 @@ func TestUI_Limits(t *testing.T) {
 }
 
 func TestUI_Graph(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
 func TestUI_Periods(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for n, ago := range map[int]time.Duration{1: 10 * time.Minute, 10: 5 * time.Hour, 100: 3 * 24 * time.Hour, 200: 20 * 24 * time.Hour} {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -25,6 +26,7 @@ func withHeaders(pairs ...string) func(*http.Request) {
 
 // The Options.Identify callback decides who may read and write, and supplies the user name for the audit log.
 func TestUI_Identify(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true, Identify: func(r *http.Request) (pgqueueui.User, error) {
@@ -61,6 +63,7 @@ func TestUI_Identify(t *testing.T) {
 // The Pause and Resume buttons reflect the current state of the database, even while the cached task counts cannot be refreshed. Every
 // cached count shows its age.
 func TestUI_StaleCounts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.create(t, request{TaskName: "send", Queue: ptr("mail"), FairnessKey: ptr("t"), Namespace: &e.ns})
@@ -82,6 +85,7 @@ func TestUI_StaleCounts(t *testing.T) {
 
 // The web UI reports when an action had no effect, and rejects an invalid action before running it.
 func TestUI_NoEffect(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -163,6 +167,7 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 // The overview shows cached findings, which are problems reported by Client.Diagnose. Even if a finding is outdated, the page offers only
 // the actions that apply to the task's current status.
 func TestUI_StaleFindings(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.ns)
@@ -180,6 +185,7 @@ func TestUI_StaleFindings(t *testing.T) {
 
 // The web UI reports when closing or reopening a resource key had no effect.
 func TestUI_CloseKeyWithoutEffect(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	site := newEnv(t).ui(t, pgqueueui.Options{AllowWrite: true})
 	for _, step := range []struct{ do, duration, want string }{

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
@@ -32,6 +33,7 @@ func asMultipart(t *testing.T, fields map[string]string) func(*http.Request) {
 
 // The POST routes that were released with schema version 13 must keep accepting multipart forms, because users' scripts may send them.
 func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -56,6 +58,7 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 
 // For compatibility, POST /operate returns the same HTTP status codes as in the release with schema version 13.
 func TestUI_ReleasedOperateStatuses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
 // Without AllowWrite, the web UI offers no actions and rejects requests for them.
 func TestUI_ReadsOnly(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
@@ -32,6 +34,7 @@ func TestUI_ReadsOnly(t *testing.T) {
 
 // Another site in the same browser cannot trigger actions.
 func TestUI_CrossSiteRequests(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -63,6 +66,7 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 // Without a token, the web UI accepts only loopback names in the Host header. Any other name could belong to an attacker who has made it
 // resolve to this server (DNS rebinding).
 func TestUI_Host(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	open, guarded := e.ui(t, pgqueueui.Options{}), e.ui(t, pgqueueui.Options{}, "0123456789abcdef")
@@ -81,6 +85,7 @@ func TestUI_Host(t *testing.T) {
 }
 
 func TestUI_Token(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const token = "correct horse battery staple"
@@ -139,6 +144,7 @@ func TestUI_Token(t *testing.T) {
 // Each sign-in creates a separate session, which ends on sign-out or when the server stops. The name of the session cookie includes the
 // server's port, so that signing in does not overwrite the cookie of another server on the same host.
 func TestUI_Sessions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const token = "0123456789abcdef"
@@ -188,6 +194,7 @@ func TestUI_Sessions(t *testing.T) {
 
 // Every response forbids third-party content, framing and caching.
 func TestUI_Headers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -212,6 +219,7 @@ func TestUI_Headers(t *testing.T) {
 // A role with only reader privileges can view the web UI's pages. If it submits an action that writes, the UI reports that permission is
 // denied.
 func TestUI_Reader(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.active("k"))

@@ -22,6 +22,7 @@ import (
 
 // Untrusted text is escaped wherever it is shown.
 func TestUI_Escapes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const evil = `"><script>alert('x')</script><img src=x onerror=alert(1)> {{.}}`
@@ -85,6 +86,7 @@ func TestUI_Escapes(t *testing.T) {
 
 // The task page shows everything that is stored about a task.
 func TestUI_TaskPage(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
@@ -114,6 +116,7 @@ func TestUI_TaskPage(t *testing.T) {
 
 // The web UI lists schedules with their recent outcomes, and runs, pauses and resumes them if writes are allowed.
 func TestUI_Schedules(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -145,6 +148,7 @@ func TestUI_Schedules(t *testing.T) {
 
 // The web UI shows the progress of a group's members, and which have failed (G1).
 func TestUI_Groups(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
@@ -159,6 +163,7 @@ func TestUI_Groups(t *testing.T) {
 
 // The web UI shows which resource key a task waits for, and what keeps the key busy (S16).
 func TestUI_ResourceKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
@@ -180,6 +185,7 @@ var nextPageLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
 
 // A search continues across pages to the end, and shows each task once.
 func TestUI_Search(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	want := map[string]bool{}
@@ -240,6 +246,7 @@ func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 }
 
 func TestUI_Operate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -282,6 +289,7 @@ func TestUI_Operate(t *testing.T) {
 }
 
 func TestUI_Rates(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	minute := func() time.Time { return value[time.Time](t, e.pool, "select date_trunc('minute', now())") }
@@ -381,6 +389,7 @@ func TestUI_Errors(t *testing.T) {
 
 // The overview shows the problems that Client.Diagnose reports, and has a button to pause a queue.
 func TestUI_Queues(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.openWorkerLease(t, []string{"mail", "other"}, nil)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // notifications returns the payloads received since the last call, in commit order.
@@ -134,6 +135,7 @@ func TestI9_PreparedEnqueue(t *testing.T) {
 // While a worker actively polls a queue, enqueues normally send no notification. They must still send one if another worker is waiting for
 // that queue and handles a task type that the polling worker does not.
 func TestNotificationsForOtherTypes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, c := range []struct {
 		waiting []string

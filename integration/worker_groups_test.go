@@ -6,12 +6,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // G5, G9: the Go client enqueues a group's members, one of which already exists, together with the task that waits for them. That task's
 // handler reads the members' results.
 func TestG9_FromGo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	part := pgqueue.Define("part", pgqueue.TaskOptions[job]{UniquePayload: true})
@@ -64,6 +66,7 @@ func TestG9_FromGo(t *testing.T) {
 
 // G3: a running member adds more members and seals their group.
 func TestG3_MemberAddsMembers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	type site struct{ Group pgqueue.TaskID }

@@ -20,6 +20,7 @@ import (
 // Every enqueue method runs the middleware, and the first middleware in the list is the outermost. Middleware can change and reject
 // requests.
 func TestMiddlewareEnqueue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	var seen []string
@@ -88,6 +89,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 // Middleware wraps handlers. It sees a panic as an error, can change the error, and can complete the task in a transaction that it opens
 // for every handler.
 func TestMiddlewareHandle(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	var mu sync.Mutex

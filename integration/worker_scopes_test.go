@@ -21,6 +21,7 @@ var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[job]{
 
 // S12: a Go task type derives a task's resource keys from its arguments, whichever method enqueues the task.
 func TestS12_ResourceKeysOfGoType(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	const key = "tenant:7"

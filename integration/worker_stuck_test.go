@@ -71,6 +71,7 @@ func TestL23_L24_StuckHandlerIsReportedAndCancelled(t *testing.T) {
 }
 
 func TestL24_ForceAfterRetriesAndFences(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, release, guarded := newClientEnv(t), make(chan struct{}), make(chan error, 1)
 	pool := h.db.Pool(t)

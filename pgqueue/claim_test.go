@@ -112,6 +112,7 @@ func (r *claimRig) drain(t *testing.T, n int) {
 // L17: a worker does not prefetch (claim before it has a free slot) a task that has only one attempt left. So the first claim returns only
 // 100 tasks, one for each slot.
 func TestPrefetchLeavesLastAttempts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newClaimRig(t, 1000, pgqueue.Middleware{})
 	r.exec(t, "update pgqueue.task set max_attempts = 1")
@@ -123,6 +124,7 @@ func TestPrefetchLeavesLastAttempts(t *testing.T) {
 }
 
 func TestHandBackUnderARetiredLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRetiringRig(t, 150)
 	r.PrefetchFirst(50)
@@ -137,6 +139,7 @@ func TestHandBackUnderARetiredLease(t *testing.T) {
 }
 
 func TestFailedClaimIsLoggedAndRepeated(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newClaimRig(t, 2000, pgqueue.Middleware{})
 	r.exec(t, `create sequence updates;
@@ -155,6 +158,7 @@ func TestFailedClaimIsLoggedAndRepeated(t *testing.T) {
 // A worker can retire its lease (stop claiming under it) at any time, for example when it cannot write an outcome. If that happens during a
 // claim, each claimed task must still run exactly once.
 func TestLeaseRetiresDuringAClaim(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	newRetiringRig(t, 3).drain(t, 3)
 }
@@ -214,6 +218,7 @@ func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 // committed, but the Written hook blocks, so the worker still considers the task unfinished. The database finds no running task and closes
 // the old lease, so the worker's next renewal of that lease fails.
 func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	committed, notice := make(chan struct{}), make(chan struct{})
 	r := newClaimRig(t, 1, pgqueue.Middleware{Written: func(context.Context, string, int, time.Duration, error) {
@@ -236,6 +241,7 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 // L28: when a worker returns its prefetched tasks to the queue, a task that another transaction has locked does not delay the others. The
 // worker returns that task once the lock is released, and does not replace its lease.
 func TestHandBackPassesALockedTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var r *claimRig
 	var holder pgx.Tx

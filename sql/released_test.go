@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const releasedFile = "released.txt"
@@ -18,6 +20,7 @@ var update = flag.Bool("update", false, "note the migrations as released")
 // TestReleased fails if a released migration has changed, or if functions/ has changed without a new migration. Existing databases do not
 // run a migration twice, and only a migration installs the functions, so neither change would reach them.
 func TestReleased(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

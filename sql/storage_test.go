@@ -3,10 +3,13 @@ package sql
 import (
 	"fmt"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // VACUUM must not truncate the queue's tables. Truncation takes an ACCESS EXCLUSIVE lock, which would cancel queries on standbys.
 func TestVacuumDoesNotTruncate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := newMigratedDatabase(t).connect(t)
 	execute(t, conn, "select pgqueue.set_retention('0'), pgqueue.enqueue_arrays(array_fill(text 'burst', '{200}'))")
@@ -27,6 +30,7 @@ func TestVacuumDoesNotTruncate(t *testing.T) {
 }
 
 func TestUpgradeKeepsStorageOptions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	loaded, conn := mustLoad(t), newDatabase(t).connect(t)
 	mustMigrate(t, conn, loaded[:4])

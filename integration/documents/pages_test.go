@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -48,7 +47,7 @@ func TestPages(t *testing.T) {
 			}
 		}
 		t.Run(path, func(t *testing.T) {
-			if path != "README.md" && slices.ContainsFunc(d.blocks, block.buildsGo) {
+			if path != "README.md" {
 				slow.Long(t)
 			}
 			d.run(t)
@@ -108,13 +107,6 @@ func (b block) isRunnable() bool {
 		return false
 	}
 	return b.language == "sh" || b.language == "sql" || b.language == "go" && strings.HasPrefix(b.text, "package ")
-}
-
-var goCommand = regexp.MustCompile(`\bgo (-C \S+ )?(run|build|install|test)\b`)
-
-// buildsGo reports whether running a block links a Go program, which takes seconds.
-func (b block) buildsGo() bool {
-	return b.isRunnable() && (b.language == "go" || goCommand.MatchString(b.text))
 }
 
 // matches reports whether printed matches want, the output shown on the page. In want, … matches any text.

@@ -44,6 +44,9 @@ func inAllModes(t *testing.T, test func(t *testing.T, db *pgxpool.Pool)) {
 	t.Parallel()
 	for name, mode := range modes {
 		t.Run(name, func(t *testing.T) {
+			if mode != pgx.QueryExecModeCacheStatement {
+				slow.Test(t)
+			}
 			t.Parallel()
 			test(t, pgtest.New(t).Pool(t, pgtest.ExecMode(mode), pgtest.RuntimeParam("timezone", "IST-5:30")))
 		})

@@ -87,6 +87,7 @@ func TestUniqueRace(t *testing.T) {
 }
 
 func TestPlainInsertAndOwnLevel(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	Run(t, Spec{
 		Setup: setup,
@@ -121,6 +122,7 @@ func TestPlainInsertAndOwnLevel(t *testing.T) {
 }
 
 func TestDeadlock(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	session := func(name string, timeout string, first, second int) Session {
 		update := "update public.t set note = 'x' where id = "

@@ -100,6 +100,7 @@ func TestNoServer(t *testing.T) {
 }
 
 func TestWaiting(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ctx := t.Context()
 	db := New(t)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
@@ -28,6 +29,7 @@ func halveAll(_ context.Context, batch *pgqueue.Batch[int]) error {
 }
 
 func TestBatchOutcomesWithAndWithoutAWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	pool := pgqueuetest.New(t)
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{})

@@ -76,6 +76,7 @@ func TestDatabasesAreSeparate(t *testing.T) {
 }
 
 func TestDatabaseIsDropped(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var name string
 	t.Run("inner", func(t *testing.T) {
@@ -91,6 +92,7 @@ func TestDatabaseIsDropped(t *testing.T) {
 }
 
 func TestEmptyURL(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if n := value[int](t, connect(t, EmptyURL(t)), "select count(*) from pg_namespace where nspname = 'pgqueue'"); n != 0 {
 		t.Error("the schema is there")
@@ -103,6 +105,7 @@ func TestURLEnv(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	pool := New(t)
 	if current.local == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
@@ -77,6 +78,7 @@ func TestDroppedSuspensionStillSuspends(t *testing.T) {
 }
 
 func TestDrainEndsSleepsButKeepsWaits(t *testing.T) {
+	slow.Test(t)
 	client, err := pgqueue.NewClient(t.Context(), pgqueuetest.New(t), pgqueue.Config{})
 	if err != nil {
 		t.Fatal(err)

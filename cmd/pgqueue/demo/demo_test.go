@@ -96,7 +96,7 @@ func TestRun(t *testing.T) {
 
 // Each of these corruptions must fail the demo's final check.
 func TestCheckFindsInconsistencies(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	const first = "(select namespace, id from pgqueue.task where namespace = $1 order by id limit 1)"
 	for _, c := range []struct{ name, tamper, want string }{
 		{"a lost task", "delete from pgqueue.task where (namespace, id) in " + first, "1 tasks that receipts name are not in the database"},
@@ -110,9 +110,6 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 			"(select namespace, key from pgqueue.unique_window where namespace = $1 limit 1)", "1 window keys point to tasks that do not exist"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name != "a lost task" {
-				slow.Long(t)
-			}
 			t.Parallel()
 			db := pgtest.New(t)
 			var out strings.Builder
