@@ -37,6 +37,7 @@ func (e *env) finishOneOfEach(t testing.TB) map[gen.TaskStatus]uuid.UUID {
 }
 
 func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.finishOneOfEach(t)

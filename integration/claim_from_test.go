@@ -100,6 +100,7 @@ func TestL14_ClaimFromEveryQueue(t *testing.T) {
 // I7: when a claim at REPEATABLE READ or SERIALIZABLE fails with a serialization error, the error's hint names the isolation level and
 // recommends READ COMMITTED.
 func TestI7_StrictClaim(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
 	e := newEnv(t)

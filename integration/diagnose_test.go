@@ -62,6 +62,7 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 // If a worker declares no queues, diagnose cannot determine whether it serves a given queue. The finding has severity OK, but its
 // description mentions the uncertainty.
 func TestDiagnose_UndeclaredQueues(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	want := func(prefix string) {
@@ -241,6 +242,7 @@ func TestDiagnose_OrdinaryOwner(t *testing.T) {
 
 // R1: a role with access to one namespace learns nothing about the others or the server.
 func TestR1_DiagnoseOneNamespace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	other := e.newNamespace()

@@ -40,6 +40,7 @@ func cliExpiry(t *testing.T, bin string) {
 
 // The statement that diagnose suggests for resuming a halted sequence works even if the task that halted it has since expired.
 func TestX7_RemedyForAnExpiredHalt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	ids := e.sequence(t, 2)

@@ -99,6 +99,7 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 // W1, W8: explain_key describes a window key while its window is open, whether the task is pending, settled or pruned. It also describes
 // the key after the window has ended and after forget_window.
 func TestW1_ExplainWindowKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func (e *env) fairnessKey(t *testing.T, id uuid.UUID) string {
@@ -17,6 +18,7 @@ func (e *env) fairnessKey(t *testing.T, id uuid.UUID) string {
 }
 
 func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.declare_task('typed', fairness_key => 'tenant:{$.id}', namespace => $1)", e.ns)
@@ -65,6 +67,7 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 }
 
 func TestJ6_KeyThroughTaskLifecycle(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	q := newFairnessEnv(t)
 	r := q.active("k")

@@ -35,6 +35,7 @@ func TestJ1_AdjacentKeys(t *testing.T) {
 
 // J5: if the clock is set back, a task that was due when it was enqueued is not claimed until it is due again.
 func TestJ5_ClockSetBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "b", 1)

@@ -58,6 +58,7 @@ func linkTo(t *testing.T, page, content string) string {
 }
 
 func TestFairness_SearchPages(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const key, escaped = ` <b>"a&queue=#%`, ` &lt;b&gt;&#34;a&amp;queue=#%`

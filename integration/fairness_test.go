@@ -70,6 +70,7 @@ func TestJ1_PriorityComesFirst(t *testing.T) {
 // J1, N2: the order in which tasks are claimed does not depend on the query plan. This matters on Citus, where a function's planner
 // settings do not apply on other nodes.
 func TestJ1_WithoutIndexScans(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
@@ -122,6 +123,7 @@ func TestJ3_OpenTransactions(t *testing.T) {
 
 // J3: workers that handle different task types rotate through the fairness keys independently of each other.
 func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "abc", 4)
@@ -135,6 +137,7 @@ func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 }
 
 func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	base := newFairnessEnv(t)
 	for _, limit := range []string{"capacity => 2", "rate => 2, per => '1 hour'"} {
@@ -154,6 +157,7 @@ func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
 // J5: whichever function postpones a task, next_due reports the new due time. Once the task is due, it is claimed in its fairness key's
 // next turn.
 func TestJ5_PostponedTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	base := newFairnessEnv(t)
 	for _, call := range []string{

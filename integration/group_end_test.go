@@ -17,6 +17,7 @@ import (
 // discarded, and so are that task's own dependents. Each discarded task records the member that caused this. A task that does not need the
 // member's success runs.
 func TestG7_HowMembersEnd(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	end := func(status gen.TaskStatus) func(*env, uuid.UUID) {
@@ -57,6 +58,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 
 // G8, O26: retrying the failed member makes all tasks that were discarded because of it wait again.
 func TestG8_RetryRestoresDiscardedDependents(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -87,6 +89,7 @@ func TestG8_RetryRestoresDiscardedDependents(t *testing.T) {
 
 // G9, O27: the task that waits for a group can read the members' results. The members are not pruned until that task has finished.
 func TestG9_Results(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -165,6 +168,7 @@ func TestG8_RetryAfterDependentHasRun(t *testing.T) {
 // other member completes. If a retry of the failed member races with that completion, the discarded task must become READY again and wait
 // for the retried member.
 func TestG8_RetryMeetsDiscard(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

@@ -125,6 +125,7 @@ func TestG3_After(t *testing.T) {
 // G3, G4, G5, O21, O23: every form of enqueue can add members to an open group. The task that waits for the group cannot start until
 // seal_group is called, and no member can join afterwards. Sealing a group without members releases that task immediately.
 func TestG3_OpenGroup(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

@@ -48,6 +48,7 @@ func (e *env) wantTally(t *testing.T, want string) {
 
 // Y1, Y2: a batch is claimed when it is full or its oldest task has been due for batch_wait. Until then, claims do not modify its tasks.
 func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -108,6 +109,7 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 }
 
 func TestY1_BatchClaims(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	scenarios(t, map[string]func(*testing.T, *env){
 		"last attempts and resource keys join a batch, within their limits": func(t *testing.T, e *env) {

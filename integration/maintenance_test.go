@@ -119,6 +119,7 @@ func TestPruneInBatches(t *testing.T) {
 
 // L10: maintain_all commits after each batch, so the finished batches stay committed if it is cancelled.
 func TestMaintainAll(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	e := newEnv(t)
@@ -173,6 +174,7 @@ func TestServerTime(t *testing.T) {
 // pending. The enqueue learns the holder's current status by rereading it on another connection, through dblink and the foreign server
 // pgqueue_loopback.
 func TestFreshReadOverDblink(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.loopback(t)

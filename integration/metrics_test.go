@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 type metrics struct {
@@ -20,6 +21,7 @@ type metrics struct {
 
 // The metrics view contains only numbers and labels, and no nulls, so that metrics exporters can read it.
 func TestInspect_Metrics(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {

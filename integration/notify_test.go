@@ -55,6 +55,7 @@ func (w *idleWorker) poll(t *testing.T, after time.Duration, notified bool) {
 }
 
 func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	w := newIdleWorker(t, "default")
 	for _, sql := range []string{

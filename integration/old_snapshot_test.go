@@ -133,6 +133,7 @@ func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 // M7, S1, S13: however many tasks start with a resource key, the key's limit holds and each task gets a higher fencing token than the
 // previous one. A claim whose snapshot predates the latest start fails with a serialization error instead of exceeding the limit.
 func TestM7_BusyKeyKeepsItsLimit(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -282,6 +283,7 @@ func TestM7_CleanupWaits(t *testing.T) {
 // a deleted row as dead, so that later scans skip it, but it does not if xmax is a multixact. Each pruning step would then visit every row
 // that was deleted since the last vacuum.
 func TestM7_CleanupLeavesNoMultixacts(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "the rows have the transaction IDs of other nodes")
 	t.Parallel()
 	e, clock := newClockEnv(t)

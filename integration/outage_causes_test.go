@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -80,6 +81,7 @@ func TestCauses_Patterns(t *testing.T) {
 }
 
 func TestCauses_List(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)

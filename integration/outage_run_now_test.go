@@ -28,6 +28,7 @@ func (e *env) runNow(t *testing.T, spread time.Duration, wantDone int, ids ...uu
 // Client.RunNow spaces the tasks' due times evenly over the spread period, oldest task first, regardless of the order of the given IDs.
 // This also holds if RunNow splits the IDs into several calls of run_now.
 func TestRunNow_Spread(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	ids := e.failWith(t, 3, slices.Repeat([]string{"HTTP 503"}, 600)...)

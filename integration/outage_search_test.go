@@ -45,6 +45,7 @@ func wantMatches(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, wan
 }
 
 func TestSearch_Filters(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)
@@ -87,6 +88,7 @@ func TestSearch_Filters(t *testing.T) {
 // Searches still find a failed task that is past its retention but is kept because a pending group may read its result
 // (task_history.kept_for).
 func TestSearch_KeptForGroup(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	ids := e.failWith(t, 1, "boom", "boom")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // L4: a delay of more than 3650 days is capped instead of rejected, so that an excessive delay from a handler cannot prevent its outcome
@@ -69,6 +70,7 @@ func TestL4_DayIsTheSameInEveryZone(t *testing.T) {
 // L9: a task's result and its progress are each limited to 1 MiB. complete rejects a larger result. complete_many instead fails the attempt
 // of the task with that result, and completes the other tasks.
 func TestL9_ResultSize(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	ids := []uuid.UUID{e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{})}

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Functions that return lists order them deterministically, even if rows tie on the first sort key. The order is the same whether the
 // planner aggregates by hashing or by sorting.
 func TestResultsHaveAnOrder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -72,6 +72,7 @@ func TestM1_WorkerPrunes(t *testing.T) {
 // M1: only one session at a time prunes a namespace. If that session dies, another can take over immediately. After a prune_step call has
 // finished the work, further calls do nothing for a few seconds.
 func TestM1_OneAtATime(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -209,6 +210,7 @@ func TestM2_Settings(t *testing.T) {
 // M3: with a retention of 0, the call that completes a task deletes the task and its attempts. An enqueue with the task's window key still
 // returns its ID, and completing the task again changes nothing. Tasks of other types are kept.
 func TestM3_KeepNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

@@ -133,6 +133,7 @@ func TestUI_Superseded(t *testing.T) {
 // Retrying a task also makes its discarded dependents READY again. Such a dependent can run and fail before the bulk retry reaches it, and
 // the bulk retry must then not retry it a second time.
 func TestBulkRetryGivesOneMoreAttempt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	chain, lease := e.failedChain(t, "default"), e.lease(t, time.Hour)

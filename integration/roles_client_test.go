@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // R1: the Go client can enqueue with only a producer grant, and can run tasks with only a worker grant, each limited to one namespace.
 // Neither role can do the other's work.
 func TestR1_ClientAndWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	client := func(kind gen.RoleKind) *pgqueue.Client {
@@ -51,6 +53,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 
 // The error for a missing privilege includes the statement that grants it.
 func TestClientErrorIncludesGrant(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	name := e.role(t, "it's")

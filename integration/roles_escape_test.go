@@ -45,6 +45,7 @@ truncate escapee.note`
 // R3: a role that was granted one namespace cannot reach another namespace through functions that the role has created, no matter which
 // session runs those functions.
 func TestR3_FunctionsOfTheBound(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
 	e := newEnv(t)

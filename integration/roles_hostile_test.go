@@ -73,6 +73,7 @@ func quoteText(text string) string {
 // R2: a producer role cannot gain privileges by shadowing operators, functions or tables with objects in its search_path or its temporary
 // schema.
 func TestR2_HostileProducer(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "create schema trap")

@@ -140,6 +140,7 @@ func TestR1_Caller(t *testing.T) {
 
 // R1: grants can be revoked for one namespace or for all, and extend to functions that an upgrade adds.
 func TestR1_Revoke(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	other := e.newNamespace()

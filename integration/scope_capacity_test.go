@@ -89,6 +89,7 @@ func TestS1_ConcurrentClaims(t *testing.T) {
 // S1: above READ COMMITTED, a claim fails and starts nothing if another task took one of the resource key's slots after the claim's
 // snapshot.
 func TestS1_OldSnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range []string{repeatableRead, serializable} {

@@ -86,6 +86,7 @@ func TestS3_S5_DeletedManually(t *testing.T) {
 // S5: a call that ends a task does not block if another transaction has locked the resource key's row or the next task that waits for that
 // key. The call leaves the locked task waiting, and wake_step wakes it later.
 func TestS5_OutcomesNeverWaitForLocks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(2)})
@@ -237,6 +238,7 @@ func TestS4_KilledWorker(t *testing.T) {
 // S10, Case78: an enqueue neither locks nor writes a resource key's row. While several enqueues with a new key are uncommitted, other
 // sessions can still enqueue, claim and complete tasks with that key.
 func TestS10_OpenEnqueues(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for range 3 {

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // S12, K1, K2, K3, K4: every way of enqueueing validates resource keys by the same rules as other keys. A task also cannot use a key such
@@ -60,6 +61,7 @@ func TestS12_SharedInTheNamespace(t *testing.T) {
 // S12: with every way of enqueueing, a task gets the resource keys that its type's templates derive from the payload, in addition to the
 // caller's keys. A batch of such tasks is still inserted as a set, not item by item.
 func TestS12_Declared(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "sync", ResourceKeys: []string{"api:acme", "tenant:{$.tenant}", "shop:{$.shops[*].id}"}})

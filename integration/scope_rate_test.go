@@ -91,6 +91,7 @@ func TestS14_RetriesCount(t *testing.T) {
 // S15, Case90: after close_scope closes a resource key or a class of keys (api:*), no task with such a key starts until it reopens. The
 // waiting tasks lose no attempt. If the key is closed twice, the later reopening time applies.
 func TestS15_Closed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for _, closed := range []string{"api:acme", "api:*"} {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // S9, Case94: a task takes all of its resource keys or none. While it waits for one key, other tasks can use its other keys, and each key
@@ -106,6 +107,7 @@ func TestS9_NoDeadlock(t *testing.T) {
 // S9: once a task that needs several busy resource keys has been due for a minute, capacity that becomes free on one of those keys is
 // reserved for the task. Otherwise the task could start only if all its keys happened to be free at the same time.
 func TestS9_PrecedenceAfterAMinute(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -5,12 +5,15 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Z1: a task that waits for both its group and its turn in a sequence starts when both waits are over, in either order. A group's wait
 // reason ends in "open", "success" or "end". The test uses sequence keys that end in the same words, because a wait reason such as
 // "sequence ticket open" must not be mistaken for a group's.
 func TestZ1_KeyResemblesAWaitReason(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	database := newEnv(t)
 	for _, key := range []string{"s", "open", "ticket open", "success", "build success", "end"} {

@@ -271,6 +271,7 @@ func TestZ7_CostPerTask(t *testing.T) {
 
 // Maintenance deletes the rows of a sequence that has been empty for an hour. The sequence key can then be used again.
 func TestZ7_IdleSequencesAreDeleted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for range 2 {

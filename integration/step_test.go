@@ -48,6 +48,7 @@ func TestE1_E3_StepsLastUntilTheTaskStartsOver(t *testing.T) {
 }
 
 func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	conn := e.session(t, repeatableRead)
@@ -156,6 +157,7 @@ func TestE5_E6_SignalAtEveryPoint(t *testing.T) {
 }
 
 func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -44,6 +44,7 @@ func (e *env) enqueuePlain(t testing.TB, name, payload string) uuid.UUID {
 // D6: adopt_pending assigns active keys to the pending tasks that have none, oldest first. It reports which tasks could not get a key, and
 // why. It does not change settled tasks or tasks of other types, and it can be run again.
 func TestD6_AdoptPending(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -183,6 +184,7 @@ func TestD6_TwoAdoptions(t *testing.T) {
 // D6, B4: adopt_pending processes tasks oldest first, while a batch enqueue locks the same keys in a different order. The two calls must
 // not deadlock.
 func TestD6_AdoptionAndBatch(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	oldest := e.enqueuePlain(t, "send", `{"id": "high"}`)

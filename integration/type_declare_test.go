@@ -119,6 +119,7 @@ func TestD1_OnlyKnownFunctionsInsertTasks(t *testing.T) {
 
 // D1: in every enqueue function, an argument overrides the type's default, separately for each part of the policy.
 func TestD1_Defaults(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", Queue: ptr("typed"), Priority: ptr(-7), MaxAttempts: ptr(3),
@@ -217,6 +218,7 @@ func TestD1_P1_PayloadLimit(t *testing.T) {
 // D5: if a type's declaration does not require an active key or window key, each enqueue may pass one or omit it. This also holds if the
 // type declares defaults, such as a queue. A declaration applies only to its namespace.
 func TestD5_WithoutDeclaredKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "declared", Queue: ptr("q"), ActiveKeyRequired: ptr(false), WindowKeyRequired: ptr(false)})

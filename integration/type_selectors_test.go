@@ -32,6 +32,7 @@ func (e *env) wantRejectedOnAllPaths(t *testing.T, r request, code string) gen.R
 
 // D2: an explicit key must equal the declared key, and an explicit window must have the declared length.
 func TestD2_KeyMismatch(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	hour := time.Hour

@@ -96,6 +96,7 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 // The test also runs LISTEN and grants a role access to a single namespace. With such a grant, the authorization check runs an UNLISTEN
 // (see _reject_restricted_operation), which must not prevent PREPARE TRANSACTION in a listening session.
 func TestI9_PreparedEnqueue(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
 	e := newEnv(t)

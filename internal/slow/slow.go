@@ -13,7 +13,7 @@ import (
 // LongEnv is the name of an environment variable. Setting it to 1 runs all tests at full size, including those that call [Long].
 const LongEnv = "PGQUEUE_TEST_LONG"
 
-// Test skips t under -short. Use it in tests that take more than about half a second.
+// Test skips t under -short. Use it in tests that take more than about a quarter of a second.
 func Test(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
