@@ -105,7 +105,6 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 				create = newMigratedDatabase
 			}
 			s := create(t)
-			conn := s.connect(t)
 			for _, options := range mode.dumps {
 				file := filepath.Join(t.TempDir(), "dump")
 				source.mustRun(t, "pg_dump", append(strings.Fields(options), "-f", file)...)
@@ -115,7 +114,7 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 					s.mustRun(t, "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-o", os.DevNull, "-f", file)
 				}
 			}
-			conn = s.connect(t)
+			conn := s.connect(t)
 			wantSameDump(t, "rows", queueRows(t, conn), rows)
 			if mode.remedy != "" {
 				s.applyRemedies(t, "privileges", mode.remedy)
