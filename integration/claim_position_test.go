@@ -44,7 +44,7 @@ func newOldSnapshotEnv(t *testing.T, base fairnessEnv, fields string) oldSnapsho
 // connection pooler might, so f cannot benefit from the session state of earlier claims.
 func (q oldSnapshotEnv) reads(t *testing.T, f func(gen.DB)) int64 {
 	t.Helper()
-	conn := q.db.Conn(t)
+	conn := q.db.Conn(t, atLevel(readCommitted)) // positions are not saved at stricter levels
 	const counter = "select pgqueue._claim_reads($1)"
 	exec(t, conn, "begin")
 	before := value[int64](t, conn, counter, q.ns)
