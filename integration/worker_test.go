@@ -284,8 +284,8 @@ func TestWorkerListenerReconnects(t *testing.T) {
 // awaitWaiting blocks until the worker has run LISTEN and has set queue.waiting_until, which makes enqueues send notifications.
 func (h *clientEnv) awaitWaiting(t *testing.T) {
 	t.Helper()
-	h.awaitRow(t, `select from pgqueue.queue where waiting_until > now() and exists (
-		select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle')`)
+	h.awaitRow(t, "select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle'")
+	h.awaitRow(t, "select from pgqueue.queue where waiting_until > now()")
 }
 
 // I7: workers use READ COMMITTED regardless of the database's default. Case06.
