@@ -76,7 +76,7 @@ func TestH2_F9_Worker(t *testing.T) {
 	if err := h.Register(ctx, pgqueue.Define("order", pgqueue.TaskOptions[job]{OnFailure: pgqueue.NoFailureTask})); err != nil {
 		t.Fatal(err)
 	}
-	if n := value[int](t, h.conn(t), "select count(*) from pgqueue.list_failure_types()"); n != 0 {
+	if n := value[int](t, h.admin, "select count(*) from pgqueue.list_failure_types()"); n != 0 {
 		t.Error("NoFailureTask did not remove the failure task")
 	}
 }

@@ -308,7 +308,7 @@ func TestWorkerAtSerializableDefault(t *testing.T) {
 	}
 	workers.Wait()
 	var left, attempts int
-	err := h.conn(t).QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
+	err := h.admin.QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
 	if err != nil || left != 0 || attempts != 1 {
 		t.Errorf("%d tasks left, at most %d attempts, %v", left, attempts, err)
 	}

@@ -246,7 +246,7 @@ func TestWorkerReapsOthers(t *testing.T) {
 func (h *clientEnv) wantNoLease(t *testing.T) {
 	t.Helper()
 	var leases int
-	if err := h.conn(t).QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
+	if err := h.admin.QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
 		t.Errorf("%d leases are left, %v", leases, err)
 	}
 }

@@ -164,8 +164,8 @@ func newDatabase(t testing.TB) testDB {
 	return copyDatabase(t, "template0")
 }
 
-// newMigratedDatabase is like newDatabase, but the database has the current schema. It copies a template, which is about ten times faster
-// than running the migrations.
+// newMigratedDatabase is like newDatabase, but the database has the current schema. It copies a template, which is faster than running the
+// migrations.
 func newMigratedDatabase(t testing.TB) testDB {
 	t.Helper()
 	local.templateOnce.Do(func() {
