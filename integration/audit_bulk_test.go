@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestQ8_BulkActions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	e.runInNamespaces(t, map[string]func(*testing.T, *env){
 		"one statement":     auditOneStatement,
 		"open transactions": auditOpenTransactions,

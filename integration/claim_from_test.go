@@ -19,7 +19,7 @@ func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
-	e.ignoreOpenTransactions(t)
+	exec(t, e.pool, ignoringOpenTransactions)
 	foreign := slow.Size[int64](6000, 20000)
 	exec(t, e.pool, `select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'new', 'priority', i % 3 - 1)), namespace => $1::text)
 		from generate_series(1, $2::integer) i group by i % 2`, e.ns, foreign)

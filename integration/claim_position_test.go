@@ -64,29 +64,24 @@ func (q oldSnapshotEnv) savePosition(t *testing.T) {
 	q.clock.forward(t, 50*time.Millisecond)
 }
 
-// ignoreOpenTransactions makes the cost of a claim independent of other tests. Normally a claim records which transactions are in progress
-// on the server, including those of other tests. When one of them ends, the next claim searches the index again for tasks that the
-// transaction may have written. This helper replaces _record_open_transactions with a version that records no transactions.
-func (e *env) ignoreOpenTransactions(t *testing.T) {
-	t.Helper()
-	exec(t, e.pool, `create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
-		returns pgqueue.claim_position language plpgsql stable
-		as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`)
-}
+// ignoringOpenTransactions makes the cost of a claim independent of other tests. Normally a claim records which transactions are in
+// progress on the server, including those of other tests. When one of them ends, the next claim searches the index again for tasks that the
+// transaction may have written. This version of _record_open_transactions records no transactions.
+const ignoringOpenTransactions = `create or replace function pgqueue._record_open_transactions(
+		p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
+	returns pgqueue.claim_position language plpgsql stable
+	as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`
 
-// newQuietFairnessEnv is like newFairnessEnv, but also calls ignoreOpenTransactions, so that other tests' transactions cannot affect what a
-// claim reads or finds.
-func newQuietFairnessEnv(t *testing.T) fairnessEnv {
+// newQuietFairnessEnv is like newFairnessEnv, but other tests' transactions cannot affect what a claim reads or finds.
+func newQuietFairnessEnv(t *testing.T, options ...pgtest.Option) fairnessEnv {
 	t.Helper()
-	q := newFairnessEnv(t)
-	q.ignoreOpenTransactions(t)
-	return q
+	return newFairnessEnv(t, append(options, pgtest.WithSetup(ignoringOpenTransactions))...)
 }
 
 func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newQuietFairnessEnv(t)
+	base := newQuietFairnessEnv(t, pgtest.Private())
 	for name, fields := range map[string]string{
 		"plain":            `'{}'::jsonb`,
 		"other priorities": `jsonb_build_object('priority', i % 5)`,
@@ -233,7 +228,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t, pgtest.Private()), `'{}'::jsonb`)
 	q.savePosition(t)
 	// The higher priority sorts these tasks before the dead index entries, so a scan from the front finds them cheaply.
 	q.load(t, "-", 2*deadTasks, `"priority": 1`)

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -68,7 +69,7 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 	slow.Long(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
 	e.keepNothing(t, "")
 	pages := func(query string, args ...any) int {

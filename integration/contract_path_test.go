@@ -53,7 +53,7 @@ $$`
 func TestR2_HostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "create schema trap")
 	exec(t, e.pool, hostileSchemaSQL)
 	if n := value[int](t, e.pool, "select count(*) from pg_proc where pronamespace = 'trap'::regnamespace"); n < 60 {

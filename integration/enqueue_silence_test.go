@@ -20,7 +20,7 @@ import (
 func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	both := e.window("both", time.Hour)
 	both.ActiveKey = ptr("both")
 	requests := map[string]request{

@@ -207,7 +207,7 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
-		base.ignoreOpenTransactions(t)
+		exec(t, base.pool, ignoringOpenTransactions)
 		const crowd = 3000
 		conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
 		exec(t, report, "begin")
@@ -287,8 +287,9 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 		q.load(t, "-", 1000)
 		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
 		exec(t, conn, "begin")
+		before := value[int](t, conn, walked)
 		q.wantTurns(t, conn, "-", 1)
-		if n := value[int](t, conn, walked); n > 100 {
+		if n := value[int](t, conn, walked) - before; n > 100 {
 			t.Errorf("the claim read %d index entries", n)
 		}
 		exec(t, conn, "commit")

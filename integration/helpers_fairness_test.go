@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // fairnessEnv is a namespace with a stopped clock, for tests of fairness keys. Each task's name is its one-letter fairness key, or "-" if
@@ -21,9 +22,9 @@ type fairnessEnv struct {
 	weighted bool
 }
 
-func newFairnessEnv(t *testing.T) fairnessEnv {
+func newFairnessEnv(t *testing.T, options ...pgtest.Option) fairnessEnv {
 	t.Helper()
-	e, c := newClockEnv(t)
+	e, c := newClockEnv(t, options...)
 	c.stop(t, noon)
 	return fairnessEnv{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
 }

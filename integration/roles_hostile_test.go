@@ -17,7 +17,7 @@ import (
 func TestR2_HostileText(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	admin := e.role(t, "admin")
 	e.grant(t, gen.RoleKindAdmin, admin)
 	before := catalog(t, e.session(t, readCommitted))
@@ -75,7 +75,7 @@ func quoteText(text string) string {
 func TestR2_HostileProducer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "create schema trap")
 	exec(t, e.pool, hostileSchemaSQL)
 	name := e.role(t, "producer")

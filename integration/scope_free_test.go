@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -143,7 +144,7 @@ func TestS5_ManyKeys(t *testing.T) {
 func TestS3_WritesOfBusyKeys(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(100)})
 	lease := e.lease(t, time.Hour)
 	e.complete(t, e.pool, e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0])

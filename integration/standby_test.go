@@ -13,8 +13,8 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
-	"github.com/pgqueue/pgqueue/internal/memdir"
 	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/internal/testserver"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -33,7 +33,7 @@ func requireLocalBinaries(t *testing.T) {
 func startOwnServer(t *testing.T, settings map[string]string) (*devserver.Server, *pgx.Conn) {
 	t.Helper()
 	requireLocalBinaries(t)
-	server, err := devserver.StartTemporary(t.Context(), devserver.Options{Dir: memdir.Path(), Settings: settings})
+	server, err := devserver.StartTemporary(t.Context(), testserver.Options(settings))
 	if err != nil {
 		t.Fatalf("the test needs PostgreSQL's programs on this machine, besides what serves the other tests: %v", err)
 	}

@@ -23,7 +23,7 @@ import (
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	log := &syncBuffer{}
 	// Bypass the connection pooler. The handlers could occupy all of its few server sessions, which would block the worker's own
 	// connections too.
@@ -100,7 +100,7 @@ func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEn
 // compile the functions and plan their queries, so a session that has cached those plans has to stay available for claims.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	sessions := &claimSessions{}
 	pool := h.db.DirectPool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = sessions })
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})

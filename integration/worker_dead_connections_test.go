@@ -127,7 +127,7 @@ func (h *clientEnv) withLossyNetwork(t *testing.T, w *lossyNetwork) *clientEnv {
 func TestWorkerDeadConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	w := &lossyNetwork{}
 	lossy := h.withLossyNetwork(t, w)
 	// Calls on a dead connection time out after a third of the lease, and claims after the whole lease.
@@ -157,7 +157,7 @@ func TestWorkerDeadConnections(t *testing.T) {
 func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	lossy := h.withLossyNetwork(t, &lossyNetwork{killOn: "pgqueue.complete_many"})
 	worker := lossy.newWorker(withShortLease)
 	var runs atomic.Int32
@@ -176,7 +176,7 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	id := h.enqueue(t, 1)
 	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
@@ -191,7 +191,7 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 func TestWorkerCutConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	worker := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ReapInterval = time.Hour })
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	startWorker(t, worker)

@@ -131,7 +131,7 @@ func TestL29_FrozenCallHoldsNoLocks(t *testing.T) {
 			}
 			t.Parallel()
 			const tasks = 12
-			h := newClientEnv(t, pgtest.WithIsolation(c.level))
+			h := newClientEnv(t, pgtest.Private(), pgtest.WithIsolation(c.level))
 			h.exec(t, "select count(pgqueue.enqueue('job', jsonb_build_object('pad', repeat('x', $1::integer)))) from generate_series(1, $2::integer)", c.bytes, tasks)
 			h.runUntilFrozen(t, &freezer{trigger: "pgqueue." + c.call + "(", omit: c.omit}, func(ctx context.Context, _ *pgxpool.Pool, task *pgqueue.Task[job]) error {
 				_, err := pgqueue.Step(ctx, task, "step", func(context.Context, string) (int, error) { return 1, nil })
@@ -190,7 +190,7 @@ func TestL29_FrozenTransactionIsTerminated(t *testing.T) {
 	for name, handler := range transactionHandlers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newClientEnv(t)
+			h := newClientEnv(t, pgtest.Private())
 			h.exec(t, "create table public.counter as select 0 as n")
 			id := h.enqueue(t, 1)
 			h.runUntilFrozen(t, &freezer{trigger: "freeze here"}, handler)
@@ -208,7 +208,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it changes a function's owner")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	owner := quoted((&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "owner"))
 	// Give reap_lost an owner that is not a superuser. reap_lost then cannot terminate the frozen worker's superuser session, so the
 	// healthy worker has to terminate the session with its own role.
@@ -234,7 +234,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 func TestL29_CutOffStepTxEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	network := &lossyNetwork{}
 	w := h.withLossyNetwork(t, network).newWorker(withShortLease)
 	network.mu.Lock()
@@ -255,7 +255,7 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 
 func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t, pgtest.WithIsolation(readCommitted))
+	h := newClientEnv(t, pgtest.Private(), pgtest.WithIsolation(readCommitted))
 	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(ctx context.Context, tx pgx.Tx) (int, error) {
@@ -274,7 +274,7 @@ func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 // it is idle. The test simulates this with an idle session that holds a session-level advisory lock.
 func TestL29_IdleSessionIsNotAbandoned(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	lease := e.lease(t, 100*time.Millisecond)
 	key := int64(binary.BigEndian.Uint64(lease[8:]))
 	idle, open := e.session(t, readCommitted), e.session(t, readCommitted)

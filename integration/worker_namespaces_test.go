@@ -17,7 +17,7 @@ func TestManyNamespaces(t *testing.T) {
 	slow.Long(t)
 	notOnCitus(t, "calls take longer, so more sessions are busy at once")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	pool := h.db.Pool(t, pgtest.MaxConns(8))
 	const namespaces = 24
 	ran := make(chan string, namespaces)

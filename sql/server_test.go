@@ -16,7 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgqueue/pgqueue/internal/memdir"
+	"github.com/pgqueue/pgqueue/internal/testserver"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -82,12 +82,14 @@ func (l *localServer) start(ctx context.Context) error {
 	if err := l.relocate(ctx, installed); err != nil {
 		return fmt.Errorf("copy the installation of PostgreSQL: %w", err)
 	}
-	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Dir: memdir.Path(), Settings: map[string]string{
+	options := testserver.Options(map[string]string{
 		"max_prepared_transactions": "5",
 		// The remaining settings let tests use logical replication between databases of this server.
 		"wal_level": "logical", "max_wal_senders": "40", "max_replication_slots": "40", "max_worker_processes": "40",
 		"max_logical_replication_workers": "32", "wal_retrieve_retry_interval": "50ms", "wal_writer_delay": "10ms",
-	}})
+	})
+	options.Programs = l.programs
+	l.server, err = devserver.StartTemporary(ctx, options)
 	return err
 }
 

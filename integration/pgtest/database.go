@@ -15,50 +15,90 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// DB is one test's database. It is dropped when the test ends, and its sessions are terminated.
+// DB is one test's database. When the test ends, its rows are removed and its connections are closed.
 type DB struct {
 	Name    string
 	address *url.URL
+	loan    *loan // nil if the database is private
+}
+
+// kind describes how a database differs from the template.
+type kind struct {
+	isolation string
+	setup     string
+	private   bool
 }
 
 // Option configures a database.
-type Option struct{ isolation string }
+type Option func(*kind)
 
 // WithIsolation sets default_transaction_isolation for all sessions on the database. It overrides PGQUEUE_TEST_ISOLATION.
-func WithIsolation(level string) Option { return Option{isolation: level} }
+func WithIsolation(level string) Option { return func(k *kind) { k.isolation = level } }
 
-// New creates a database for one test, as a copy of the template that Options.Migrate has prepared.
-func New(t testing.TB, options ...Option) *DB {
-	t.Helper()
-	return configureDB(t, pgqueuetest.URL(t), options)
+// WithSetup runs statements in the database when it is created. Unlike a database whose schema a test changes, it can then serve other
+// tests with the same setup.
+func WithSetup(statements ...string) Option {
+	return func(k *kind) { k.setup += strings.Join(statements, ";\n") + ";\n" }
 }
 
-// Empty creates an empty database, for tests of the migrations themselves.
+// Private asks for a database that no other test has used, and in which every connection is a new session that ends when it is closed. Use
+// it if the test counts sessions, reads the server's cumulative statistics, or is about what a session does when it first runs a function.
+func Private() Option { return func(k *kind) { k.private = true } }
+
+// New returns a database for one test, with the contents of the template that Options.Migrate has prepared. No other test uses it at the
+// same time. Unless it is [Private] or on Citus, earlier tests may have used it and its sessions, which have been reset since.
+func New(t testing.TB, options ...Option) (db *DB) {
+	t.Helper()
+	if k := kindOf(options); k.private || os.Getenv(CitusURLEnv) != "" {
+		db = privateDB(t, pgqueuetest.URL(t), k)
+	} else {
+		db = borrow(t, k)
+	}
+	watch(t)
+	return db
+}
+
+// Empty creates an empty, private database, for tests of the migrations themselves.
 func Empty(t testing.TB) *DB {
 	t.Helper()
-	return configureDB(t, pgqueuetest.EmptyURL(t), nil)
+	db := privateDB(t, pgqueuetest.EmptyURL(t), kindOf(nil))
+	watch(t)
+	return db
 }
 
-func configureDB(t testing.TB, address string, options []Option) *DB {
-	t.Helper()
-	watch(t)
-	db := &DB{address: parse(t, address)}
-	db.Name = db.address.Path[1:]
-	level := os.Getenv(IsolationEnv)
+func kindOf(options []Option) kind {
+	k := kind{isolation: os.Getenv(IsolationEnv)}
 	for _, option := range options {
-		level = option.isolation
+		option(&k)
 	}
-	if level != "" {
-		conn, err := pgx.Connect(t.Context(), address)
-		if err != nil {
-			t.Fatalf("pgtest: %v", err)
-		}
-		_, err = conn.Exec(t.Context(), fmt.Sprintf("alter database %s set default_transaction_isolation = '%s'", db.Name, level))
-		if err := errors.Join(err, conn.Close(t.Context())); err != nil {
-			t.Fatalf("pgtest: isolation %s: %v", level, err)
-		}
+	return k
+}
+
+func privateDB(t testing.TB, address string, k kind) *DB {
+	t.Helper()
+	if err := k.prepare(t.Context(), address); err != nil {
+		t.Fatalf("pgtest: prepare the database: %v", err)
 	}
-	return db
+	parsed := parse(t, address)
+	return &DB{Name: parsed.Path[1:], address: parsed}
+}
+
+// prepare makes the new database at address one of this kind.
+func (k kind) prepare(ctx context.Context, address string) error {
+	if k.isolation == "" && k.setup == "" {
+		return nil
+	}
+	conn, err := pgx.Connect(ctx, address)
+	if err != nil {
+		return err
+	}
+	if k.setup != "" {
+		_, err = conn.Exec(ctx, k.setup)
+	}
+	if err == nil && k.isolation != "" {
+		_, err = conn.Exec(ctx, fmt.Sprintf("alter database %s set default_transaction_isolation = '%s'", conn.Config().Database, k.isolation))
+	}
+	return errors.Join(err, conn.Close(ctx))
 }
 
 func parse(t testing.TB, address string) *url.URL {
@@ -124,6 +164,8 @@ func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool
 	config.ConnConfig.RuntimeParams["search_path"] = ""
 	if pooler != "" {
 		config.ConnConfig.DialFunc = withoutCancelRequests(config.ConnConfig.DialFunc)
+	} else if db.loan != nil {
+		config.ConnConfig.DialFunc = db.loan.dialer(config.ConnConfig.DialFunc)
 	}
 	for _, option := range options {
 		option(config)

@@ -14,6 +14,7 @@
 // If a server that a variable selects does not work, the tests fail. Only choice 6 falls back to the next one. The following variables
 // change the databases and connections:
 //
+//   - PGQUEUE_TEST_TEMPLATE: a database on PGQUEUE_TEST_DATABASE_URL to start from, which may be migrated already.
 //   - PGQUEUE_TEST_ISOLATION: default_transaction_isolation of every database.
 //   - PGQUEUE_TEST_EXEC_MODE: pgx's default_query_exec_mode of all pools and connections made here.
 //   - PGQUEUE_TEST_POOLER_URL: a transaction pooler in front of PGQUEUE_TEST_DATABASE_URL, through which all pools go. It must set
@@ -25,6 +26,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -39,6 +41,7 @@ const (
 	IsolationEnv = "PGQUEUE_TEST_ISOLATION"
 	ExecModeEnv  = "PGQUEUE_TEST_EXEC_MODE"
 	PoolerURLEnv = "PGQUEUE_TEST_POOLER_URL"
+	TemplateEnv  = "PGQUEUE_TEST_TEMPLATE"
 	CitusURLEnv  = "PGQUEUE_TEST_CITUS_URL"
 )
 
@@ -75,6 +78,7 @@ func Main(m *testing.M, options Options) {
 }
 
 func run(m *testing.M, options Options) (code int, err error) {
+	debug.SetGCPercent(400) // tests keep little, so by default they would collect after every few megabytes
 	ctx := context.Background()
 	s, err := chooseServer(ctx)
 	if err != nil {
@@ -97,5 +101,5 @@ func run(m *testing.M, options Options) (code int, err error) {
 		}
 		options.Migrate = onCitus(nodes, options.Migrate)
 	}
-	return pgqueuetest.Main(m, pgqueuetest.Options{Migrate: options.Migrate, Nodes: nodes}), nil
+	return pgqueuetest.Main(m, pgqueuetest.Options{Migrate: options.Migrate, Template: os.Getenv(TemplateEnv), Nodes: nodes}), nil
 }

@@ -43,6 +43,9 @@ type Options struct {
 	// Migrate prepares the template database. Defaults to sql.Migrate, which installs pgqueue; wrap it to add your
 	// own tables. ALTER DATABASE settings are not copied from the template.
 	Migrate func(ctx context.Context, conn *pgx.Conn) error
+	// Template names the database that Migrate starts from, on the server at PGQUEUE_TEST_DATABASE_URL. Defaults to template0.
+	// If it is migrated already, the tests start sooner. It is copied, and never changed.
+	Template string
 	// URLEnv optionally names an environment variable to set to the URL of an extra migrated database, for code
 	// without a testing.TB, such as examples.
 	URLEnv string

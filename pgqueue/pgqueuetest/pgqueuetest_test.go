@@ -138,6 +138,32 @@ func TestServerGivenByURL(t *testing.T) {
 	}
 }
 
+func TestTemplate(t *testing.T) {
+	slow.Test(t)
+	t.Setenv(ServerEnv, EmptyURL(t))
+	conn, err := pgx.Connect(t.Context(), URL(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Exec(t.Context(), "insert into thing values (7)"); errors.Join(err, conn.Close(t.Context())) != nil {
+		t.Fatal(err)
+	}
+	s := &server{options: Options{Template: conn.Config().Database}}
+	if err := s.start(); err != nil {
+		t.Fatal(err)
+	}
+	name, err := s.create(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if id := value[int](t, connect(t, s.url(name)), "select id from thing"); id != 7 {
+		t.Errorf("the copy has the row %d, want 7", id)
+	}
+	if err := s.stop(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestFailures(t *testing.T) {
 	slow.Test(t)
 	wants := func(s *server, words ...string) {

@@ -1,6 +1,7 @@
 package pgqueuetest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -16,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/pgqueue/pgqueue/internal/memdir"
+	"github.com/pgqueue/pgqueue/internal/testserver"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
@@ -84,7 +85,7 @@ func (s *server) initialize(ctx context.Context) error {
 	given := os.Getenv(ServerEnv)
 	if given == "" {
 		var err error
-		if s.local, err = devserver.StartTemporary(ctx, devserver.Options{Dir: memdir.Path(), Settings: Settings()}); err != nil {
+		if s.local, err = devserver.StartTemporary(ctx, testserver.Options(Settings())); err != nil {
 			return fmt.Errorf("the tests need a PostgreSQL server: %w", err)
 		}
 		given = s.local.URL
@@ -134,14 +135,15 @@ func (s *server) execOnAll(ctx context.Context, statement string) error {
 func (s *server) template() string { return s.prefix + "_template" }
 
 func (s *server) makeTemplate(ctx context.Context) error {
-	if err := s.execOnAll(ctx, "create database "+s.template()+" template template0"); err != nil {
-		return fmt.Errorf("create the template database: %w", err)
-	}
 	// Copying the template with STRATEGY file_copy takes about 25% of the work of the default strategy, which writes the template's pages
 	// to the WAL. PostgreSQL 14 has no STRATEGY option, and always copies the files.
 	if err := s.admin.QueryRow(ctx, `
 		select case when current_setting('server_version_num')::int >= 150000 then ' strategy file_copy' else '' end`).Scan(&s.strategy); err != nil {
-		return err
+		return fmt.Errorf("create the template database: %w", err)
+	}
+	origin := pgx.Identifier{cmp.Or(s.options.Template, "template0")}.Sanitize()
+	if err := s.execOnAll(ctx, "create database "+s.template()+" template "+origin+s.strategy); err != nil {
+		return fmt.Errorf("create the template database: %w", err)
 	}
 	conn, err := pgx.Connect(ctx, s.url(s.template()))
 	if err != nil {

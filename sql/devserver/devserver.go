@@ -27,6 +27,8 @@ type Options struct {
 	Dir string
 	// Settings are server settings by name. Open applies them only when it has to start the server.
 	Settings map[string]string
+	// Env lists further environment variables for a temporary server, as NAME=value. Open ignores it.
+	Env []string
 	// TCP makes a temporary server listen on a free port of 127.0.0.1 as well. Open ignores it.
 	TCP bool
 	// KeepRunning makes Handle.Close leave the server up. StartTemporary ignores it.

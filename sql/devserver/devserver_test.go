@@ -63,7 +63,8 @@ func TestMain(m *testing.M) {
 func TestTemporary(t *testing.T) {
 	slow.Test(t)
 	ctx := t.Context()
-	s, err := StartTemporary(ctx, Options{TCP: true, Settings: map[string]string{"application_name": `it's a \ test`}})
+	s, err := StartTemporary(ctx, Options{TCP: true, Settings: map[string]string{"application_name": `it's a \ test`},
+		Env: []string{"PGCLIENTENCODING=LATIN1"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +79,7 @@ func TestTemporary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"fsync": "off", "application_name": `it's a \ test`, "lc_collate": "C"} {
+	for name, want := range map[string]string{"fsync": "off", "application_name": `it's a \ test`, "lc_collate": "C", "client_encoding": "LATIN1"} {
 		var got string
 		if err := conn.QueryRow(ctx, "select current_setting($1)", name).Scan(&got); err != nil || got != want {
 			t.Errorf("%s is %q, %v; want %q", name, got, err, want)

@@ -22,7 +22,6 @@ import (
 
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/internal/slow"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
 const (
@@ -147,14 +146,14 @@ var (
 )
 
 func runTests(ctx context.Context, s *server, tests, name, pattern string) result {
-	url, err := s.url(ctx)
+	serverEnv, err := s.env(ctx)
 	if err != nil {
 		return result{err: err}
 	}
 	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", testTimeout)
 	cmd.Dir = "integration"
 	// Enable the long tests too, because a skipped test cannot detect a mutation.
-	cmd.Env = append(os.Environ(), mutation.Env+"="+name, pgqueuetest.ServerEnv+"="+url, slow.LongEnv+"=1")
+	cmd.Env = slices.Concat(os.Environ(), serverEnv, []string{mutation.Env + "=" + name, slow.LongEnv + "=1"})
 	// Interrupt rather than kill, so that the tests drop their databases and stop their own servers.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = time.Minute

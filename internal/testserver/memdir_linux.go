@@ -1,16 +1,16 @@
-package memdir
+package testserver
 
 import (
 	"os"
 	"syscall"
 )
 
-// Path returns an in-memory directory for the data of a temporary PostgreSQL server. Every test creates a database, which is many times
+// memoryDir returns an in-memory directory for the data of a temporary PostgreSQL server. Every test creates a database, which is many times
 // faster in memory than on most disks.
 //
-// Path returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not world-writable or has under 2 GiB
+// memoryDir returns "", meaning the system's temporary directory, if TMPDIR is set, or if /dev/shm is not world-writable or has under 2 GiB
 // free. In containers, /dev/shm is often too small, because it has only 64 MB by default.
-func Path() string {
+func memoryDir() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {
 		return ""

@@ -1,0 +1,137 @@
+package pgtest
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// parkedName is the application_name of a session that waits for its next client.
+const parkedName = "pgtest parked"
+
+// maxParked limits the parked sessions of a test binary, which count against max_connections.
+const maxParked = 100
+
+// resetSession is DISCARD ALL without DISCARD PLANS.
+const resetSession = `close all; set session authorization default; reset all; deallocate all; unlisten *;
+	select pg_catalog.pg_advisory_unlock_all(); discard temp; discard sequences`
+
+// loginSettings selects the ALTER DATABASE and ALTER ROLE settings that a new session would get.
+const loginSettings = `select coalesce(pg_catalog.array_agg(s.setconfig::text order by s.setdatabase, s.setrole)::text, '')
+	from pg_catalog.pg_db_role_setting s
+	where s.setdatabase in (0, (select d.oid from pg_catalog.pg_database d where d.datname = pg_catalog.current_database()))
+		and s.setrole in (0, pg_catalog.to_regrole(pg_catalog.quote_ident(session_user)))`
+
+// session is a server session that can serve one client after another. A new session spends about 50 ms on its first task, loading the
+// catalog and compiling functions, and about 3 ms on each later one.
+type session struct {
+	socket   net.Conn
+	database *database
+	startup  string // the parameters of its startup message, which a client must repeat to get this session
+	greeting []byte // the server's answer to that message, from AuthenticationOk to ReadyForQuery
+}
+
+// parked holds the sessions that have no client, least recently used first.
+var parked struct {
+	sync.Mutex
+
+	sessions []*session
+}
+
+// park resets the session and keeps it for the next client. A session that cannot be reset, for example because a test has terminated it,
+// is closed.
+func (s *session) park() error {
+	query := resetSession + "; set application_name = '" + parkedName + "'; show application_name"
+	// Another answer means that the client has left results unread.
+	if name, err := s.ask(query); err != nil || name != parkedName {
+		return s.socket.Close()
+	}
+	parked.Lock()
+	defer parked.Unlock()
+	parked.sessions = append(parked.sessions, s)
+	if len(parked.sessions) <= maxParked {
+		return nil
+	}
+	oldest := parked.sessions[0]
+	parked.sessions = slices.Delete(parked.sessions, 0, 1)
+	return oldest.close()
+}
+
+// unpark returns a parked session that is equivalent to a new one with the given startup parameters, or nil.
+func unpark(d *database, startup string) (*session, error) {
+	for {
+		s := takeParked(func(s *session) bool { return s.database == d && s.startup == startup })
+		if s == nil {
+			return nil, nil
+		}
+		if settings, err := s.ask("reset application_name; " + loginSettings); err == nil && settings == d.loginSettings {
+			return s, nil
+		}
+		// A test has terminated the session, or has changed what a login sets.
+		if err := s.socket.Close(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// takeParked removes and returns the most recently used session that matches, or nil.
+func takeParked(matches func(*session) bool) *session {
+	parked.Lock()
+	defer parked.Unlock()
+	for i, s := range slices.Backward(parked.sessions) {
+		if matches(s) {
+			parked.sessions = slices.Delete(parked.sessions, i, i+1)
+			return s
+		}
+	}
+	return nil
+}
+
+// closeParked closes the parked sessions of a database.
+func closeParked(d *database) (err error) {
+	for {
+		s := takeParked(func(s *session) bool { return s.database == d })
+		if s == nil {
+			return err
+		}
+		err = errors.Join(err, s.close())
+	}
+}
+
+// close ends an idle session.
+func (s *session) close() error {
+	_, _ = s.socket.Write(terminate) // fails if a test has terminated the session already
+	return s.socket.Close()
+}
+
+// ask runs statements and returns the first column of the last row.
+func (s *session) ask(statements string) (last string, err error) {
+	if err := s.socket.SetDeadline(time.Now().Add(WaitTimeout)); err != nil {
+		return "", err
+	}
+	frontend := pgproto3.NewFrontend(s.socket, s.socket)
+	frontend.Send(&pgproto3.Query{String: statements})
+	if err := frontend.Flush(); err != nil {
+		return "", err
+	}
+	for {
+		message, err := frontend.Receive()
+		if err != nil {
+			return "", err
+		}
+		switch message := message.(type) {
+		case *pgproto3.DataRow:
+			if len(message.Values) > 0 {
+				last = string(message.Values[0])
+			}
+		case *pgproto3.ErrorResponse:
+			return "", errors.New(message.Message)
+		case *pgproto3.ReadyForQuery:
+			return last, s.socket.SetDeadline(time.Time{})
+		}
+	}
+}

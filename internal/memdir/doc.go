@@ -1,2 +1,0 @@
-// Package memdir finds an in-memory directory for the data of test servers.
-package memdir
