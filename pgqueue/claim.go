@@ -14,7 +14,7 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 // claimResult describes the tasks that a claim started.
 type claimResult struct {
 	tasks          int
-	bytes          int  // whether any of the tasks is one that the database never lets a worker prefetch; see startsWhenClaimed
+	bytes          int  // the total size of their payloads and metadata
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
 }
 
