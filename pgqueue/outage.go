@@ -18,8 +18,8 @@ const (
 	Retrying WaitState = "RETRYING"
 	// Scheduled tasks wait for their first attempt to become due.
 	Scheduled WaitState = "SCHEDULED"
-	// Blocked tasks wait for a resource key, a group, an older task with the same active key, their turn in a sequence, or the end of a
-	// pause of their type or fairness key. Tasks that sleep, or wait for a signal or children, are Blocked too.
+	// Blocked tasks wait for something other than a worker, such as a resource key or a signal. "Blocked tasks" in the repository's
+	// docs/concepts.md lists every reason.
 	Blocked WaitState = "BLOCKED"
 )
 

@@ -21,9 +21,10 @@ func newStatsCommand(a *app) *cobra.Command {
 OLDEST is how long the oldest claimable task has been due.
 
 READY tasks are due. SCHEDULED tasks are not yet due for their first attempt.
-RETRYING tasks wait for another attempt, and BLOCKED ones for a resource key or
-other tasks; both also count as READY while due. In JSON these three are under
-waiting, and the top-level scheduled counts every task that is not due.
+RETRYING tasks wait for another attempt, and BLOCKED ones for something other
+than a worker (see "Blocked tasks" in docs/concepts.md); both also count as
+READY while due. In JSON these three are under waiting, and the top-level
+scheduled counts every task that is not due.
 Tasks that expired in the last hour are counted below the table.`,
 		Example: `  pgqueue stats
   pgqueue stats --watch 2s
