@@ -44,13 +44,14 @@ var (
 // an error starts a new session.
 type examples struct {
 	site *site
+	url  string
 	sql  *terminal
 }
 
 func newExamples(t *testing.T) *examples {
 	t.Helper()
-	e := &examples{site: newSite(t, pgtest.New(t))}
-	if out, err := e.site.script(t.Context(), fixedValues); err != nil {
+	e := &examples{site: newSite(t), url: pgtest.New(t).URL()}
+	if out, err := e.site.script(t.Context(), e.url, fixedValues); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return e
@@ -75,7 +76,7 @@ func (e *examples) run(t *testing.T, f function, text string) string {
 		fmt.Fprintf(&values, "\\echo %s\n", m[0])
 	}
 	if e.sql == nil {
-		e.sql = e.site.sql(t, "-q")
+		e.sql = e.site.sql(t, e.url, "-q")
 	}
 	script := "\\o /dev/null\n" + begin + exampleSettings + before + "\\o\n" + values.String() + shown + end
 	output, err := e.sql.run(f.Name+".sql", block{line: 1, text: script})

@@ -25,7 +25,7 @@ type document struct {
 }
 
 // block is a fenced code block. The text after the opening fence gives its language, optionally followed by a mark (such as markNotRun) and
-// a reason: "sh no-run: needs a cloud account".
+// a reason: "sh no-run: needs a cloud account". The markers emptyDatabase and needsDatabase are blocks that have only a mark.
 type block struct {
 	line                         int // the page's line number at which text starts
 	language, mark, reason, text string
@@ -64,6 +64,10 @@ func readDocument(t *testing.T, path string) document {
 				d.blocks = append(d.blocks, block{line: line, mark: emptyDatabase})
 			} else if hidden, found := strings.CutPrefix(comment, setupCommentPrefix); found {
 				d.blocks = append(d.blocks, block{line: line + 1, language: "sql", text: hidden})
+			}
+		case *ast.Paragraph, *ast.TextBlock:
+			if words := strings.Fields(string(n.Lines().Value(source))); strings.Contains(strings.Join(words, " "), needsDatabase) {
+				d.blocks = append(d.blocks, block{line: line, mark: needsDatabase})
 			}
 		case *ast.Heading:
 			d.anchors[anchor(string(n.Lines().Value(source)))] = true

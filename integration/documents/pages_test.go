@@ -27,12 +27,16 @@ const (
 	// emptyDatabase is a marker for pages that install the schema themselves. The blocks after it run in a new database without the schema.
 	emptyDatabase = "<!-- in an empty database -->"
 
+	// needsDatabase is the phrase with which a page's text tells the reader to set DATABASE_URL. Only the commands after it get that
+	// variable from the test.
+	needsDatabase = "database in `DATABASE_URL`"
+
 	// setupCommentPrefix begins an HTML comment that contains setup SQL. The test runs that SQL, but the rendered page does not show it.
 	setupCommentPrefix = "<!-- beforehand\n"
 )
 
-// TestPages runs every sh block, sql block and complete Go program of each documentation page, in order, on a database in which pgqueue is
-// installed. CONTRIBUTING.md describes the conventions for these blocks.
+// TestPages runs every sh block, sql block and complete Go program of each documentation page, in order, in the environment that the page
+// describes. CONTRIBUTING.md describes the conventions for these blocks.
 func TestPages(t *testing.T) {
 	slow.Test(t)
 	notRun := 0
@@ -67,6 +71,7 @@ func runnable(path string) bool {
 // run runs a page's blocks in order.
 func (d document) run(t *testing.T) {
 	r := reader{page: d.path}
+	defer r.closeTerminals()
 	defer func() {
 		if r.shell != nil && !t.Failed() {
 			r.do(t, block{line: 1, language: "sh", text: checkBackgroundAlive})
@@ -76,7 +81,10 @@ func (d document) run(t *testing.T) {
 	for _, b := range d.blocks {
 		switch {
 		case b.mark == emptyDatabase:
-			r = reader{page: d.path, site: newSite(t, pgtest.Empty(t))}
+			r.closeTerminals()
+			r.db = pgtest.Empty(t)
+		case b.mark == needsDatabase:
+			r.toldToSetURL = true
 		case b.language == "output":
 			if !matches(b.text, printed) {
 				t.Errorf("%s:%d: the command above prints something else:\n%s", d.path, b.line, printed)
@@ -118,42 +126,113 @@ func matches(want, printed string) bool {
 	return regexp.MustCompile("^" + pattern + "$").MatchString(normalize(printed))
 }
 
-// reader simulates a user who runs the blocks of a page in a shell and in psql. Both are started when the first block runs.
+// reader simulates a user who runs the blocks of a page in a shell and in psql. Each is started when a block first needs it.
 type reader struct {
-	page       string
-	site       *site
-	shell, sql *terminal
+	page         string
+	site         *site
+	db           *pgtest.DB // the reader's own database; nil until it is needed
+	toldToSetURL bool       // whether the page has said needsDatabase
+	shell, sql   *terminal
 }
 
 func (r *reader) do(t *testing.T, b block) string {
 	t.Helper()
 	if r.site == nil {
-		r.site = newSite(t, pgtest.New(t))
+		r.site = newSite(t)
+	}
+	if b.language == "sql" {
+		if r.sql == nil {
+			r.sql = r.site.sql(t, r.sessionURL(t, b))
+		}
+		return r.enter(t, r.sql, b, b.text)
 	}
 	if r.shell == nil {
-		r.shell, r.sql = r.site.shell(t), r.site.sql(t)
+		r.shell = r.site.shell(t)
 	}
-	terminal, typed := r.shell, b
+	if r.toldToSetURL && r.shellURL(t, b) == "" {
+		r.enter(t, r.shell, b, r.exportOwnURL(t))
+	}
 	switch {
-	case b.language == "sql":
-		terminal = r.sql
 	case b.language == "go":
-		typed.text = r.site.program(t, b)
+		return r.enter(t, r.shell, b, r.site.program(t, b))
 	case b.mark == markBackground:
-		typed.text = fmt.Sprintf(inBackground, b.text)
-	default:
-		typed.text = ownDatabase.ReplaceAllString(b.text, ":")
+		return r.enter(t, r.shell, b, fmt.Sprintf(inBackground, b.text))
 	}
-	printed, err := terminal.run(r.page, typed)
+	return r.enter(t, r.shell, b, exportURL.ReplaceAllStringFunc(b.text, func(line string) string {
+		if strings.Contains(line, "…") {
+			return pastePrintedExport
+		}
+		return r.exportOwnURL(t)
+	}))
+}
+
+// enter runs text in the terminal on behalf of block b, and returns what it prints.
+func (r *reader) enter(t *testing.T, term *terminal, b block, text string) string {
+	t.Helper()
+	printed, err := term.run(r.page, block{line: b.line, text: text})
 	if err != nil {
 		t.Fatalf("%s:%d: the reader runs\n\n%s\nand %v:\n\n%s", r.page, b.line, b.text, err, printed)
 	}
-	r.site.dropRolesOnCleanup(t, b.text)
+	if r.db != nil {
+		r.site.dropRolesOnCleanup(t, r.db.URL(), text)
+	}
 	return printed
 }
 
-// ownDatabase matches a page's command that sets DATABASE_URL. The command is skipped, so that the page uses the test's database.
-var ownDatabase = regexp.MustCompile(`(?m)^export DATABASE_URL=.*$`)
+// closeTerminals ends the shell and psql. It must be called before the test's cleanup drops the database that they use.
+func (r *reader) closeTerminals() {
+	for _, term := range []*terminal{r.shell, r.sql} {
+		if term != nil {
+			term.close()
+		}
+	}
+	r.shell, r.sql = nil, nil
+}
+
+// ownURL returns the URL of the reader's own database. Unless the page has asked for an empty one, pgqueue is installed in it.
+func (r *reader) ownURL(t *testing.T) string {
+	t.Helper()
+	if r.db == nil {
+		r.db = pgtest.New(t)
+	}
+	return r.db.URL()
+}
+
+func (r *reader) exportOwnURL(t *testing.T) string {
+	t.Helper()
+	return "export DATABASE_URL=" + shellQuote(r.ownURL(t))
+}
+
+// shellURL returns the value of DATABASE_URL in the reader's shell.
+func (r *reader) shellURL(t *testing.T, b block) string {
+	t.Helper()
+	return r.enter(t, r.shell, b, `printf %s "$DATABASE_URL"`)
+}
+
+// sessionURL returns the URL to which the reader connects psql for b, the first SQL block. If commands came before it, the SQL must reach
+// their database, which the reader can do only through DATABASE_URL.
+func (r *reader) sessionURL(t *testing.T, b block) string {
+	t.Helper()
+	if r.shell == nil {
+		return r.ownURL(t)
+	}
+	if url := r.shellURL(t, b); url != "" {
+		return url
+	}
+	if !r.toldToSetURL {
+		t.Fatalf("%s:%d: psql cannot reach the database of the commands above: export DATABASE_URL, or say %q",
+			r.page, b.line, needsDatabase)
+	}
+	return r.ownURL(t)
+}
+
+// exportURL matches a page's command that sets DATABASE_URL. The reader replaces the URL with that of their own database or, if the page
+// abbreviates it with …, with the one that the command in the background has printed.
+var exportURL = regexp.MustCompile(`(?m)^export DATABASE_URL=.*$`)
+
+// pastePrintedExport is a shell command that waits until the command started by inBackground prints an export of DATABASE_URL, and runs it.
+const pastePrintedExport = `until pasted=$(grep '^ *export DATABASE_URL=' "$log"); do kill -0 "$background"; sleep 0.05; done
+eval "$pasted"`
 
 // inBackground is a shell script that starts the command %s in the background and waits for its first output. The command is killed when
 // the shell exits or the next background command starts.

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ type terminal struct {
 	output *os.File
 	enter  string // the format of the command that runs a script; %s is the script's path
 	dir    string
+	close  func() // ends the program; the test's cleanup also calls it
 }
 
 func (s *site) open(t *testing.T, enter, program string, args ...string) *terminal {
@@ -53,7 +55,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 		t.Fatal(err)
 	}
 	writing.Close()
-	t.Cleanup(func() {
+	term.close = sync.OnceFunc(func() {
 		term.input.Close()
 		timer := time.AfterFunc(pgtest.WaitTimeout, cancel)
 		defer timer.Stop()
@@ -61,6 +63,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 		_ = term.cmd.Wait() // ignore the exit status, because a code block that failed has already been reported
 		reading.Close()
 	})
+	t.Cleanup(term.close)
 	return term
 }
 
@@ -69,12 +72,20 @@ func (s *site) shell(t *testing.T) *terminal {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("the pages' commands are for bash, which is not here")
 	}
-	return s.open(t, ". '%s' </dev/null", "bash", "--noprofile", "--norc", "-e", "-o", "pipefail")
+	term := s.open(t, ". '%s' </dev/null", "bash", "--noprofile", "--norc", "-e", "-o", "pipefail")
+	// Run go in the repository itself. The build cache is keyed by directory, so through the site's symlinks every package of this module
+	// would be compiled again for each page.
+	if _, err := fmt.Fprintf(term.input, "go() (cd %s && command go \"$@\")\n", shellQuote(s.checkout)); err != nil {
+		t.Fatal(err)
+	}
+	return term
 }
 
-func (s *site) sql(t *testing.T, args ...string) *terminal {
-	return s.open(t, `\i '%s'`, s.psql, append([]string{"-X", "-v", "ON_ERROR_STOP=1"}, args...)...)
+func (s *site) sql(t *testing.T, databaseURL string, args ...string) *terminal {
+	return s.open(t, `\i '%s'`, s.psql, append([]string{"-X", "-v", "ON_ERROR_STOP=1", "-d", databaseURL}, args...)...)
 }
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // run executes b in the terminal and returns its output. It returns an error if the block fails or times out.
 func (term *terminal) run(page string, b block) (string, error) {
