@@ -2,6 +2,12 @@ module github.com/pgqueue/pgqueue
 
 go 1.26.0
 
+// Builds and npm rewrite these while other commands list ./...
+ignore (
+	./dist
+	node_modules
+)
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/containerd/errdefs v1.0.0

@@ -82,22 +82,40 @@ ordinary_home=/var/cache/pgqueue-ci/$ordinary
 # shellcheck disable=SC2034
 ordinary_path=$(dirname "$(command -v go)"):/usr/local/bin:/usr/bin:/bin
 
-# ordinary_copy DIR: copies the checkout to DIR for the ordinary user, and fills that user's module cache from root's, which the user cannot
-# read.
+# ordinary_copy DIR: copies the checkout to DIR for the ordinary user, and fills that user's caches from root's, which the user cannot read.
 ordinary_copy() {
-	local copy=$1 proxy log
+	local copy=$1 cache=$ordinary_home/.cache/go-build root_cache proxy log
 	[ "$(id -u)" = 0 ] || die "only root can run the tests as another user"
 	mkdir -p "$ordinary_home"
 	git -C "$root" ls-files -z --cached --others --exclude-standard |
 		tar -C "$root" -c --null -T - --ignore-failed-read --warning=no-failed-read | tar -x -C "$copy"
 	proxy=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+	root_cache=$(go env GOCACHE)
 	log=$(mktemp)
-	HOME=$ordinary_home GOMODCACHE=$ordinary_home/go/pkg/mod GOPROXY=$proxy go -C "$copy" list -deps -test ./... >/dev/null 2>"$log" || {
-		cat "$log" >&2
-		die "cannot lay the user's module cache"
-	}
+	(
+		flock 9 # against another stage
+		HOME=$ordinary_home GOMODCACHE=$ordinary_home/go/pkg/mod GOPROXY=$proxy GOCACHE=$root_cache \
+			go -C "$copy" list -deps -test ./... >/dev/null 2>"$log" || {
+			cat "$log" >&2
+			die "cannot fill the user's module cache"
+		}
+		if [ ! -d "$cache" ]; then
+			mkdir -p "$cache"
+			# Go touches an entry that it uses, unless that happened in the last hour.
+			(cd "$root_cache" && find . -type f -path './??/*' -mmin -90 -print0 | tar -c --null -T - --ignore-failed-read) | tar -x -C "$cache"
+		fi
+		find "$ordinary_home" -ignore_readdir_race ! -user "$ordinary" -exec chown -h "$ordinary:" {} +
+	) 9<"$ordinary_home"
 	rm -f "$log"
-	chown -R "$ordinary:" "$ordinary_home" "$copy"
+	chown -R "$ordinary:" "$copy"
+}
+
+# mount_ordinary_modules DIR: in a private mount namespace, puts the ordinary user's module cache at DIR, the path of root's. The build
+# cache identifies a package by its path, so this keeps the user from compiling every dependency again.
+mount_ordinary_modules() {
+	mount -t tmpfs -o mode=755 none ~root
+	mkdir -p "$1"
+	mount --bind "$ordinary_home/go/pkg/mod" "$1"
 }
 
 # Runs a command as postgres if we are root, because PostgreSQL and pgbouncer do not run as root.
