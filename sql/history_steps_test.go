@@ -1,8 +1,6 @@
 package sql
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,12 +15,6 @@ func TestHistorySuspendedTasks(t *testing.T) {
 			continue
 		}
 		source := checkout(t, version)
-		if err := os.RemoveAll(filepath.Join(source, pkg)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.CopyFS(filepath.Join(source, pkg), os.DirFS(filepath.Join("..", pkg))); err != nil {
-			t.Fatal(err)
-		}
 		old, current := build(t, source, pkg), build(t, "..", pkg)
 		s := newDatabase(t)
 		s.cli(t, build(t, source, "./cmd/pgqueue"), "migrate")

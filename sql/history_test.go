@@ -1,8 +1,10 @@
 package sql
 
 import (
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,24 +29,73 @@ func command(t testing.TB, dir, program string, args ...string) string {
 	return string(out)
 }
 
-// checkout extracts the source of the release with the given schema version into a temporary directory, and returns that directory.
+// The tests share the sources and programs of releases, which are kept in historyDir. They do not run in parallel.
+var (
+	historyDir string
+	programs   = map[[2]string]string{} // by source directory and package
+)
+
+// sharedPrograms are the packages that the tests build against both a release and the working tree.
+var sharedPrograms = []string{"./integration/rolling", "./sql/testdata/suspended"}
+
+func historyPath(t testing.TB, name string) string {
+	t.Helper()
+	if historyDir == "" {
+		var err error
+		if historyDir, err = os.MkdirTemp("", "pgqueue-history-"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return filepath.Join(historyDir, name)
+}
+
+// releaseCommit returns the commit of the release with the given schema version.
+func releaseCommit(t testing.TB, version int) string {
+	t.Helper()
+	text, err := os.ReadFile("../tools/compat/releases.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commits := regexp.MustCompile(`(?m)^[0-9a-f]+$`).FindAllString(string(text), -1)
+	// A release that has no migration of its own is listed there, but not in released.txt. So find the commit by its newest migration.
+	for _, commit := range slices.Backward(commits) {
+		files := regexp.MustCompile(`(?m)^\d{3}_.*\.sql$`).FindAllString(command(t, ".", "git", "ls-tree", "--name-only", commit), -1)
+		if len(files) == version {
+			return commit
+		}
+	}
+	t.Fatalf("no release has schema %d", version)
+	return ""
+}
+
+// checkout returns a directory with the source of the release that has the given schema version, and the working tree's sharedPrograms.
 func checkout(t testing.TB, version int) string {
 	t.Helper()
-	commit, known := map[int]string{3: "056ffbd", 4: "c1ebf1b"}[version]
-	if !known { // for later releases, use the commit that added the release to released.txt
-		commit = strings.TrimSpace(command(t, ".", "git", "log", "-1", "--format=%H", fmt.Sprintf("-G^%s %d$", releaseMark, version), "--", releasedFile))
+	dir := historyPath(t, fmt.Sprint("release-", version))
+	if err := os.Mkdir(dir, 0o755); errors.Is(err, fs.ErrExist) {
+		return dir
+	} else if err != nil {
+		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	command(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), commit)
+	command(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), releaseCommit(t, version))
 	command(t, dir, "tar", "-xf", "source.tar")
+	for _, pkg := range sharedPrograms {
+		if err := errors.Join(os.RemoveAll(filepath.Join(dir, pkg)), os.CopyFS(filepath.Join(dir, pkg), os.DirFS(filepath.Join("..", pkg)))); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return dir
 }
 
 func build(t testing.TB, dir, pkg string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), filepath.Base(pkg))
-	command(t, dir, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, pkg)
-	return program
+	key := [2]string{dir, pkg}
+	if programs[key] == "" {
+		program := historyPath(t, filepath.Join(fmt.Sprint(len(programs)), filepath.Base(pkg)))
+		command(t, dir, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, pkg)
+		programs[key] = program
+	}
+	return programs[key]
 }
 
 // olderReleases returns the schema versions listed in released.txt (4 and later), except the current version. It skips the test unless the

@@ -6,9 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -100,9 +98,6 @@ func TestHistoryRollingUpgrade(t *testing.T) {
 	const pkg = "./integration/rolling"
 	for _, version := range olderReleases(t) {
 		source := checkout(t, version)
-		if err := errors.Join(os.RemoveAll(filepath.Join(source, pkg)), os.CopyFS(filepath.Join(source, pkg), os.DirFS(filepath.Join("..", pkg)))); err != nil {
-			t.Fatal(err)
-		}
 		old, current := build(t, source, pkg), build(t, "..", pkg)
 		s := newDatabase(t)
 		s.cli(t, build(t, source, "./cmd/pgqueue"), "migrate")

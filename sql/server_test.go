@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	code := m.Run()
-	if err := local.stop(); err != nil {
+	if err := errors.Join(local.stop(), os.RemoveAll(historyDir)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}

@@ -42,7 +42,7 @@ func WithSetup(statements ...string) Option {
 }
 
 // Private asks for a database that no other test has used, and in which every connection is a new session that ends when it is closed. Use
-// it if the test counts sessions, reads the server's cumulative statistics, or is about what a session does when it first runs a function.
+// it if the test counts sessions, relays their traffic, reads the server's statistics, or is about a session's first call of a function.
 func Private() Option { return func(k *kind) { k.private = true } }
 
 // New returns a database for one test, with the contents of the template that Options.Migrate has prepared. No other test uses it at the

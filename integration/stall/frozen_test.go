@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -24,7 +25,7 @@ func TestL29_FrozenWorker(t *testing.T) {
 	for _, level := range sample([]string{readCommitted, repeatableRead}, 1) {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
-			pool := newDatabase(t, level).DirectPool(t, atLevel(readCommitted))
+			pool := newDatabase(t, level, pgtest.Private()).DirectPool(t, atLevel(readCommitted))
 			for name, bytes := range map[string]int{"small": 10, "large": 1_000_000} {
 				t.Run(name, func(t *testing.T) {
 					points := (&frozenCase{pool: pool, bytes: bytes}).run(t, "")

@@ -46,12 +46,12 @@ func TestMain(m *testing.M) {
 	}})
 }
 
-func newDatabase(t *testing.T, level string) *pgtest.DB {
+func newDatabase(t *testing.T, level string, options ...pgtest.Option) *pgtest.DB {
 	t.Helper()
 	if os.Getenv(pgtest.CitusURLEnv) != "" {
 		t.Skip("not on Citus: the test inspects the sessions of one server")
 	}
-	return pgtest.New(t, pgtest.WithIsolation(level))
+	return pgtest.New(t, append(options, pgtest.WithIsolation(level))...)
 }
 
 // sample returns n of the cases, or all of them with -all.

@@ -70,7 +70,7 @@ func wantNoSessions(t *testing.T, db *pgtest.DB) {
 func TestRun(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	db := pgtest.New(t)
+	db := pgtest.New(t, pgtest.Private())
 	var out strings.Builder
 	if err := Run(t.Context(), small(t, db, &out)); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
@@ -111,7 +111,7 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			db := pgtest.New(t)
+			db := pgtest.New(t, pgtest.Private())
 			var out strings.Builder
 			o := small(t, db, &out)
 			o.Limit, o.Spread = 40, 200*time.Millisecond
@@ -132,7 +132,7 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 func TestInterrupt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	db := pgtest.New(t)
+	db := pgtest.New(t, pgtest.Private())
 	var out strings.Builder
 	o := small(t, db, &out)
 	o.Spread = feedTime
@@ -165,7 +165,7 @@ func TestInterrupt(t *testing.T) {
 func TestWorkerFailures(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	db := pgtest.New(t)
+	db := pgtest.New(t, pgtest.Private())
 	for _, c := range []struct {
 		name    string
 		command []string
