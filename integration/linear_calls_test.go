@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,15 +15,78 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// call performs one randomly chosen queue operation.
-func (s *linearSession) call(ctx context.Context) {
+// linearLifecycle covers the whole life of tasks. Its windows outlast the test.
+var linearLifecycle = linearLoad{
+	sessions: linearSessions, keyCount: 6, hotKey: true, sessionCalls: 150, window: time.Hour, call: (*linearSession).lifecycleCall,
+	keysOf: func(k *linearKey) (active, window string) {
+		if rand.IntN(4) > 0 {
+			active = k.name
+		}
+		if rand.IntN(3) == 0 {
+			window = fmt.Sprint(k.name, " ", len(k.operations)/50) // a new window key after every 50 operations on k
+		}
+		return active, window
+	},
+}
+
+// linearBothKeys is mostly batches with both keys, whose holders and windows end all the time.
+//
+// It reads tasks only at the end. A transaction that outlasts its own window can create a task and then give the window to a holder. If that
+// holder ends before the commit, a read finds the later event without the earlier one, as it would with single enqueues in a transaction.
+var linearBothKeys = linearLoad{
+	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall,
+	keysOf: func(k *linearKey) (active, window string) {
+		switch rand.IntN(6) {
+		case 0:
+			return k.name, ""
+		case 1:
+			return "", k.name
+		case 2:
+			return k.name, k.name + " other"
+		}
+		return k.name, k.name
+	},
+}
+
+// bothKeysCall performs one randomly chosen operation of linearBothKeys.
+func (s *linearSession) bothKeysCall(ctx context.Context) {
+	switch n := rand.IntN(100); {
+	case n < 8:
+		s.enqueue(ctx)
+	case n < 12: // enough callers for the client to combine some of them
+		runCallers(8, func(int) { s.enqueueTogether(ctx) })
+	case n < 30:
+		s.enqueueBatch(ctx, s.requests(2, true), readCommitted)
+	case n < 35:
+		s.enqueueBatch(ctx, s.requests(2, true), readCommitted, noWait)
+	case n < 39:
+		s.enqueueBatch(ctx, s.requests(2, true), levels[1+rand.IntN(2)])
+	case n < 45:
+		s.claim(ctx)
+	case n < 49:
+		s.complete(ctx)
+	case n < 52:
+		s.fail(ctx)
+	case n < 59:
+		s.retry(ctx)
+	case n < 84:
+		s.discard(ctx)
+	case n < 99:
+		s.forgetWindow(ctx)
+	default:
+		s.maintain(ctx)
+	}
+}
+
+// lifecycleCall performs one randomly chosen operation of linearLifecycle.
+func (s *linearSession) lifecycleCall(ctx context.Context) {
 	switch n := rand.IntN(100); {
 	case n < 11:
 		s.enqueue(ctx)
 	case n < 24:
 		s.enqueueTogether(ctx)
-	case n < 32:
-		s.enqueueBatch(ctx)
+	case n < 32: // the server has another code path for batches without window keys
+		s.enqueueBatch(ctx, s.requests(1, rand.IntN(2) == 0), readCommitted)
 	case n < 52:
 		s.claim(ctx)
 	case n < 62:
@@ -39,31 +101,51 @@ func (s *linearSession) call(ctx context.Context) {
 		s.cancel(ctx)
 	case n < 94:
 		s.maintain(ctx)
+	case n < 95:
+		s.forgetWindow(ctx)
 	default:
 		s.read(ctx, s.anyKey())
 	}
 }
 
-// request generates a random enqueue request. It returns the request's key, followed by the request in the model's form and in the
-// database's form.
-func (s *linearSession) request() (*linearKey, modelRequest, batchItem) {
+// linearRequest is an enqueue request, in the model's form and in the database's.
+type linearRequest struct {
+	key   *linearKey
+	model modelRequest
+	item  batchItem
+}
+
+// request generates a random enqueue request.
+func (s *linearSession) request() linearRequest {
 	k := s.anyKey()
 	r := modelRequest{payload: fmt.Sprint(rand.IntN(2)), max: 1 + rand.IntN(2)}
 	i := batchItem{request: request{TaskName: "send", Queue: &k.name, Payload: json.RawMessage(r.payload), MaxAttempts: ptr(r.max), Namespace: &s.ns}}
-	if rand.IntN(4) > 0 {
-		r.active = k.name
+	s.mu.Lock()
+	r.active, r.window = s.keysOf(k)
+	s.mu.Unlock()
+	if r.active != "" {
 		i.ActiveKey = &r.active
 	}
-	if rand.IntN(3) == 0 {
-		s.mu.Lock()
-		r.window = fmt.Sprint(k.name, " ", len(k.operations)/50) // a new window key after every 50 operations on k
-		s.mu.Unlock()
-		i.WindowKey, i.WindowLength = &r.window, ptr(linearWindow)
+	if r.window != "" {
+		i.WindowKey, i.WindowLength = &r.window, &s.window
 	}
 	if r.active == "" && r.window == "" && rand.IntN(2) == 0 {
 		i.Unique, r.derived = true, "payload "+r.payload
 	}
-	return k, r, i
+	return linearRequest{k, r, i}
+}
+
+// requests generates the requests of a batch, with or without window keys. At most perKey of them belong to one linearKey, because the
+// linearizability check treats them as concurrent calls, and its running time grows exponentially with the number of those.
+func (s *linearSession) requests(perKey int, windows bool) (all []linearRequest) {
+	count := map[*linearKey]int{}
+	for range s.keyCount + 2 {
+		if r := s.request(); count[r.key] < perKey && (windows || r.model.window == "") {
+			count[r.key]++
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 func (r modelRequest) String() string {
@@ -78,7 +160,7 @@ func (r modelRequest) String() string {
 
 // enqueueNote returns the history entry for an enqueue of r. The parameter got is the enqueue's receipt, or the zero value if the reply was
 // lost. In that case, the model assumes that the enqueue may have created any task that no other call reports as created.
-func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) linearNote {
+func enqueueNote(k *linearKey, way string, r modelRequest, window time.Duration, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
 	ids := k.unreportedTasks
 	switch {
@@ -90,7 +172,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 		if got.ConflictingHolderID != nil {
 			a.holder = *got.ConflictingHolderID
 		}
-		n.answer = reusedResult(a, nil)
+		n.answer, n.reads = reusedResult(a, nil), true
 	case got.Disposition == gen.DispositionCreated:
 		n.answer, n.created, n.tasks = "CREATED task "+got.TaskID.String(), got.TaskID, []uuid.UUID{*got.TaskID}
 		ids = func() []uuid.UUID { return n.tasks }
@@ -100,28 +182,29 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 			t.attempt = *got.Attempt
 		}
 		n.answer = reusedResult(modelReceipt{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
-		n.tasks = []uuid.UUID{*got.TaskID}
+		n.tasks, n.reads = []uuid.UUID{*got.TaskID}, r.window == "" || got.DuplicateMatch != gen.DuplicateMatchActive
 	}
-	n.outcomes = enqueued(r, ids)
+	n.outcomes = enqueued(r, window, ids)
 	return n
 }
 
 func (s *linearSession) enqueue(ctx context.Context) {
-	k, r, i := s.request()
+	r := s.request()
 	s.note(ctx, func() ([]linearNote, error) {
-		got, err := (&differentialEnv{}).single(ctx, s.pool, i)
-		return []linearNote{enqueueNote(k, "", r, got)}, err
+		got, err := (&differentialEnv{}).single(ctx, s.pool, r.item)
+		return []linearNote{enqueueNote(r.key, "", r.model, s.window, got)}, err
 	})
 }
 
 // enqueueTogether enqueues a random request with the Go client, which combines the requests of concurrent callers into one batch.
 func (s *linearSession) enqueueTogether(ctx context.Context) {
-	k, r, i := s.request()
+	next := s.request()
+	k, r, i := next.key, next.model, next.item
 	together := pgqueue.Request{
 		TaskName: i.TaskName, Payload: i.Payload, Unique: i.Unique, ActiveKey: r.active, WindowKey: r.window, Queue: k.name, MaxAttempts: r.max,
 	}
 	if r.window != "" {
-		together.Window = linearWindow
+		together.Window = s.window
 	}
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := s.client.Enqueue(ctx, together)
@@ -132,39 +215,57 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 		} else if err == nil {
 			receipt.TaskID = &got.TaskID
 		}
-		return []linearNote{enqueueNote(k, "client: ", r, receipt)}, err
+		return []linearNote{enqueueNote(k, "client: ", r, s.window, receipt)}, err
 	})
 }
 
-// enqueueBatch enqueues requests for several keys in one call. Half of the batches have no window keys, because the server uses a different
-// code path for such batches. No two items share a key, because the linearizability check would treat them as concurrent calls, and its
-// running time grows exponentially with the number of those.
-func (s *linearSession) enqueueBatch(ctx context.Context) {
-	plain := rand.IntN(2) == 0
-	var keys []*linearKey
-	var requests []modelRequest
-	var items []batchItem
-	for range 8 {
-		if k, r, i := s.request(); !slices.Contains(keys, k) && (!plain || r.window == "") {
-			keys, requests, items = append(keys, k), append(requests, r), append(items, i)
-		}
-	}
-	if len(items) == 0 {
+// enqueueBatch enqueues the requests in one call, at the given isolation level. A race error writes nothing, so it is not recorded.
+func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearRequest, level string, options ...batchOption) {
+	if len(requests) == 0 {
 		return
 	}
-	s.note(ctx, func() ([]linearNote, error) {
-		got, err := gen.EnqueueMany(ctx, s.pool, (&env{ns: s.ns}).batch(items, continueOnConflict))
-		if err != nil {
+	var items []batchItem
+	for _, r := range requests {
+		items = append(items, r.item)
+	}
+	p := (&env{ns: s.ns}).batch(items, append(options, continueOnConflict)...)
+	mayRace := level != readCommitted || p.Wait != nil
+	s.note(ctx, func() (notes []linearNote, err error) {
+		var got []gen.Receipt
+		if level == readCommitted {
+			got, err = gen.EnqueueMany(ctx, s.pool, p)
+		} else {
+			err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(level)}, func(tx pgx.Tx) (err error) {
+				got, err = gen.EnqueueMany(ctx, tx, p)
+				return err
+			})
+		}
+		if code, _ := linearError(err); code == "40001" && level == serializable {
+			return nil, nil
+		} else if err != nil {
 			got = make([]gen.Receipt, len(items))
 		} else if len(got) != len(items) {
 			s.unexpectedResult("enqueue_many", got)
 			return nil, nil
 		}
-		var notes []linearNote
 		for i, r := range got {
-			notes = append(notes, enqueueNote(keys[i], "batch: ", requests[i], r))
+			if !mayRace || r.ErrorCode == nil || *r.ErrorCode != "40001" {
+				notes = append(notes, enqueueNote(requests[i].key, "batch at "+level+": ", requests[i].model, s.window, r))
+			}
 		}
 		return notes, err
+	})
+}
+
+func (s *linearSession) forgetWindow(ctx context.Context) {
+	r := s.request()
+	for r.model.window == "" {
+		r = s.request()
+	}
+	s.note(ctx, func() ([]linearNote, error) {
+		existed, err := gen.ForgetWindow(ctx, s.pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: r.model.window, Namespace: &s.ns})
+		return []linearNote{{key: r.key, what: "forget window " + r.model.window, answer: fmt.Sprint(existed), reads: !existed,
+			outcomes: windowForgotten(r.model.window)}}, err
 	})
 }
 
@@ -289,7 +390,15 @@ func (s *linearSession) retry(ctx context.Context) {
 	k, id := s.anyTask()
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := gen.Retry(ctx, s.pool, gen.RetryParams{TaskID: id, Namespace: &s.ns})
-		return []linearNote{{key: k, what: "retry task " + id.String(), answer: retryResult("", got.KeyHolderID), outcomes: retried(id)}}, err
+		what := "retry task " + id.String()
+		if err != nil || got.KeyHolderID == nil {
+			return []linearNote{{key: k, what: what, answer: "OK", outcomes: retried(id)}}, err
+		}
+		holder, revival := retriedBeside(id)
+		return []linearNote{
+			{key: k, what: what + ", find the holder", answer: retryResult("", got.KeyHolderID), reads: true, outcomes: holder},
+			{key: k, what: what + ", revive it", answer: "OK", outcomes: revival},
+		}, nil
 	})
 }
 
@@ -352,6 +461,6 @@ func (s *linearSession) read(ctx context.Context, k *linearKey) {
 			found[id] = linearTask(id, gen.TaskStatus(status), attempt, number)
 			return found[id], err
 		})
-		return []linearNote{{key: k, what: "look", answer: readResult(lines), tasks: ids, outcomes: modelRead(found)}}, err
+		return []linearNote{{key: k, what: "look", answer: readResult(lines), tasks: ids, reads: true, outcomes: modelRead(found)}}, err
 	})
 }

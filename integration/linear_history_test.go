@@ -21,6 +21,8 @@ import (
 
 // linearHistory records the concurrent calls of many sessions in one namespace, and their results.
 type linearHistory struct {
+	linearLoad
+
 	ns     string
 	pool   *pgxpool.Pool // used by the sessions
 	admin  *pgxpool.Pool // used to terminate backends and check invariants; its own backends are never terminated
@@ -32,6 +34,18 @@ type linearHistory struct {
 	calls int
 	open  int // number of calls that got no reply
 	wrong []error
+}
+
+// linearLoad describes the calls of a history.
+type linearLoad struct {
+	sessions     int // at most linearSessions
+	keyCount     int
+	hotKey       bool          // see anyKey
+	sessionCalls int           // calls per session
+	window       time.Duration // the length of every window
+	call         func(*linearSession, context.Context)
+	// keysOf chooses the keys of a request, and is called with linearHistory.mu locked.
+	keysOf func(*linearKey) (active, window string)
 }
 
 // linearKey is one partition of the history, which is checked independently of the others. It covers one queue, one explicit active key,
@@ -61,18 +75,17 @@ type linearSession struct {
 
 const (
 	linearSessions = 8
-	linearKeys     = 6
-	linearCalls    = 150 // calls per session
+	linearNever    = time.Duration(math.MaxInt64) // the end of a call that got no reply
 )
 
-func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linearHistory {
+func newLinearHistory(t testing.TB, load linearLoad, ns string, pool, admin *pgxpool.Pool) *linearHistory {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Namespace: ns, Logger: testLog(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &linearHistory{ns: ns, pool: pool, admin: admin, client: client, begin: time.Now()}
-	for i := range linearKeys {
+	h := &linearHistory{linearLoad: load, ns: ns, pool: pool, admin: admin, client: client, begin: time.Now()}
+	for i := range load.keyCount {
 		h.keys = append(h.keys, &linearKey{name: fmt.Sprint("key", i), created: map[uuid.UUID]bool{}})
 	}
 	return h
@@ -81,13 +94,13 @@ func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linea
 // run runs all sessions concurrently, and reads the tasks of every key once more when they are done. Session 0 calls disturb before each of
 // its calls, passing the call's index.
 func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, int) error) {
-	runCallers(linearSessions, func(number int) {
+	runCallers(h.sessions, func(number int) {
 		s := &linearSession{linearHistory: h, number: number}
-		for i := range linearCalls {
+		for i := range h.sessionCalls {
 			if number == 0 {
 				h.fault(disturb(ctx, i))
 			}
-			s.call(ctx)
+			h.call(s, ctx)
 		}
 	})
 	last := &linearSession{linearHistory: h, number: linearSessions}
@@ -111,6 +124,7 @@ type linearNote struct {
 	answer   string
 	tasks    []uuid.UUID
 	created  *uuid.UUID
+	reads    bool // see linearCall
 	outcomes func(*linearState) []linearOutcome
 }
 
@@ -136,11 +150,11 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 	s.calls++
 	if err != nil && code == "" {
 		s.open++
-		end = math.MaxInt64
+		end = linearNever
 	}
 	for _, n := range notes {
 		if err != nil {
-			n.answer = code
+			n.answer, n.reads = code, code != ""
 		}
 		for _, id := range n.tasks {
 			if !slices.Contains(n.key.tasks, id) {
@@ -151,7 +165,7 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 			n.key.created[*n.created] = true
 		}
 		n.key.operations = append(n.key.operations, porcupine.Operation{
-			ClientId: s.number, Call: int64(begin), Return: int64(end), Input: &linearCall{n.what, n.answer, n.outcomes},
+			ClientId: s.number, Call: int64(begin), Return: int64(end), Input: &linearCall{n.what, n.answer, n.outcomes, linearSpan{begin, end}, n.reads},
 		})
 	}
 	s.mu.Unlock()
@@ -196,9 +210,9 @@ func (k *linearKey) unreportedTasks() (all []uuid.UUID) {
 	return all
 }
 
-// anyKey returns a random key. To cause contention, half of the time it returns a key that all sessions share, which changes every 50 ms.
+// anyKey returns a random key. With hotKey, half of the time it returns a key that all sessions share, which changes every 50 ms.
 func (s *linearSession) anyKey() *linearKey {
-	if rand.IntN(2) == 0 {
+	if s.hotKey && rand.IntN(2) == 0 {
 		return s.keys[int(time.Since(s.begin)/(50*time.Millisecond))%len(s.keys)]
 	}
 	return s.keys[rand.IntN(len(s.keys))]
@@ -244,7 +258,7 @@ func (h *linearHistory) finish(t testing.TB) {
 		t.Errorf("a call failed: %v", err)
 	}
 	for _, k := range h.keys {
-		switch result := porcupine.CheckOperationsTimeout(linearizable, k.operations, waitTimeout); result {
+		switch result := porcupine.CheckOperationsTimeout(readsFirst(k.operations), k.operations, waitTimeout); result {
 		case porcupine.Ok:
 		case porcupine.Unknown:
 			t.Errorf("%s: no verdict on %d calls within %s", k.name, len(k.operations), waitTimeout)
@@ -268,5 +282,5 @@ func linearLease(mortal bool) (*modelLease, time.Duration) {
 	if mortal {
 		return &modelLease{}, 100 * time.Millisecond // the model treats a zero expiry as "may expire at any time"
 	}
-	return &modelLease{expires: time.Time{}.Add(linearWindow)}, 24 * time.Hour
+	return &modelLease{expires: time.Time{}.Add(time.Hour)}, 24 * time.Hour
 }

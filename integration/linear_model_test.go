@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,7 +24,13 @@ type linearCall struct {
 	result string
 	// outcomes returns the states that the call may lead to, each with its result. It does not modify the given state.
 	outcomes func(*linearState) []linearOutcome
+	during   linearSpan
+	// reads is true if the result shows that the call changed nothing.
+	reads bool
 }
+
+// linearSpan is a period of time, measured from the start of the history.
+type linearSpan struct{ from, to time.Duration }
 
 type linearOutcome struct {
 	result string
@@ -33,8 +40,13 @@ type linearOutcome struct {
 // linearState is the modeled state of one linearKey, a part of the recorded calls that is checked independently of the rest. Maintenance
 // runs continuously and may skip any row, so it is not modeled as a call. Instead, the model assumes that at any time a finished task may
 // have been pruned, and a task with an expired lease may have been reclaimed.
+//
+// The model's clock stands still. A window begins at some time during the call that opens it, so its end is known only as a span.
 type linearState struct {
 	model
+
+	windowEnds map[string]linearSpan
+	during     linearSpan // of the call that is being applied to this state
 
 	key string // encoding of the state, used to compare states; set by finalize
 }
@@ -45,10 +57,14 @@ type linearState struct {
 var linearizable = (&porcupine.NondeterministicModel{
 	Init: func() []any { return []any{(&linearState{}).clone().finalize()} },
 	Step: func(state, input, _ any) (after []any) {
-		call := input.(*linearCall)
-		for _, o := range call.outcomes(state.(*linearState)) {
-			if call.result == "" || call.result == o.result {
+		call, before := input.(*linearCall), *state.(*linearState)
+		before.during = call.during
+		for _, o := range call.outcomes(&before) {
+			if call.result == "" {
 				after = append(after, o.after.finalize())
+			} else if call.result == o.result {
+				// Further outcomes with this result differ only by more maintenance, which a later call can still assume.
+				return []any{o.after.finalize()}
 			}
 		}
 		if call.result == "" {
@@ -61,6 +77,49 @@ var linearizable = (&porcupine.NondeterministicModel{
 	DescribeState:     func(state any) string { return state.(*linearState).String() },
 }).ToModel()
 
+// readsFirst returns a model that accepts the same history as linearizable, but only in orders that put each read as early as possible. It
+// refuses a call while an earlier read, which the state already explains, is left out. Otherwise porcupine would try every subset of the
+// concurrent reads before it gave up on an order.
+func readsFirst(history []porcupine.Operation) porcupine.Model {
+	type progress struct {
+		state   any
+		started int           // how many reads started no later than a call that is in the order
+		left    []*linearCall // those of them that are not in the order yet
+	}
+	var reads []*linearCall
+	for _, o := range history {
+		if call := o.Input.(*linearCall); call.reads {
+			reads = append(reads, call)
+		}
+	}
+	slices.SortStableFunc(reads, func(a, b *linearCall) int { return cmp.Compare(a.during.from, b.during.from) })
+	return porcupine.Model{
+		Init: func() any { return progress{state: linearizable.Init()} },
+		Step: func(state, input, output any) (bool, any) {
+			p, call := state.(progress), input.(*linearCall)
+			ok, after := linearizable.Step(p.state, call, output)
+			if !ok {
+				return false, state
+			}
+			left := slices.Clone(p.left)
+			for ; p.started < len(reads) && reads[p.started].during.from <= call.during.from; p.started++ {
+				left = append(left, reads[p.started])
+			}
+			for _, read := range left {
+				if read == call || read.during.from > call.during.from {
+					break
+				} else if ok, same := linearizable.Step(p.state, read, nil); ok && linearizable.Equal(p.state, same) {
+					return false, state
+				}
+			}
+			return true, progress{after, p.started, slices.DeleteFunc(left, func(read *linearCall) bool { return read == call })}
+		},
+		Equal:             func(a, b any) bool { return linearizable.Equal(a.(progress).state, b.(progress).state) },
+		DescribeOperation: linearizable.DescribeOperation,
+		DescribeState:     func(state any) string { return linearizable.DescribeState(state.(progress).state) },
+	}
+}
+
 func (c *linearCall) String() string {
 	if c.result == "" {
 		return c.what + ": no answer"
@@ -69,7 +128,7 @@ func (c *linearCall) String() string {
 }
 
 func (s *linearState) clone() *linearState {
-	c := &linearState{model: s.model}
+	c := &linearState{model: s.model, windowEnds: map[string]linearSpan{}}
 	tasks := make([]modelTask, len(s.tasks))
 	c.tasks = make([]*modelTask, len(s.tasks))
 	for i, t := range s.tasks {
@@ -78,7 +137,7 @@ func (s *linearState) clone() *linearState {
 	}
 	c.windows = make(map[string]*modelWindow, len(s.windows))
 	for key, w := range s.windows {
-		c.windows[key] = ptr(*w)
+		c.windows[key], c.windowEnds[key] = ptr(*w), s.windowEnds[key]
 	}
 	return c
 }
@@ -94,6 +153,7 @@ func (s *linearState) finalize() *linearState {
 	for _, name := range slices.Sorted(maps.Keys(s.windows)) {
 		w := s.windows[name]
 		key = append(append(append(append(key, name...), w.task[:]...), w.request...), byte(w.max), 0)
+		key = append(strconv.AppendInt(key, int64(s.windowEnds[name].from), 10), 0)
 	}
 	s.key = string(key)
 	return s
@@ -136,7 +196,8 @@ func linearTask(id uuid.UUID, status gen.TaskStatus, attempt, leaseNumber int) s
 }
 
 // possible returns copies of s for every combination of changes that maintenance may have made to the given tasks, including no change.
-// Maintenance may have reclaimed a task whose lease may have expired, and may have pruned a settled task.
+// Maintenance may have reclaimed a task whose lease may have expired, and may have pruned a settled task. A copy comes before those that have
+// its changes and more.
 func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 	all := []*linearState{s.clone()}
 	for _, id := range ids {
@@ -193,26 +254,28 @@ func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linear
 	}
 }
 
-// retried models a manual retry. The retry reads the key's holder before it updates the task, and the holder can finish between these two
-// steps. The model therefore also allows outcomes in which a finished task with the same key still counts as the holder.
+// retried models a manual retry that found the task's key free, was rejected, or got no reply.
 func retried(id uuid.UUID) func(*linearState) []linearOutcome {
-	return func(s *linearState) []linearOutcome {
-		retry := func(c *linearState, t *modelTask) string {
-			code, _, holder := c.retry(t)
-			return retryResult(code, holder)
+	return onTask(id, func(s *linearState, t *modelTask) string {
+		code, _, holder := s.retry(t)
+		return retryResult(code, holder)
+	})
+}
+
+// retriedBeside models a manual retry that names another task as the key's holder. It takes effect in two steps, because the retry does not
+// lock the holder, which can therefore end before the retry commits (L7). First the other task holds the key, and then the task is revived.
+func retriedBeside(id uuid.UUID) (holder, revival func(*linearState) []linearOutcome) {
+	holder = onTask(id, func(s *linearState, t *modelTask) string {
+		if t == nil || s.holder(t.key) == nil || s.holder(t.key) == t {
+			return "no other holder"
 		}
-		all := onTask(id, retry)(s)
-		for i, other := range s.tasks {
-			if t := s.task(id); t != nil && t != other && t.key != "" && t.key == other.key && !other.pending() && s.holder(t.key) == nil {
-				c := s.clone()
-				c.tasks[i].status = gen.TaskStatusReady
-				result := retry(c, c.task(id))
-				c.tasks[i].status = other.status
-				all = append(all, linearOutcome{result, c})
-			}
-		}
-		return all
-	}
+		return retryResult("", &s.holder(t.key).id)
+	})
+	revival = onTask(id, func(s *linearState, t *modelTask) string {
+		code, _, _ := s.retry(t)
+		return retryResult(code, nil)
+	})
+	return holder, revival
 }
 
 // claimed models a claim that atomically took the tasks with the given IDs.
@@ -252,26 +315,60 @@ func maybeClaimed(lease *modelLease) func(*linearState) []linearOutcome {
 	}
 }
 
-const linearWindow = time.Hour // longer than any test run, so no window key expires
+// windowStates returns the states that the current call may find: s if the window may still be open, and a copy without the window if it
+// may have expired.
+func (s *linearState) windowStates(name string) (all []*linearState) {
+	end, exists := s.windowEnds[name]
+	if !exists || s.during.from <= end.to {
+		all = append(all, s)
+	}
+	if exists && s.during.to >= end.from {
+		c := s.clone()
+		delete(c.windows, name)
+		delete(c.windowEnds, name)
+		all = append(all, c)
+	}
+	return all
+}
 
-// enqueued models an enqueue. If the enqueue creates a task, the task may have any of the IDs that ids returns.
-func enqueued(r modelRequest, ids func() []uuid.UUID) func(*linearState) []linearOutcome {
+// windowForgotten models forget_window. It reports an expired window as existing until that is pruned.
+func windowForgotten(name string) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
-		var first uuid.UUID
-		if w := s.windows[r.window]; w != nil {
-			first = w.task
+		c := s.clone()
+		delete(c.windows, name)
+		delete(c.windowEnds, name)
+		for _, found := range append(s.windowStates(name), s) {
+			all = append(all, linearOutcome{strconv.FormatBool(found.windows[name] != nil), c})
 		}
-		for _, c := range s.possible(append(s.sharing(r.key()), first)...) {
-			want := c.enqueue(r, linearWindow)
-			if !want.created {
-				all = append(all, linearOutcome{reusedResult(want, c.task(want.task)), c})
-				continue
+		return all
+	}
+}
+
+// enqueued models an enqueue whose window, if it opens one, has the given length. If the enqueue creates a task, the task may have any of
+// the IDs that ids returns.
+func enqueued(r modelRequest, length time.Duration, ids func() []uuid.UUID) func(*linearState) []linearOutcome {
+	return func(s *linearState) (all []linearOutcome) {
+		for _, found := range s.windowStates(r.window) {
+			var first uuid.UUID
+			open := found.windows[r.window]
+			if open != nil {
+				first = open.task
 			}
-			for _, id := range ids() {
-				if c.task(id) == nil {
-					made := c.clone()
-					made.created(r, id, time.Time{})
-					all = append(all, linearOutcome{"CREATED task " + id.String(), made})
+			for _, c := range found.possible(append(s.sharing(r.key()), first)...) {
+				if r.window != "" && open == nil {
+					c.windowEnds[r.window] = linearSpan{s.during.from + length, min(s.during.to, linearNever-length) + length}
+				}
+				want := c.enqueue(r, length)
+				if !want.created {
+					all = append(all, linearOutcome{reusedResult(want, c.task(want.task)), c})
+					continue
+				}
+				for _, id := range ids() {
+					if c.task(id) == nil {
+						made := c.clone()
+						made.created(r, id, time.Time{})
+						all = append(all, linearOutcome{"CREATED task " + id.String(), made})
+					}
 				}
 			}
 		}

@@ -33,7 +33,7 @@ func TestLinearizable(t *testing.T) {
 	e := newEnv(t)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
 	for range 2 * *long {
-		h := newLinearHistory(t, e.newNamespace().ns, pool, e.pool)
+		h := newLinearHistory(t, linearLifecycle, e.newNamespace().ns, pool, e.pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {
 				return nil
@@ -43,6 +43,22 @@ func TestLinearizable(t *testing.T) {
 		ran := time.Since(h.begin)
 		h.finish(t)
 		t.Logf("%d calls in %s, %d without an answer, checked after %s", h.calls, ran, h.open, time.Since(h.begin))
+	}
+}
+
+// B1, B3, C1, L7, W8: batches, coalesced calls and single enqueues with both keys are linearizable while windows expire or are forgotten, and
+// while holders end or are retried.
+func TestLinearizable_BothKeys(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
+	for range slow.Size(3, 12) * *long {
+		h := newLinearHistory(t, linearBothKeys, e.newNamespace().ns, pool, e.pool)
+		h.run(t.Context(), func(context.Context, int) error { return nil })
+		ran := time.Since(h.begin)
+		h.finish(t)
+		t.Logf("%d calls in %s, checked after %s", h.calls, ran, time.Since(h.begin))
 	}
 }
 
@@ -66,7 +82,7 @@ func TestLinearizable_Restarts(t *testing.T) {
 	}
 	t.Cleanup(pool.Close)
 	for n := range *long {
-		h := newLinearHistory(t, fmt.Sprint("ns", n), pool, pool)
+		h := newLinearHistory(t, linearLifecycle, fmt.Sprint("ns", n), pool, pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%50 != 25 {
 				return nil
@@ -87,7 +103,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	// Find the earliest reply at which the history stops being linearizable. Binary search works because, once a prefix of the history is
 	// not linearizable, no longer prefix is.
 	n, _ := slices.BinarySearchFunc(history, porcupine.Illegal, func(last porcupine.Operation, _ porcupine.CheckResult) int {
-		if porcupine.CheckOperationsTimeout(linearizable, historyUntil(history, last.Return), waitTimeout) == porcupine.Illegal {
+		if cut := historyUntil(history, last.Return); porcupine.CheckOperationsTimeout(readsFirst(cut), cut, waitTimeout) == porcupine.Illegal {
 			return 1
 		}
 		return -1
@@ -96,16 +112,18 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 		return "only calls without an answer are left to blame"
 	}
 	last := history[n]
-	_, info := porcupine.CheckOperationsVerbose(linearizable, historyUntil(history, last.Return), waitTimeout)
+	cut := historyUntil(history, last.Return)
+	_, info := porcupine.CheckOperationsVerbose(readsFirst(cut), cut, waitTimeout)
 	file, err := os.CreateTemp("", "pgqueue-history-*.html") //nolint:usetesting // it is for after the test
 	if err == nil {
-		err = errors.Join(porcupine.Visualize(linearizable, info, file), file.Close())
+		err = errors.Join(porcupine.Visualize(readsFirst(cut), info, file), file.Close())
 	}
 	if err != nil {
 		t.Errorf("write the history: %v", err)
 		return ""
 	}
-	_, info = porcupine.CheckOperationsVerbose(linearizable, historyUntil(slices.Concat(history[:n], history[n+1:]), last.Return), waitTimeout)
+	cut = historyUntil(slices.Concat(history[:n], history[n+1:]), last.Return)
+	_, info = porcupine.CheckOperationsVerbose(readsFirst(cut), cut, waitTimeout)
 	const shown = 12
 	state := linearizable.Init()
 	var lines []string
@@ -123,10 +141,11 @@ func longest(all [][]porcupine.Operation) []porcupine.Operation {
 	return slices.MaxFunc(all, func(a, b []porcupine.Operation) int { return cmp.Compare(len(a), len(b)) })
 }
 
-// historyUntil returns the history as it was at time end. Calls that were still in progress then are marked as having no reply.
+// historyUntil returns the history as it was at time end. Calls that were still in progress then are marked as having no reply, or left
+// out if they only read.
 func historyUntil(history []porcupine.Operation, end int64) (cut []porcupine.Operation) {
 	for _, o := range history {
-		if o.Call > end {
+		if o.Call > end || o.Return > end && o.Input.(*linearCall).reads {
 			continue
 		}
 		if o.Return > end {
@@ -147,8 +166,8 @@ func TestLinearizableFindsFaults(t *testing.T) {
 	var history []porcupine.Operation
 	for i := range 3 {
 		id := uuid.New()
-		n := enqueueNote(k, "", modelRequest{active: "k", payload: "1", max: 1}, gen.Receipt{Disposition: gen.DispositionCreated, TaskID: &id})
-		history = append(history, porcupine.Operation{ClientId: i, Call: int64(10 * i), Return: int64(10*i + 15), Input: &linearCall{n.what, n.answer, n.outcomes}})
+		n := enqueueNote(k, "", modelRequest{active: "k", payload: "1", max: 1}, 0, gen.Receipt{Disposition: gen.DispositionCreated, TaskID: &id})
+		history = append(history, porcupine.Operation{ClientId: i, Call: int64(10 * i), Return: int64(10*i + 15), Input: &linearCall{what: n.what, result: n.answer, outcomes: n.outcomes}})
 	}
 	if porcupine.CheckOperations(linearizable, history[:1]) != true || porcupine.CheckOperations(linearizable, history) {
 		t.Fatal("two pending tasks of one key pass")
