@@ -145,6 +145,7 @@
 {{ template "key/_matches_legacy_fingerprint.sql" . }}
 {{ template "key/_differing_fields.sql" . }}
 {{ template "key/_holder.sql" . }}
+{{ template "key/_policy_hash.sql" . }}
 {{ template "key/_key_states.sql" . }}
 {{ template "key/_transfer_key.sql" . }}
 {{ template "key/_take_expired_key.sql" . }}
@@ -182,7 +183,6 @@
 {{ template "request/_parse_items.sql" . }}
 {{ template "request/_items_error.sql" . }}
 {{ template "request/_policy.sql" . }}
-{{ template "request/_policy_hash.sql" . }}
 {{ template "request/_fits.sql" . }}
 {{ template "request/_expiry_error.sql" . }}
 {{ template "request/_expiry_policy.sql" . }}
@@ -287,7 +287,7 @@
 -- batch
 {{ template "batch/_with_ordinal.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
-{{ template "batch/_needs_write.sql" . }}
+{{ template "batch/_link_windows.sql" . }}
 {{ template "batch/_batch_sequential.sql" . }}
 {{ template "batch/_take_free_keys.sql" . }}
 {{ template "batch/_take_batch_sequences.sql" . }}

@@ -3587,7 +3587,7 @@ type ForgetWindowParams struct {
 // ForgetWindow calls pgqueue.forget_window.
 //
 // Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the
-// window existed.
+// window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.
 func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -5276,7 +5276,8 @@ type RetryParams struct {
 //
 // Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is
 // free. If a newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one
-// finishes first. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
+// finishes first, which can happen before this call commits. Tasks that were discarded because this one did not succeed wait
+// for it again (waiting_tasks).
 //
 // A task that halts its sequence keeps its place. One that has left its sequence goes to the end of it.
 //

@@ -1650,6 +1650,7 @@ create function pgqueue.fingerprint(
 ) returns bytea;
 
 -- Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed.
+-- If an uncommitted enqueue has opened the window, the call waits for that transaction.
 create function pgqueue.forget_window(task_name text, window_key text, namespace text default null) returns boolean;
 
 -- Returns how long audit entries are kept; see set_audit_retention. namespace: default 'default'.
@@ -2086,8 +2087,8 @@ create function pgqueue.resume_tasks(
 ) returns boolean;
 
 -- Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is free. If a
--- newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one finishes first. Tasks that
--- were discarded because this one did not succeed wait for it again (waiting_tasks).
+-- newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one finishes first, which can
+-- happen before this call commits. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
 create function pgqueue.retry(
 	task_id uuid,
 	namespace text default null,

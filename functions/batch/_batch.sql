@@ -2,8 +2,9 @@
 -- p_wait: whether to wait for keys that other transactions have locked.
 -- p_continue: whether to return the errors of rejected requests in their receipts, instead of raising the first error.
 --
--- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no new one.
--- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys.
+-- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no write.
+-- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys. Between
+--    the window keys and the active keys, it finds the requests whose new window is to be linked to the holder of their active key.
 -- 3. _create_tasks inserts a task for each request that acquired all its keys. A task with a sequence key is appended to its sequence.
 -- 4. The requests that are left change an existing task or depend on the result of an earlier request. _batch_replacements and a second
 --    call of _batch_duplicates handle as many of them as possible in bulk. _batch_sequential then enqueues the others one at a time.
@@ -37,7 +38,8 @@ declare
 	v_sequence_waits text[];
 	v_error_receipts pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
-	v_policies bytea[];
+	v_linkable boolean;
+	v_links bytea[];
 	v_grouped boolean;
 	v_may_create boolean := true;
 	v_creates boolean[];
@@ -110,11 +112,11 @@ begin
 				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id)
 				where i.key is not null order by i.key;
 			else
-				select d.* into v_receipts, v_policies
-				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_error_receipts, null) d;
-				select k.creates, k.busy into v_creates, v_busy
-				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_may_create, v_skip_busy,
-					v_sequenced) k;
+				select d.receipts, d.linkable into v_receipts, v_linkable
+				from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_error_receipts) d;
+				select k.* into v_receipts, v_creates, v_busy, v_now
+				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_linkable, v_may_create,
+					v_skip_busy, v_sequenced) k;
 				if v_fixed_snapshot then
 					v_receipts := v_error_receipts;
 				elsif v_grouped then -- existing tasks that join a group must not be deleted before this transaction ends
@@ -129,8 +131,8 @@ begin
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
 			-- Read the clock only after locking the keys. While the batch waited for a key, another transaction may have created a task
-			-- with that key. The batch's task must have a later creation time than that task.
-			v_now := pgqueue._now();
+			-- with that key. The batch's task must have a later creation time than that task. With windows, _take_batch_keys has chosen it.
+			v_now := coalesce(v_now, pgqueue._now());
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
 					v_sequence_waits := pgqueue._append_to_sequences(p_namespace, array(
@@ -178,12 +180,15 @@ begin
 			-- adds its task to a group (v_grouped). An existing task that joins a group must be locked so that it cannot be deleted, and
 			-- _batch_duplicates takes no locks. The remaining requests then go through _batch_sequential to _enqueue, which takes that
 			-- lock.
-			select d.* into v_receipts, v_policies
-			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
+			select d.receipts, d.links into v_receipts, v_links
+			from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts) d;
+			if v_links is not null then
+				perform pgqueue._link_windows(p_namespace, p_requests, v_receipts, v_links);
+			end if;
 		end if;
 	end if;
-	if v_windows is not null or array_position(v_receipts, null) is not null then
-		v_receipts := pgqueue._batch_sequential(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_policies, v_now, v_busy, v_error,
+	if array_position(v_receipts, null) is not null then
+		v_receipts := pgqueue._batch_sequential(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_now, v_busy, v_error,
 			p_wait and not v_fixed_snapshot, p_continue);
 	end if;
 	if not p_continue then

@@ -1,7 +1,7 @@
 -- Applies a batch's requests with on_duplicate = 'LATEST' to the READY tasks that hold their active keys (see _replace_tasks). Returns
 -- p_receipts with the REPLACED receipts filled in. The caller must have locked the active keys.
--- For each active key, only the first request that still needs a write (see _needs_write) is considered, because the later requests depend
--- on its result. If that first request has a window key or does not use LATEST, no task is replaced for the active key.
+-- For each active key, only the first request without a receipt is considered, because the later requests depend on its result. If that
+-- first request has a window key or does not use LATEST, no task is replaced for the active key.
 create or replace function pgqueue._batch_replacements(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]
@@ -17,7 +17,7 @@ begin
 	from (
 		select distinct on ((i.r).lock_key) i.r, i.id
 		from (select unnest(p_requests), unnest(p_ids), unnest(p_receipts)) i (r, id, receipt)
-		where pgqueue._needs_write((i.r).window_hash, i.receipt)
+		where (i.receipt).ordinal is null
 		order by (i.r).lock_key, i.id
 	) f
 	where (f.r).on_duplicate = 'LATEST' and (f.r).window_hash is null;

@@ -1,53 +1,62 @@
--- Acquires the window keys, active keys and sequence keys of a batch's unfinished requests (see _needs_write), in the order given under
--- "Lock order" in README.md. It inserts the rows of new keys and locks the rows of existing keys. If several requests have the same window
--- key or active key, only the first can acquire it.
--- p_create: if false, the keys are only locked, and no element of "creates" is true.
+-- Acquires the window keys, active keys and sequence keys of a batch's requests that have no receipt, in the order given under "Lock order"
+-- in README.md. It inserts the rows of new keys and locks the rows of existing keys. If several requests have the same window key or active
+-- key, only the first can acquire it.
+-- p_linkable: see _batch_duplicates. If it is true, the holders are read again once the window keys are acquired. The requests that then
+-- match a holder get their receipts, and do not lock their active keys.
+-- p_create: if false, the keys are only locked. No window is linked, and no element of "creates" is true.
 -- p_skip_busy: whether to skip the keys that cannot be locked within lock_timeout.
 -- p_sequenced: whether any request has a sequence key.
+-- OUT receipts: p_receipts with the new receipts filled in.
 -- OUT creates: for each request, whether the caller must insert its task now. It is true only if the request acquired all its keys. The
--- array is null if there are no unfinished requests.
+-- array is null if every request has a receipt.
 -- OUT busy: the hashes of the skipped keys.
+-- OUT created_at: the creation time for the tasks, if their windows determine it.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
-	p_create boolean, p_skip_busy boolean, p_sequenced boolean, out creates boolean[], out busy uuid[])
+	p_linkable boolean, p_create boolean, p_skip_busy boolean, p_sequenced boolean,
+	out receipts pgqueue.receipt[], out creates boolean[], out busy uuid[], out created_at timestamptz)
 returns record
 language plpgsql
 volatile
 as $$
 declare
 	v_wants_key boolean[] := array(select (unnest(p_receipts)).ordinal is null);
-	v_wants_window boolean[] := v_wants_key;
+	v_links bytea[];
 	v_lock_start timestamptz;
 	v_with_window uuid[];
 	v_with_key uuid[];
 	v_in_order boolean[];
-	v_unused_windows uuid[];
 	v_unused_keys uuid[];
 begin
-	if p_windows is not null then
-		v_wants_window := array(
-			select pgqueue._needs_write(i.window_hash, i.receipt)
-			from (select unnest(p_windows), unnest(p_receipts)) i (window_hash, receipt));
-		v_lock_start := pgqueue._now();
-	end if;
-	if true <> all (v_wants_window) then
+	receipts := p_receipts;
+	if true <> all (v_wants_key) then
 		return;
-	elsif p_skip_busy then
-		select w.taken, w.busy into v_with_window, busy
-		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_windows, v_wants_window, 'window') w;
+	elsif p_windows is not null then
+		v_lock_start := pgqueue._now();
+		if p_skip_busy then
+			select w.taken, w.busy into v_with_window, busy
+			from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_windows, v_wants_key, 'window', v_lock_start) w;
+		else
+			v_with_window := pgqueue._take_windows(p_namespace, p_requests, p_ids, v_wants_key, v_lock_start);
+		end if;
+		if p_linkable then
+			select d.receipts, d.links into receipts, v_links
+			from pgqueue._batch_duplicates(p_namespace, p_requests, p_ids, p_lock_keys, p_windows, p_receipts) d;
+			v_wants_key := array(select (unnest(receipts)).ordinal is null);
+		end if;
+	end if;
+	if p_skip_busy then
 		select k.taken, array_cat(_take_batch_keys.busy, k.busy) into v_with_key, busy
 		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_lock_keys, v_wants_key, 'active') k;
 	else
-		v_with_window := case when p_windows is not null then pgqueue._take_windows(p_namespace, p_requests, p_ids, v_wants_window) end;
 		v_with_key := pgqueue._take_keys(p_namespace, p_ids, p_lock_keys, v_wants_key);
 	end if;
 	if p_sequenced then
 		select s.in_order, array_cat(_take_batch_keys.busy, s.busy) into v_in_order, busy
 		from pgqueue._take_batch_sequences(p_namespace, p_requests, p_ids, v_wants_key, v_with_window, v_with_key, p_skip_busy) s;
 	end if;
-	select array_agg(c.creates), array_agg(i.window_hash) filter (where i.got_window and not c.creates),
-		array_agg(i.lock_key) filter (where i.got_key and not c.creates)
-	into creates, v_unused_windows, v_unused_keys
+	select array_agg(c.creates), array_agg(i.lock_key) filter (where i.got_key and not c.creates)
+	into creates, v_unused_keys
 	from (
 		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key,
 			u.id in (select unnest(v_with_window)) as got_window, u.id in (select unnest(v_with_key)) as got_key
@@ -56,19 +65,11 @@ begin
 	) i
 	cross join lateral (
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
-	-- If a request acquired a key but cannot create its task yet, delete the key's row. _batch_sequential will enqueue that request and
-	-- insert the row again. The key stays reserved meanwhile, because another transaction that inserts it must wait until this transaction
-	-- ends.
+	-- If a request acquired its active key but cannot create its task yet, delete the key's row. _batch_sequential will enqueue that
+	-- request and insert the row again. The key stays reserved meanwhile, because another transaction that inserts it must wait until this
+	-- transaction ends.
 	-- Delete only rows with this batch's task IDs. Above READ COMMITTED, a key can have a second visible row: one that another transaction
 	-- deleted after this transaction's snapshot.
-	if v_unused_windows is not null then
-		delete from pgqueue.unique_window w
-		where w.namespace = p_namespace and w.ctid = any (array(
-			select (
-				select u.ctid from pgqueue.unique_window u
-				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
-			from unnest(v_unused_windows) k (key)));
-	end if;
 	if v_unused_keys is not null then
 		delete from pgqueue.unique_lock l
 		where l.namespace = p_namespace and l.ctid = any (array(
@@ -77,11 +78,21 @@ begin
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
 			from unnest(v_unused_keys) k (key)));
 	end if;
-	-- A window key's period of validity starts when its row is written, so a later wait for another key would use up part of that period.
-	-- After such a wait, call _take_windows again to restart the periods. Assume that there was a wait if locking the keys took longer than
-	-- the threshold below, which is several times the normal duration.
-	if pgqueue._now() - v_lock_start > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
-		perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates);
+	-- As in _enqueue, a window must start less than a millisecond before its task's creation time. The windows started at v_lock_start, so
+	-- either the tasks take that time, or the windows start again. The first saves a write, but a task with an active key or a sequence key
+	-- must be younger than the key's previous tasks, and a wait must not use up part of a window. Assume that there was a wait if locking
+	-- the keys took longer than the threshold below, which is several times the normal duration.
+	if v_with_window is not null and true = any (creates) then
+		created_at := pgqueue._now();
+		if v_with_key is null and not p_sequenced
+				and created_at - v_lock_start <= interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
+			created_at := v_lock_start;
+		elsif created_at - v_lock_start >= interval '1 millisecond' then
+			perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates, created_at);
+		end if;
+	end if;
+	if v_links is not null and p_create then
+		perform pgqueue._link_windows(p_namespace, p_requests, receipts, v_links);
 	end if;
 end
 $$;

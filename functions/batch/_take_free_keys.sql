@@ -1,5 +1,6 @@
 -- Acquires a batch's keys of one kind, one at a time, and skips those that it cannot lock within lock_timeout.
 -- p_kind: 'window', 'active' or 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
+-- p_now: for window keys, the start of their windows.
 -- OUT taken: the task IDs of the requests that acquired their key. If several requests need the same key, only the first can acquire it.
 -- OUT busy: the hashes of the skipped keys.
 --
@@ -8,7 +9,7 @@
 -- would abort it.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
-	out taken uuid[], out busy uuid[])
+	p_now timestamptz default null, out taken uuid[], out busy uuid[])
 returns record
 language plpgsql
 volatile
@@ -26,7 +27,7 @@ begin
 	loop
 		begin
 			if p_kind = 'window' then
-				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_ordinal]], array[p_ids[v_ordinal]], '{true}'))[1];
+				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_ordinal]], array[p_ids[v_ordinal]], '{true}', p_now))[1];
 			elsif p_kind = 'sequence' then
 				perform pgqueue._lock_sequences(p_namespace, array[p_keys[v_ordinal]]);
 				v_id := p_ids[v_ordinal];

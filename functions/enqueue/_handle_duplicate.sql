@@ -28,9 +28,13 @@ begin
 	elsif r.on_duplicate = 'LATEST' then
 		p_holder := pgqueue._supersede(p_namespace, r, p_holder.task_id, p_id);
 	elsif r.window_hash is not null then
+		-- The policy must belong to the version of the task that the receipt describes.
 		select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
-		from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder.task_id;
-		if not found then -- the holder has ended and was deleted
+		from pgqueue.task t
+		where t.namespace = p_namespace and t.id = p_holder.task_id
+			and ((t.status, t.attempt, t.queue, t.priority, t.run_after)
+				= (p_holder.status, p_holder.attempt, p_holder.queue, p_holder.priority, p_holder.run_after)) is true;
+		if not found then -- the holder has changed or was deleted
 			return null;
 		end if;
 		p_holder.policy_drift := v_policy_hash <> r.policy_hash;

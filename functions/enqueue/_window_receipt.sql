@@ -16,7 +16,7 @@ as $$
 declare
 	r alias for p_request;
 	v_task pgqueue.receipt := p_state.window_task;
-	v_holder uuid := case when p_state.pending then p_state.holder_id end;
+	v_holder uuid := case when p_state.pending then p_state.holder_id else p_state.heir_id end;
 	v_now constant timestamptz := pgqueue._now();
 begin
 	if p_fixed_snapshot and p_state.expires_at is not null and pgqueue._changed_since_snapshot(p_namespace, null, r.window_hash) then
@@ -30,19 +30,7 @@ begin
 				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id),
 			jsonb_strip_nulls(jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at,
 				'differing_fields', pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id))), v_task.task_id);
-	elsif v_holder is null and p_state.beside is not null then
-		-- The active key's holder has ended or expired. If an older task with the same key (listed in unique_lock.beside) is pending and
-		-- unexpired, treat the first such task as the holder, because it inherits the key. See _transfer_key.
-		select t.id into v_holder
-		from unnest(p_state.beside) with ordinality b (id, ordinal)
-		cross join lateral (
-			select o.id, o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
-		) t
-		where t.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(t.expires_at, v_now)
-		order by b.ordinal
-		limit 1;
-	end if;
-	if p_fixed_snapshot and v_holder is not null and pgqueue._changed_since_snapshot(p_namespace, v_holder) then
+	elsif p_fixed_snapshot and v_holder is not null and pgqueue._changed_since_snapshot(p_namespace, v_holder) then
 		return pgqueue._race_error('holder_changed', r.task_name, r.active_key, null, v_holder);
 	elsif v_holder <> v_task.task_id and r.on_duplicate is distinct from 'LATEST' and r.window_key_only is not true then
 		return pgqueue._error_receipt('PQ002',

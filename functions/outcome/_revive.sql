@@ -46,6 +46,9 @@ begin
 			hint = 'Enqueue a new task, or retry this one with ignore_expiry to run it anyway.';
 	elsif v_lock_key is not null then
 		v_retried.key_holder_id := pgqueue._reacquire_key(p_namespace, v_lock_key, p_task_id);
+		if v_retried.key_holder_id = p_task_id then -- a concurrent call has revived the task
+			return null;
+		end if;
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
 	if v_sequence_key is not null then

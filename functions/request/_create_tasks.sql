@@ -13,7 +13,9 @@ declare
 	-- A claim can resume from where an earlier claim stopped. It then finds the tasks that arrived in between by searching for a recent
 	-- timestamp in the task ID or in requeued_at (see _add_arrivals). The search could miss a task whose ID was generated more than 250 ms
 	-- before the insert, for example because the batch waited for a lock on a key. Setting requeued_at makes the search find such a task.
-	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
+	-- p_now will not do for this, because it can be the start of the batch's windows (see _take_batch_keys).
+	v_clock constant timestamptz := pgqueue._now();
+	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(v_clock - interval '250 ms') then v_clock end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,
 		scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at,

@@ -446,4 +446,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, sequences, expiry, auditLog, repairs)...)
+}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs)...)

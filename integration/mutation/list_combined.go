@@ -78,9 +78,8 @@ var combined = []Mutation{
 		Tests: "TestWindowIsNotLinkedToADeletedHolder",
 	},
 	{
-		Name: "batch forgets the policy of a deleted holder",
-		Edits: []Edit{{"_batch_sequential", "p_policies[v_ordinal] <> r.policy_hash",
-			"exists (select from pgqueue.task t where t.namespace = p_namespace and t.id = v_receipt.task_id)"}},
+		Name:  "batch forgets the policy of a deleted holder",
+		Edits: []Edit{{"_batch_duplicates", "s.holder_policy_hash <> (p_requests[s.ordinal]).policy_hash", "false"}},
 		Tests: "TestBatchReportsDriftFromADeletedHolder",
 	},
 	{
