@@ -221,3 +221,30 @@ func TestB1_A6_Notifications(t *testing.T) {
 	expect("exact", []string{"q"}, []batchItem{exact, exact})
 	expect("exact duplicates", nil, []batchItem{exact})
 }
+
+// A16, B4: wait => false returns the race error for a locked key even if another session is already waiting for that key. A batch that kept
+// trying instead could deadlock with the sessions that wait for its other keys.
+func TestA16_NoWaitBehindAnotherWaiter(t *testing.T) {
+	notOnCitus(t, "the locks are on another node")
+	t.Parallel()
+	e := newEnv(t)
+	r := e.active("held")
+	r.OnDuplicate = ptr("LATEST")
+	e.create(t, r)
+	first := e.session(t, readCommitted)
+	exec(t, first, "begin")
+	enqueue(t, first, r)
+	done := e.startBlockedEnqueue(t, e.session(t, readCommitted), r)
+
+	last := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "20s"))
+	got := e.enqueueMany(t, last, []batchItem{{request: r}, {request: e.active("k")}}, noWait, continueOnConflict)
+	wantRejection(t, got[0], "40001")
+	wantCreated(t, got[1])
+	r.Wait = ptr(false)
+	wantRejection(t, tryEnqueue(t, last, r), "40001")
+
+	exec(t, first, "commit")
+	if got := wait(t, done); got.err != nil || got.receipt.Disposition != gen.DispositionReplaced {
+		t.Errorf("the waiting enqueue returned %s, %v; want REPLACED", show(got.receipt), got.err)
+	}
+}

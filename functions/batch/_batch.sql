@@ -150,7 +150,8 @@ begin
 			v_now := null;
 			if v_all_new then
 				v_all_new := false;
-			elsif sqlstate = '55P03' and not pgqueue._waited_for_row(v_context) then
+			elsif sqlstate = '55P03' and not pgqueue._waited_for_row(v_context,
+					(case when p_wait then v_lock_timeout else v_timeout_ms || 'ms' end)::interval) then
 				if p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
 					raise;
 				end if;

@@ -40,7 +40,7 @@ begin
 		exception
 			when lock_not_available then
 				get stacked diagnostics v_context = pg_exception_context;
-				if not pgqueue._waited_for_row(v_context) then
+				if not pgqueue._waited_for_row(v_context, current_setting('lock_timeout')::interval) then
 					raise;
 				end if;
 				busy := array_append(busy, p_keys[v_ordinal]);

@@ -43,7 +43,7 @@ begin
 				exit;
 			when lock_not_available then
 				get stacked diagnostics v_context = pg_exception_context;
-				if pgqueue._waited_for_row(v_context) then
+				if pgqueue._waited_for_row(v_context, (case when p_wait then v_lock_timeout else v_timeout_ms || 'ms' end)::interval) then
 					return pgqueue._race_error(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name,
 						p_request.active_key, sqlerrm);
 				elsif p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then

@@ -83,6 +83,11 @@ var keyRaces = []Mutation{
 		Tests: "TestW8_ForgetWaitsForAnUncommittedWindow",
 	},
 	{
+		Name:  "wait behind another waiter taken for a table lock",
+		Edits: []Edit{{"_waited_for_row", "l.locktype = 'tuple'", "false"}},
+		Tests: "TestA16_NoWaitBehindAnotherWaiter",
+	},
+	{
 		Name:  "retry that runs a task beside itself",
 		Edits: []Edit{{"_revive", "v_retried.key_holder_id = p_task_id", "false"}},
 		Tests: "TestL7_RetryDoesNotNameItsOwnTask",
