@@ -87,9 +87,6 @@ begin
 			v_cost := pgqueue._claim_reads(v_namespace);
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
-				-- The end of this function measures wasted index reads: it takes the read counter, and subtracts the baseline v_cost and an
-				-- allowance per claimed task. _batch_due had to read v_batch.tasks tasks, but none of them will be claimed. Add their
-				-- allowance to the baseline, so that those reads do not count as wasted.
 				v_stop_at := v_max;
 				-- v_cost is the baseline for measuring waste: the end of this function counts the index reads above it as wasted, except
 				-- for an allowance per claimed task. _batch_due had to read v_batch.tasks tasks, but none will be claimed. Raise the
