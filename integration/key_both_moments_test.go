@@ -322,3 +322,32 @@ func TestL7_RetryDoesNotNameItsOwnTask(t *testing.T) {
 	wantError(t, wait(t, retried), "PQ009")
 	e.checkNamespace(t)
 }
+
+// L7: a retry does not name a holder that ended while the retry was waiting.
+func TestL7_HolderEndsDuringTheRetry(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	r, next := e.active("k"), e.active("next")
+	r.SequenceKey, next.SequenceKey = ptr("s"), ptr("s")
+	id := e.create(t, r)
+	e.discard(t, e.pool, id)
+	holder := e.create(t, e.active("k"))
+	producer, operator := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, producer, "begin")
+	enqueue(t, producer, next) // locks the sequence, which a retry needs after the key
+	var got gen.Retried
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = gen.Retry(t.Context(), operator, gen.RetryParams{TaskID: id, Namespace: &e.ns})
+		done <- err
+	}()
+	pgtest.WaitBlocked(t, e.pool, operator.PgConn().PID())
+	e.discard(t, e.pool, holder)
+	exec(t, producer, "rollback")
+	if err := wait(t, done); err != nil || got.KeyHolderID != nil || show(got.HoldsKey) != "true" {
+		t.Errorf("the retry returned %s, %v; want the task to hold its key", show(got), err)
+	}
+	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
+	e.checkNamespace(t)
+}

@@ -88,6 +88,11 @@ var keyRaces = []Mutation{
 		Tests: "TestA16_NoWaitBehindAnotherWaiter",
 	},
 	{
+		Name:  "retry that names the holder from before its wait",
+		Edits: []Edit{{"retry", "if not v_retried.holds_key then", "if false then"}},
+		Tests: "TestL7_HolderEndsDuringTheRetry",
+	},
+	{
 		Name:  "retry that runs a task beside itself",
 		Edits: []Edit{{"_revive", "v_retried.key_holder_id = p_task_id", "false"}},
 		Tests: "TestL7_RetryDoesNotNameItsOwnTask",
