@@ -17,7 +17,7 @@ import (
 func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	newEnv(t).runInNamespaces(t, map[string]func(*testing.T, *env){
+	newEnv(t, pgtest.Private()).runInNamespaces(t, map[string]func(*testing.T, *env){
 		"every action":        auditEveryAction,
 		"repeated cancel":     auditRepeatedCancel,
 		"rollback":            auditRollback,
@@ -230,7 +230,7 @@ func auditPaging(t *testing.T, e *env) {
 func TestQ11_Retention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	const day = 24 * time.Hour
 	deleted, database := e.newNamespace(), e.newNamespace()
 	database.ns = ""

@@ -267,7 +267,7 @@ func TestB4_StaleKeyVanishes(t *testing.T) {
 func TestB4_SkippingBatchKeepsTheOrder(t *testing.T) {
 	notOnCitus(t, "the trigger would have to be on the shards")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, `create table public.taken (n serial, key uuid);
 		create function public.record() returns trigger language plpgsql as 'begin insert into public.taken (key) values (new.key); return new; end';
 		create trigger record after insert on pgqueue.unique_lock for each row execute function public.record()`)

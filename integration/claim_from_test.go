@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	clock.stop(t, noon)
 	exec(t, e.pool, ignoringOpenTransactions)
 	foreign := slow.Size[int64](6000, 20000)

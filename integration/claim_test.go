@@ -200,7 +200,7 @@ func TestCompleteManyWaits(t *testing.T) {
 func TestPlansOutliveSmallTables(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
 	exec(t, e.pool, "alter table pgqueue.task_live set (autovacuum_enabled = false)")
 	exec(t, e.pool, "alter table pgqueue.unique_lock set (autovacuum_enabled = false)")

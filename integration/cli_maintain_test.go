@@ -79,7 +79,7 @@ func (e *env) cliAsRole(t *testing.T, kinds ...gen.RoleKind) (cliEnv, string) {
 func TestMaintain_Jobs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
 	exec(t, e.pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.ns)
 	exec(t, e.pool, "select pgqueue.claim($1, namespace => $2::text)", e.lease(t, time.Hour), e.ns)
@@ -110,7 +110,7 @@ func TestMaintain_Jobs(t *testing.T) {
 func TestMaintain_CannotStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	reader, _ := e.cliAsRole(t, gen.RoleKindReader)
 	reader.fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
 	worker, _ := e.cliAsRole(t, gen.RoleKindWorker)
@@ -128,7 +128,7 @@ func TestMaintain_CannotStart(t *testing.T) {
 func TestQ5_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // on Citus, reading a view also requires SELECT on its tables
 		exec(t, e.pool, "grant pg_read_all_data to "+quoted(role))

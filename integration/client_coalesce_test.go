@@ -151,7 +151,7 @@ func TestA16_OnlyBlockedCoalescedEnqueueWaits(t *testing.T) {
 func TestCoalescedErrors(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	pool := h.db.Pool(t)
 	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin
@@ -182,7 +182,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	pool := h.db.Pool(t)
 	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin

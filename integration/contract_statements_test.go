@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -73,7 +74,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 func TestN2_StatementContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	for _, found := range mixedStatements(t, e.pool) {
 		t.Error(found)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -179,7 +180,7 @@ func TestL19_WorkerWakesWhenDue(t *testing.T) {
 // simulates each failover by rolling back the claims and redefining _timeline.
 func TestL20_LeaseNumbersAcrossTimelines(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	id, lease, conn := e.add(t, gen.EnqueueParams{}), e.lease(t, time.Hour), e.session(t, readCommitted)
 	issued := map[int]int{}
 	for timeline := 1; timeline <= 9; timeline++ {

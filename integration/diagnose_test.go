@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -20,7 +21,7 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
-	healthy, _ := newClockEnv(t)
+	healthy, _ := newClockEnv(t, pgtest.Private())
 	if findings := problems(t, healthy.pool, gen.DiagnoseParams{Thorough: ptr(true)}); len(findings) > 0 {
 		t.Fatalf("a new database has problems: %s", show(findings))
 	}
@@ -30,7 +31,7 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			e, clock := newClockEnv(t)
+			e, clock := newClockEnv(t, pgtest.Private())
 			sick.cause(t, e, clock)
 			var found *gen.Finding
 			for _, f := range awaitFindings(t, e.pool, sick.check) {
@@ -178,7 +179,7 @@ func (e *env) blockOnResourceKey(t *testing.T, n int, key string) {
 func TestDiagnose_Healthy(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	for _, k := range roleKinds {
 		name := e.role(t, "granted")
 		if k.kind == "" { // This role has no pgqueue grant. It may only call pending_holder, and diagnose must accept that.
@@ -244,7 +245,7 @@ func TestDiagnose_OrdinaryOwner(t *testing.T) {
 func TestR1_DiagnoseOneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	other.create(t, other.active("k"))
 	exec(t, e.pool, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-1 hour')")

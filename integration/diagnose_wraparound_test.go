@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestDiagnose_Wraparound(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	conn := e.session(t, readCommitted)
 	const backdated = "((pg_current_xact_id()::text::bigint - $1::bigint) & 4294967295)::text::xid"
 	const ageTable = "update pg_class set relfrozenxid = " + backdated + " where oid = 'public.orders'::regclass"

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // A1: while the holder is pending, an enqueue with the same key inserts nothing and returns the holder.
@@ -172,7 +173,7 @@ func TestA1_EveryFunctionDeduplicates(t *testing.T) {
 // Case09: a duplicate is reported in the receipt and not as an error, so it does not abort the caller's transaction.
 func TestCase09_DuplicateInsideABusinessTransaction(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "create table public.business (id int primary key)")
 	holder := e.create(t, e.active("k"))
 	for i, level := range levels {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -31,7 +32,7 @@ func TestA10_PrimaryKey(t *testing.T) {
 func TestA10_BothCommitOrNeither(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, `create function public.refuse() returns trigger language plpgsql as $$
 		begin if new.name = 'refused' then raise exception 'refused' using errcode = 'PT001'; end if; return new; end $$`)
 	exec(t, e.pool, "create trigger refuse before insert on pgqueue.task for each row execute function public.refuse()")

@@ -128,7 +128,7 @@ func TestG9_Results(t *testing.T) {
 func TestG2_LastTwoCompleteConcurrently(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	// Disable the lock timeout. Otherwise the second call would wait only briefly for the first, and leave the release to wake_step.
 	exec(t, e.pool, "create or replace function pgqueue._set_lock_timeout(p_limit text) returns void language plpgsql as 'begin end'")
 	lease := e.lease(t, time.Hour)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -148,7 +149,7 @@ func TestInspect_FindTasks(t *testing.T) {
 // contain that task.
 func TestInspect_FindTasksIsBounded(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	rare := e.create(t, request{TaskName: "rare", Namespace: &e.ns})
 	exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select $1::text, pgqueue._new_id(now() + interval '1 minute'), 'common', 'default', 'READY', true, 0, 1, now(), now(), '1'

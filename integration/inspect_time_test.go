@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -18,7 +19,7 @@ import (
 func TestInspect_FindByCreationTime(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	c := e.client(t)
 	exec(t, e.pool, "create sequence public.ticks")
 	// split reports whether the task is found by a search with CreatedFrom set to bound, and by one with CreatedBefore set to bound.

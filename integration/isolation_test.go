@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -115,7 +116,7 @@ func TestIsolation(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	for state := range situations {
 		if !slices.ContainsFunc(isolationStates, func(s struct{ state, meaning string }) bool { return s.state == stateOf(state) }) {
 			t.Errorf("the state %s is not explained", state)

@@ -61,7 +61,7 @@ var windowSituations = map[string]situation{
 func TestI8_Windows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	runIsolation(t, e, clock, windowIsolationTable, windowSituations, func(e *env) request { return e.window("w", time.Hour) })
 }
 

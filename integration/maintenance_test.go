@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -122,7 +123,7 @@ func TestMaintainAll(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 30) offset 0) s", e.ns)
 	conn := e.session(t, readCommitted)
 	// The third batch is cancelled.
@@ -176,7 +177,7 @@ func TestServerTime(t *testing.T) {
 func TestFreshReadOverDblink(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	e.loopback(t)
 	exec(t, e.pool, "select public.dblink_connect('probe', 'pgqueue_loopback'), public.dblink_disconnect('probe')")
 	for _, level := range []string{repeatableRead, serializable} {

@@ -17,7 +17,7 @@ import (
 func TestDeleteNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	role := e.role(t, "tenant")
 	for _, ns := range []string{"a", "b"} {
 		e.newBystander(t, ns, "party of "+ns, role)

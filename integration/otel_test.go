@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
@@ -109,7 +110,7 @@ func TestOpenTelemetry(t *testing.T) {
 // attempt fails.
 func TestCompleteTx(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, "create table public.ledger (n int)")
 	pool := h.db.Pool(t)
 	// Run one handler at a time. A handler's open transaction occupies a server connection, the worker needs another, and a pooler may have

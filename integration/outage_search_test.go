@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -122,7 +123,7 @@ func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	c, conn := e.client(t), e.session(t, readCommitted)
 	failed := e.failWith(t, 1, slices.Repeat([]string{"HTTP 503"}, 20)...)
 	e.failWith(t, 2, "HTTP 429")

@@ -159,7 +159,7 @@ func TestReapIsBoundedAndSkipsLockedRows(t *testing.T) {
 // L5: if reap_lost cannot update one task's row, it still reclaims the other tasks.
 func TestReapSurvivesBadRow(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	dead, other := e.lease(t, time.Hour), e.lease(t, time.Hour)
 	ids := []uuid.UUID{e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{})}
 	e.claimMany(t, e.pool, dead, 2)

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -18,7 +19,7 @@ import (
 func TestV1_Result(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	id := e.add(t, gen.EnqueueParams{Payload: []byte(`"secret"`)})
 	asked := map[gen.RoleKind]gen.DB{}
 	for _, kind := range []gen.RoleKind{gen.RoleKindProducer, gen.RoleKindWorker} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -16,7 +17,7 @@ import (
 func TestR1_ClientAndWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	client := func(kind gen.RoleKind) *pgqueue.Client {
 		t.Helper()
 		name := e.role(t, "client")
@@ -55,7 +56,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 func TestClientErrorIncludesGrant(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	name := e.role(t, "it's")
 	follow := func(err error) {
 		t.Helper()

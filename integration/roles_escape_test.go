@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -48,7 +49,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	bound, second := e.role(t, "bound"), e.role(t, "second")
 	exec(t, e.pool, strings.NewReplacer(`"bound"`, quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, quoted(second)).Replace(escapeAttemptsSQL))
 	superuser := e.session(t, readCommitted)

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestR1_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	for _, k := range roleKinds {
 		if k.kind == "" {
@@ -49,7 +50,7 @@ func TestR1_OneNamespace(t *testing.T) {
 // task holds it.
 func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	id := other.create(t, other.active("k"))
 	name := e.role(t, "producer")
@@ -80,7 +81,7 @@ func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 func TestR1_Caller(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	may := func(conn *pgx.Conn, in *env, want bool, what string) {
 		t.Helper()
@@ -142,7 +143,7 @@ func TestR1_Caller(t *testing.T) {
 func TestR1_Revoke(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	marked := func() bool {
 		return value[bool](t, e.pool, "select pg_catalog.has_type_privilege('public', 'pgqueue._namespaced_grants', 'usage')")

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -77,7 +78,7 @@ func TestS6_WaitingUsesNoAttempt(t *testing.T) {
 func TestS7_ManyWaitingTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	const waiting, batch = 10_000, 500
 	lease := e.lease(t, time.Hour)
 	blocker := e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0]

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -247,7 +248,7 @@ func TestZ7_CostPerTask(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
 	const add = "perform pgqueue.enqueue('send', sequence_key => 's', namespace => ns)"
 	wantBounded := func(state string) {

@@ -185,7 +185,7 @@ func TestE8_StoredErrorKeepsItsType(t *testing.T) {
 func TestE11_RejectedByTheDatabase(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, "create table public.effect (n integer unique deferrable initially deferred)")
 	var calls atomic.Int32
 	var log syncBuffer

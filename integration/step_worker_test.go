@@ -23,7 +23,7 @@ var signalRaces = flag.Int("signal-races", 36, "tasks in TestE5_SignalRaces")
 func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, "create table public.effect (attempt integer)")
 	var keys, progress []string
 	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
@@ -203,7 +203,7 @@ func TestE5_SignalRaces(t *testing.T) {
 func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, "drop function pgqueue.get_checkpoint")
 	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {

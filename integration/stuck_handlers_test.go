@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -80,7 +81,7 @@ func TestL23_SearchIsBounded(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := newClockEnv(t, pgtest.Private())
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
 	pagesAfter := func(finished int) int {
 		exec(t, conn, `insert into pgqueue.task (namespace, id, name, queue, priority, max_attempts, run_after, created_at, status, claimable, payload,

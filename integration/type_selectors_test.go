@@ -280,7 +280,7 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 func TestD3_SelectorsRunOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "create sequence public.ran")
 	exec(t, e.pool, "alter function pgqueue._declared_key rename to _declared_key_itself")
 	exec(t, e.pool, `create function pgqueue._declared_key(a text, b text, d jsonpath, e jsonb, f text, out key text, out refusal pgqueue.receipt)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -69,7 +70,7 @@ func (e *env) populate(t *testing.T, word, marker string) string {
 func TestUI_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	other := e.newNamespace()
 	other.populate(t, "classified", "classified")
 	foreign := other.populate(t, "shared", "classified")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -65,7 +66,7 @@ func TestUI_Identify(t *testing.T) {
 func TestUI_StaleCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	e.create(t, request{TaskName: "send", Queue: ptr("mail"), FairnessKey: ptr("t"), Namespace: &e.ns})
 	exec(t, e.pool, "select pgqueue.pause_queue('mail', $1)", e.ns)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
@@ -169,7 +170,7 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 func TestUI_StaleFindings(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	exec(t, e.pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.ns)
 	exec(t, e.pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.lease(t, time.Minute), e.ns)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -60,7 +61,7 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 func TestUI_ReleasedOperateStatuses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	id := e.create(t, e.active("k"))
 	e.claim(t, e.pool, e.lease(t, time.Minute), id)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -221,7 +222,7 @@ func TestUI_Headers(t *testing.T) {
 func TestUI_Reader(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	id := e.create(t, e.active("k"))
 	name := e.role(t, "reader")
 	e.grant(t, gen.RoleKindReader, name, e.ns)

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -222,7 +223,7 @@ func TestUI_Search(t *testing.T) {
 func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	id := e.create(t, e.active("k"))
 	site := e.ui(t, pgqueueui.Options{})
 	slow := e.session(t, readCommitted)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -99,7 +100,7 @@ func TestI9_PreparedEnqueue(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
-	e := newEnv(t)
+	e := newEnv(t, pgtest.Private())
 	lease := e.lease(t, time.Hour)
 	conn := e.session(t, readCommitted)
 	exec(t, conn, "listen elsewhere")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -143,7 +144,7 @@ func TestL30_DrainReportsFailingMaintenance(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it uses a trigger")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, `create function public.reject() returns trigger language plpgsql as $$ begin raise exception 'injected fault'; end $$;
 		create trigger reject before update on pgqueue.chore for each row execute function public.reject()`)
 	id := h.enqueue(t, 1)

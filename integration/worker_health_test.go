@@ -46,7 +46,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, log := newClientEnv(t), &syncBuffer{}
+			h, log := newClientEnv(t, pgtest.Private()), &syncBuffer{}
 			role := (&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "worker")
 			h.exec(t, "select pgqueue.grant_worker($1::text)", role)
 			w := (&clientEnv{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -260,7 +261,7 @@ func TestS13_Guard(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			h := newClientEnv(t)
+			h := newClientEnv(t, pgtest.Private())
 			h.exec(t, "create table public.effect (fence bigint)")
 			pool := h.db.Pool(t, atLevel(readCommitted))
 			w := h.newWorker()

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -14,7 +15,7 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	// The first heartbeat waits for a lock. All later ones fail, as does opening a second lease.
 	h.exec(t, `create sequence public.heartbeats;
 		create function public.delay_heartbeat() returns trigger language plpgsql as $$
@@ -43,7 +44,7 @@ func TestSlowCloseSucceeds(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := newClientEnv(t, pgtest.Private())
 	h.exec(t, `create function public.delay_close() returns trigger language plpgsql as $$ begin perform pg_sleep(4.1); return null; end $$;
 		create trigger delay_close before update of closed_at on pgqueue.lease execute function public.delay_close()`)
 	if err := h.noopWorker().RunUntilEmpty(t.Context()); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
@@ -18,14 +19,16 @@ var (
 	authenticationOK = []byte("R\x00\x00\x00\x08\x00\x00\x00\x00")
 )
 
-// clientConn is a client's connection to a reused database. If a parked session has the same startup parameters, it takes that one instead
+// clientConn is a client's connection to a reused database. If a parked session fits its startup parameters, it takes that one instead
 // of dialing. If the client ends the connection in the orderly way, with a Terminate message outside a transaction, it parks the session.
 // Everything else reaches the server unchanged, so a client that drops its socket, or leaves during a transaction, still ends its session.
 type clientConn struct {
 	database *database
 	address  serverAddress
-	dial     func(context.Context) (net.Conn, error)
+	dial     pgconn.DialFunc
 
+	begun   chan struct{} // closed by the first Write or Close; pgx reads during a Write that takes long
+	begin   func()        // closes begun, once
 	mu      sync.Mutex
 	session *session // nil until the first write; its startup is empty if it must not be parked
 	unread  []byte   // the rest of a reused session's greeting
@@ -35,10 +38,17 @@ type clientConn struct {
 	closed  bool
 }
 
+func newClientConn(d *database, dial pgconn.DialFunc, network, address string) *clientConn {
+	c := &clientConn{database: d, dial: dial, address: serverAddress{network, address}, begun: make(chan struct{})}
+	c.begin = sync.OnceFunc(func() { close(c.begun) })
+	return c
+}
+
 func (c *clientConn) Write(packet []byte) (int, error) {
 	c.mu.Lock()
 	socket, err := c.beforeWrite(packet)
 	c.mu.Unlock()
+	c.begin()
 	switch {
 	case err != nil:
 		return 0, err
@@ -70,8 +80,9 @@ func (c *clientConn) connect(packet []byte) (socket net.Conn, err error) {
 	// Other roles always log in anew, because tests change their passwords and privileges, and drop them.
 	if len(packet) > 4 && message.Decode(packet[4:]) == nil && message.Parameters["user"] == c.database.user &&
 		message.Parameters["database"] == c.database.name {
+		settings := c.database.takeAdjustable(message.Parameters)
 		startup = fmt.Sprintf("%d %q", message.ProtocolVersion, message.Parameters)
-		if c.session, err = unpark(c.database, startup); err != nil {
+		if c.session, err = unpark(c.database, startup, settings); err != nil {
 			return nil, err
 		} else if c.session != nil {
 			c.unread = c.session.greeting
@@ -80,7 +91,7 @@ func (c *clientConn) connect(packet []byte) (socket net.Conn, err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), WaitTimeout)
 	defer cancel()
-	if socket, err = c.dial(ctx); err != nil {
+	if socket, err = c.dial(ctx, c.address.network, c.address.address); err != nil {
 		return nil, err
 	}
 	c.session = &session{socket: socket, database: c.database, startup: startup}
@@ -88,6 +99,7 @@ func (c *clientConn) connect(packet []byte) (socket net.Conn, err error) {
 }
 
 func (c *clientConn) Read(buffer []byte) (n int, err error) {
+	<-c.begun
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -123,6 +135,7 @@ func (c *clientConn) afterRead(data []byte) {
 }
 
 func (c *clientConn) Close() error {
+	defer c.begin()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	open := !c.closed && c.session != nil

@@ -42,7 +42,8 @@ func WithSetup(statements ...string) Option {
 }
 
 // Private asks for a database that no other test has used, and in which every connection is a new session that ends when it is closed. Use
-// it if the test counts sessions, relays their traffic, reads the server's statistics, or is about a session's first call of a function.
+// it if the test counts sessions, reads the server's statistics, or is about a session's first call of a function. Also use it if the test
+// changes the catalog, for example with a grant or ANALYZE, or writes megabytes: a reused database would be dropped, with its warm sessions.
 func Private() Option { return func(k *kind) { k.private = true } }
 
 // New returns a database for one test, with the contents of the template that Options.Migrate has prepared. No other test uses it at the

@@ -34,9 +34,10 @@ type database struct {
 	name, user string
 	creator    *outliving
 
-	loginSettings string // the result of the query of that name, when the database was new
-	fixed         string // a query for the catalog, and for the tables that the template has rows in; see describeFixed
-	fixedRows     string // its result when the database was new
+	loginSettings string   // the result of the query of that name, when the database was new
+	defaults      []string // the values of the adjustable parameters
+	fixed         string   // a query for the catalog, and for the tables that the template has rows in; see describeFixed
+	fixedRows     string   // its result when the database was new
 	tables        []uint32
 	cleanAt       string // the ID of the transaction that last found the database clean
 }
@@ -119,15 +120,17 @@ func (d *database) drop(t testing.TB) {
 	d.creator.cleanup()
 }
 
-// withConn runs f in a session of the database. It has the settings that most tests ask for, so that they can use the session too.
+// withConn runs f in a session of the database, which tests can use too.
 func (d *database) withConn(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
-	config, err := pgx.ParseConfig(withParameters(*d.address,
-		"search_path", "", "default_transaction_isolation", "read committed", "statement_timeout", StatementTimeout))
+	config, err := pgx.ParseConfig(withParameters(*d.address, "search_path", ""))
 	if err != nil {
 		return err
 	}
-	if d.user == "" {
+	if d.user == "" { // this is the session of describe, which reads the defaults
 		d.user = config.User
+		d.defaults = make([]string, len(adjustable))
+	} else {
+		config.RuntimeParams["default_transaction_isolation"] = "read committed"
 	}
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
 	config.DialFunc = (&loan{database: d}).dialer(config.DialFunc)
@@ -156,6 +159,10 @@ const describeFixed = `
 	from sources`
 
 func (d *database) describe(ctx context.Context, conn *pgx.Conn) error {
+	const defaults = "select array_agg(current_setting(n) order by i) from unnest($1::text[]) with ordinality u (n, i)"
+	if err := conn.QueryRow(ctx, defaults, adjustable).Scan(&d.defaults); err != nil {
+		return err
+	}
 	if err := conn.QueryRow(ctx, describeFixed).Scan(&d.tables, &d.fixed); err != nil {
 		return err
 	}
@@ -166,13 +173,13 @@ func (d *database) describe(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // emptyTables returns the statements that empty the tables $1, and the size of those tables. It prefers DELETE, because TRUNCATE costs more
-// than a small test, and makes every session plan its queries again. It truncates a table that has over 4 pages, so that few dead rows
+// than a small test, and makes every session plan its queries again. It truncates a table that has over 8 pages, so that few dead rows
 // remain, or whose rows VACUUM or ANALYZE has counted, so that the planner sees a new table.
 const emptyTables = `
 	select concat_ws('; ', 'truncate ' || string_agg(c.oid::regclass::text, ', ') filter (where truncated),
 			string_agg('delete from ' || c.oid::regclass, '; ') filter (where size > 0 and not truncated)),
 		coalesce(sum(size), 0)::bigint
-	from pg_class c, pg_relation_size(c.oid) size, lateral (select size > 4 * 8192 or c.reltuples >= 0) t (truncated)
+	from pg_class c, pg_relation_size(c.oid) size, lateral (select size > 8 * 8192 or c.reltuples >= 0) t (truncated)
 	where c.oid = any ($1::oid[])`
 
 // reset prepares the database for another test. It reports false if the test has changed the catalog, a table that the template has rows
@@ -235,8 +242,7 @@ func (l *loan) dialer(dial pgconn.DialFunc) pgconn.DialFunc {
 		if l.ended {
 			return nil, errLoanEnded
 		}
-		conn := &clientConn{database: l.database, address: serverAddress{network, address},
-			dial: func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) }}
+		conn := newClientConn(l.database, dial, network, address)
 		l.conns = append(l.conns, conn)
 		return conn, nil
 	}

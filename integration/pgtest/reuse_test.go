@@ -1,7 +1,10 @@
 package pgtest
 
 import (
+	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"testing"
 	"time"
@@ -35,7 +38,7 @@ func TestDatabaseAndSessionAreReset(t *testing.T) {
 	var leftOpen *pgx.Conn
 	t.Run("first", func(t *testing.T) {
 		db := New(t, kind)
-		conn := db.Conn(t, RuntimeParam("application_name", "me"))
+		conn := db.Conn(t, RuntimeParam("application_name", "first"), RuntimeParam("lock_timeout", "7s"))
 		name, pid = db.Name, conn.PgConn().PID()
 		execute(t, conn, `insert into app.thing values (1); select nextval('app.counter'), pg_advisory_lock(1);
 			set work_mem = '7MB'; listen news; prepare mine as select 1; set role pg_monitor`)
@@ -60,6 +63,7 @@ func TestDatabaseAndSessionAreReset(t *testing.T) {
 			"current_setting('application_name') = 'me'",
 			"not exists (select from pg_listening_channels())",
 			"not exists (select from pg_prepared_statements where name = 'mine')",
+			"current_setting('lock_timeout') = '0'",
 			"current_user = session_user",
 		} {
 			if !value[bool](t, conn, "select "+condition) {
@@ -144,13 +148,33 @@ func TestSessionIsNotReused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			db := New(t, c.options...)
-			named := RuntimeParam("application_name", name)
+			named := RuntimeParam("pgtest.own", "session") // which no other session has
 			conn := db.Conn(t, named)
 			c.end(t, db, conn)
 			if value[uint32](t, db.Conn(t, named), "select pg_backend_pid()") == conn.PgConn().PID() {
 				t.Error("the session was reused")
 			}
 		})
+	}
+}
+
+// If a write takes long, as the first one can, pgx starts to read concurrently.
+func TestReadWaitsForTheFirstWrite(t *testing.T) {
+	t.Parallel()
+	client, server := net.Pipe()
+	conn := newClientConn(&database{}, func(context.Context, string, string) (net.Conn, error) { return client, nil }, "unix", "test")
+	go func() {
+		if _, err := conn.Write([]byte("?")); err != nil {
+			t.Error(err)
+		}
+	}()
+	go func() {
+		if _, err := io.CopyN(server, server, 1); err != nil {
+			t.Error(err)
+		}
+	}()
+	if n, err := conn.Read(make([]byte, 1)); n != 1 || err != nil {
+		t.Errorf("read %d bytes, %v", n, err)
 	}
 }
 

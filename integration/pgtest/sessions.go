@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 const parkedName = "pgtest parked"
 
 // maxParked limits the parked sessions of a test binary, which count against max_connections.
-const maxParked = 100
+const maxParked = 80
 
 // resetSession is DISCARD ALL without DISCARD PLANS.
 const resetSession = `close all; set session authorization default; reset all; deallocate all; unlisten *;
@@ -31,7 +32,7 @@ const loginSettings = `select coalesce(pg_catalog.array_agg(s.setconfig::text or
 type session struct {
 	socket   net.Conn
 	database *database
-	startup  string // the parameters of its startup message, which a client must repeat to get this session
+	startup  string // the parameters of its startup message, except the adjustable ones
 	greeting []byte // the server's answer to that message, from AuthenticationOk to ReadyForQuery
 }
 
@@ -61,14 +62,31 @@ func (s *session) park() error {
 	return oldest.close()
 }
 
-// unpark returns a parked session that is equivalent to a new one with the given startup parameters, or nil.
-func unpark(d *database, startup string) (*session, error) {
+// adjustable lists the startup parameters that tests vary most. A session need not have started with a client's values of these, because
+// they are set when the client takes it. Fewer sessions then do all the work, and have compiled more of the functions.
+var adjustable = []string{"application_name", "default_transaction_isolation", "lock_timeout", "statement_timeout"}
+
+// takeAdjustable removes the adjustable parameters from a client's, and returns the statements that give them their values.
+func (d *database) takeAdjustable(parameters map[string]string) (statements string) {
+	for i, name := range adjustable {
+		value, given := parameters[name]
+		if !given {
+			value = d.defaults[i]
+		}
+		delete(parameters, name)
+		statements += "set " + name + " = '" + strings.ReplaceAll(value, "'", "''") + "'; "
+	}
+	return statements
+}
+
+// unpark returns a parked session that has the given startup parameters, after running the statements in settings, or nil.
+func unpark(d *database, startup, settings string) (*session, error) {
 	for {
 		s := takeParked(func(s *session) bool { return s.database == d && s.startup == startup })
 		if s == nil {
 			return nil, nil
 		}
-		if settings, err := s.ask("reset application_name; " + loginSettings); err == nil && settings == d.loginSettings {
+		if found, err := s.ask(settings + loginSettings); err == nil && found == d.loginSettings {
 			return s, nil
 		}
 		// A test has terminated the session, or has changed what a login sets.
