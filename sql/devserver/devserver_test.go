@@ -62,6 +62,7 @@ func TestMain(m *testing.M) {
 
 func TestTemporary(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	ctx := t.Context()
 	s, err := StartTemporary(ctx, Options{TCP: true, Settings: map[string]string{"application_name": `it's a \ test`},
 		Env: []string{"PGCLIENTENCODING=LATIN1"}})
@@ -112,6 +113,7 @@ func TestTemporary(t *testing.T) {
 
 func TestRestart(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	ctx := t.Context()
 	s, err := StartTemporary(ctx, Options{})
 	if err != nil {
@@ -155,6 +157,7 @@ func TestRestart(t *testing.T) {
 
 func TestStartFailures(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	dir := sharedDir(t)
 	_, err := StartTemporary(t.Context(), Options{Dir: dir, Settings: map[string]string{"max_connections": "many"}})
 	if err == nil || !strings.Contains(err.Error(), `invalid value for parameter "max_connections"`) {
@@ -208,6 +211,7 @@ func TestKilledOwnerLeavesNoServer(t *testing.T) {
 
 func TestOpenSharesOneServer(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	dir := sharedDir(t)
 	first, err := Open(t.Context(), Options{Dir: dir})
 	if err != nil {
@@ -256,6 +260,7 @@ func TestOpenSharesOneServer(t *testing.T) {
 
 func TestOpenRecovers(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	dir := sharedDir(t)
 	// Create the incomplete data directory that a killed initdb would leave behind.
 	programs, err := FindPrograms(t.Context())
