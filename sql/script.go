@@ -3,13 +3,11 @@ package sql
 import (
 	"embed"
 	"fmt"
-	"io/fs"
-	"path"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
-
-	"github.com/pgqueue/pgqueue/functions"
 )
 
 //go:embed script
@@ -143,15 +141,29 @@ func releases(text string) []int {
 // files, and its number is that release's schema version.
 const releaseMark = "release"
 
-// functionNames returns the names of all SQL functions, sorted and separated by commas. It takes them from the file names in functions/.
-func functionNames() (string, error) {
-	var names []string
-	files, err := fs.Glob(functions.Files, "*/*.sql")
+// functionNames returns the names of all SQL functions, sorted and separated by commas. The upgrade barrier protects only the functions in
+// this list, so the names come from the text that installs them, and a definition that cannot be parsed is an error.
+var functionNames = sync.OnceValues(func() (string, error) {
+	text, err := renderFunctions()
 	if err != nil {
 		return "", fmt.Errorf("list functions: %w", err)
 	}
-	for _, file := range files {
-		names = append(names, strings.TrimSuffix(path.Base(file), ".sql"))
+	return namesIn(text)
+})
+
+var definition = regexp.MustCompile(`^create or replace (?:function|procedure) pgqueue\.(\w+)\(`)
+
+func namesIn(text string) (string, error) {
+	var names []string
+	for line := range strings.Lines(text) {
+		if len(line) < len("create ") || !strings.EqualFold(line[:len("create ")], "create ") {
+			continue
+		}
+		found := definition.FindStringSubmatch(line)
+		if found == nil {
+			return "", fmt.Errorf("list functions: %q does not begin with \"create or replace function pgqueue.NAME(\"", line)
+		}
+		names = append(names, found[1])
 	}
 	slices.Sort(names)
 	return strings.Join(names, ","), nil

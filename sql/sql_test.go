@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,12 +92,22 @@ func TestFunctionFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	creates := regexp.MustCompile(`(?m)^create or replace (?:function|procedure) pgqueue\.(\w+)\(`)
+	names, err := functionNames()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := namesIn("CREATE FUNCTION pgqueue.unusual()\n"); err == nil {
+		t.Error("a definition of another form is left out of the barrier without an error")
+	}
 	count := 0
 	err = fs.WalkDir(functions.Files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || name == "install.sql" {
 			return err
 		}
 		count++
+		if !slices.Contains(strings.Split(names, ","), strings.TrimSuffix(path.Base(name), ".sql")) {
+			t.Errorf("the upgrade barrier does not know %s", name)
+		}
 		text, err := fs.ReadFile(functions.Files, name)
 		if err != nil {
 			return err
