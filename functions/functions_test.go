@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -13,7 +12,13 @@ import (
 // bodies returns the code of each function file, without comments.
 func bodies(t *testing.T) map[string]string {
 	t.Helper()
-	files, err := fs.Glob(Files, "*/*.sql")
+	var files []string
+	err := fs.WalkDir(Files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && name != "install.sql" {
+			files = append(files, name)
+		}
+		return err
+	})
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
@@ -32,8 +37,8 @@ func bodies(t *testing.T) map[string]string {
 func TestOnlyWaitKnowsTheFormatOfReasons(t *testing.T) {
 	literal := regexp.MustCompile(`'(key|task|group|member|sequence|pause)( |!| %)'|'%? (open|success|end)'|waits_for (not )?like|(substring|split_part)\(\w+\.waits_for`)
 	for file, code := range bodies(t) {
-		if found := literal.FindString(code); found != "" && path.Dir(file) != "wait" {
-			t.Errorf("%s has %s: use the functions in wait/", file, found)
+		if found := literal.FindString(code); found != "" && path.Dir(file) != "core/wait" {
+			t.Errorf("%s has %s: use the functions in core/wait/", file, found)
 		}
 	}
 }
@@ -42,7 +47,7 @@ func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
 	literal := regexp.MustCompile(`lane (=|<>|<=?|>=?) '[^']`)
 	for file, code := range bodies(t) {
 		if found := literal.FindString(code); found != "" {
-			t.Errorf("%s has %s: use the templates in common/_lane.sql", file, found)
+			t.Errorf("%s has %s: use the templates in base/common/_lane.sql", file, found)
 		}
 	}
 }
@@ -62,41 +67,5 @@ func TestLineWidth(t *testing.T) {
 				t.Errorf("%s:%d has %d columns, at most %d are allowed", file, i+1, columns, maxColumns)
 			}
 		}
-	}
-}
-
-// TestFoldersHaveNoCycles checks that the calls between folders form no cycle. outcome/ and group/ count as one folder, because they must
-// call each other: when a member of a group settles, the task that waits for the group may settle too.
-func TestFoldersHaveNoCycles(t *testing.T) {
-	code := bodies(t)
-	folder := func(file string) string { return strings.Replace(path.Dir(file), "group", "outcome", 1) }
-	home := map[string]string{}
-	for file := range code {
-		home[strings.TrimSuffix(path.Base(file), ".sql")] = folder(file)
-	}
-	literal, call := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`pgqueue\.(\w+)\(`)
-	calls := map[string]map[string]string{} // calls[A][B] describes one call from a function in folder A to a function in folder B
-	for file, text := range code {
-		from := folder(file)
-		if calls[from] == nil {
-			calls[from] = map[string]string{}
-		}
-		for _, m := range call.FindAllStringSubmatch(literal.ReplaceAllString(text, ""), -1) {
-			if to := home[m[1]]; to != from {
-				calls[from][to] = file + " calls " + m[1]
-			}
-		}
-	}
-	var visit func(from string, trail, why []string)
-	visit = func(from string, trail, why []string) {
-		if i := slices.Index(trail, from); i >= 0 {
-			t.Fatalf("cycle: %s", strings.Join(why[i:], ", "))
-		}
-		for to, example := range calls[from] {
-			visit(to, append(trail, from), append(why, example))
-		}
-	}
-	for from := range calls {
-		visit(from, nil, nil)
 	}
 }

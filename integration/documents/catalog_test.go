@@ -72,11 +72,6 @@ func rows[T any](t *testing.T, conn *pgx.Conn, query string) []T {
 // folderOf returns the subdirectory of functions/ that contains a function. It determines the function's section in docs/sql.md.
 func folderOf(t *testing.T, function string) string {
 	t.Helper()
-	// Readers expect open_group in the section on groups and wake_step in the section on resource keys, although their files are in other
-	// directories.
-	if subject, found := map[string]string{"open_group": "group", "wake_step": "scope"}[function]; found {
-		return subject
-	}
 	for _, folder := range folders(t) {
 		if _, err := functions.Files.Open(folder.name + "/" + function + ".sql"); err == nil {
 			return folder.name
