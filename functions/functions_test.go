@@ -22,7 +22,7 @@ func bodies(t *testing.T) map[string]string {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
-	comments := regexp.MustCompile(`--[^\n]*|(?s)\ncomment on .*`)
+	comments := regexp.MustCompile(`--[^\n]*|(?s)\{\{- /\*.*?\*/ -\}\}|\ncomment on .*`)
 	code := map[string]string{}
 	for _, file := range files {
 		text, err := Files.ReadFile(file)

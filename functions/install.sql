@@ -228,6 +228,8 @@
 {{ template "core/claim/list_unhandled.sql" . }}
 {{ template "core/claim/pause_queue.sql" . }}
 {{ template "core/claim/resume_queue.sql" . }}
+{{ template "core/claim/_claim_any_queue.sql" . }}
+{{ template "core/claim/_screen_claim.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}
@@ -253,7 +255,6 @@
 
 -- core/outcome
 {{ template "core/outcome/_backoff.sql" . }}
-{{ template "core/outcome/_to_release.sql" . }}
 {{ template "core/outcome/_hand_over_keys.sql" . }}
 {{ template "core/outcome/_complete_and_delete.sql" . }}
 {{ template "core/outcome/complete.sql" . }}
@@ -302,6 +303,7 @@
 {{ template "feature/sequence/_sweep_sequences.sql" . }}
 {{ template "feature/sequence/_diagnose_sequences.sql" . }}
 {{ template "feature/sequence/_sequence_violations.sql" . }}
+{{ template "feature/sequence/_join_sequence.sql" . }}
 
 -- feature/group
 {{ template "feature/group/_group_closed_error.sql" . }}
@@ -398,6 +400,7 @@
 {{ template "feature/scope/_any_key_opening.sql" . }}
 {{ template "feature/scope/_prune_resource_keys.sql" . }}
 {{ template "feature/scope/_diagnose_scopes.sql" . }}
+{{ template "feature/scope/_valid_resource_keys.sql" . }}
 
 -- feature/failure
 {{ template "feature/failure/_check_on_failure.sql" . }}
@@ -410,6 +413,7 @@
 {{ template "feature/failure/get_failure.sql" . }}
 {{ template "feature/failure/list_failure_links.sql" . }}
 {{ template "feature/failure/_diagnose_failure_tasks.sql" . }}
+{{ template "feature/failure/_delete_failure_records.sql" . }}
 
 -- feature/pause
 {{ template "feature/pause/_current_pauses.sql" . }}
@@ -464,12 +468,24 @@
 {{ template "feature/batch_handler/_separate_suspects.sql" . }}
 {{ template "feature/batch_handler/_claim_types.sql" . }}
 {{ template "feature/batch_handler/_batch_due.sql" . }}
+{{ template "feature/batch_handler/_next_batch_due.sql" . }}
+{{ template "feature/batch_handler/_plan_batch_claim.sql" . }}
 
 -- hook
+{{ template "hook/_to_release.sql" . }}
 {{ template "hook/_on_ended.sql" . }}
 {{ template "hook/_on_deleted.sql" . }}
 {{ template "hook/_apply_by_ctid.sql" . }}
 {{ template "hook/_run_operation.sql" . }}
+{{ template "hook/_on_claimed.sql" . }}
+{{ template "hook/_on_claiming.sql" . }}
+{{ template "hook/_on_enqueued.sql" . }}
+{{ template "hook/_on_failed.sql" . }}
+{{ template "hook/_on_inserting.sql" . }}
+{{ template "hook/_on_rejoining.sql" . }}
+{{ template "hook/_on_replaced.sql" . }}
+{{ template "hook/_on_request.sql" . }}
+{{ template "hook/_on_reviving.sql" . }}
 
 -- operate/task
 {{ template "operate/task/_raise_invalid_state.sql" . }}

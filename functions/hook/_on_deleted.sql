@@ -36,13 +36,7 @@ begin
 		perform pgqueue._delete_steps(p_namespace, array(select d.task_id from unnest(p_tasks) d));
 	end if;
 	if v_failures then
-		delete from pgqueue.failure_record r
-		where r.namespace = p_namespace and r.ctid = any (array(
-			select k.row_id
-			from unnest(p_tasks) d
-			cross join lateral (
-				select o.ctid as row_id from pgqueue.failure_record o where o.namespace = p_namespace and o.task_id = d.task_id limit 1
-			) k));
+		perform pgqueue._delete_failure_records(p_namespace, array(select d.task_id from unnest(p_tasks) d));
 	end if;
 	if v_groups then
 		perform pgqueue._delete_groups(p_namespace, array(select d.task_id from unnest(p_tasks) d));

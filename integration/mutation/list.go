@@ -403,7 +403,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "follower that does not wait",
-		Edits: []Edit{{"_enqueue", "pgqueue._task_wait(v_follows)", "null"}},
+		Edits: []Edit{{"_on_inserting", "pgqueue._task_wait(p_follows)", "null"}},
 		Tests: "TestF2_",
 	},
 	{

@@ -4,7 +4,7 @@ package mutation
 var batchHandlers = []Mutation{
 	{
 		Name:  "partial batch that does not wait",
-		Edits: []Edit{{"claim", "v_stop_at := v_max;", ""}},
+		Edits: []Edit{{"_plan_batch_claim", "c.stop_at := c.max_tasks;", ""}},
 		Tests: "TestY2_",
 	},
 	{

@@ -19,7 +19,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "claims ignore pauses",
-		Edits: []Edit{{"claim", "if v_has_pauses and v_found.tasks is not null then\n", "if false then\n"}},
+		Edits: []Edit{{"_on_claimed", "if c.has_pauses and cardinality(c.tasks) > 0 then", "if false then"}},
 		Tests: "TestQ15_",
 	},
 	{

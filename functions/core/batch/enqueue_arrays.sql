@@ -87,7 +87,7 @@ begin
 				unnest(enqueue_arrays.window_keys_only) as window_key_only
 		) i), coalesce(enqueue_arrays.wait, true), coalesce(enqueue_arrays.continue_on_conflict, false));
 	if enqueue_arrays.group_id is not null then
-		perform pgqueue._add_members(v_namespace, enqueue_arrays.group_id, v_receipts);
+		perform pgqueue._on_enqueued(v_namespace, v_receipts, enqueue_arrays.group_id, null);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
 	from (

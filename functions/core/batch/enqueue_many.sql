@@ -39,11 +39,8 @@ begin
 	v_requests := pgqueue._parse_items(enqueue_many.items, v_more);
 	v_receipts := pgqueue._batch(v_namespace, v_requests, coalesce(enqueue_many.wait, true),
 		coalesce(enqueue_many.continue_on_conflict, false));
-	if enqueue_many.group_id is not null then
-		perform pgqueue._add_members(v_namespace, enqueue_many.group_id, v_receipts);
-	end if;
-	if v_after then
-		perform pgqueue._add_dependencies(v_namespace, enqueue_many.items, v_receipts);
+	if enqueue_many.group_id is not null or v_after then
+		perform pgqueue._on_enqueued(v_namespace, v_receipts, enqueue_many.group_id, case when v_after then enqueue_many.items end);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
 	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after

@@ -38,11 +38,7 @@ begin
 		v_due := pgqueue._next_due(v_namespace, v_queues, v_task_names, v_after,
 			(pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now)).ranges);
 	else
-		v_task_names := pgqueue._claim_types(v_task_names, v_batch_names, next_due.batch_of, next_due.batch_wait);
-		select b.due_at into v_due
-		from pgqueue._batch_due(v_namespace, v_queues, next_due.batch_of, 10000, coalesce(next_due.batch_wait, interval '0'), v_now,
-			(pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now)).ranges) b
-		where b.due_at > v_after;
+		v_due := pgqueue._next_batch_due(v_namespace, v_queues, v_batch_names, next_due.batch_of, next_due.batch_wait, v_after, v_now);
 	end if;
 	return greatest(least(v_due - v_now, interval '24 hours'), interval '0');
 end

@@ -30,10 +30,10 @@ declare
 	v_requeued_at timestamptz;
 	v_id uuid;
 	v_lane text;
-	v_waits text[];
 	v_waits_for text;
 	v_also_waits_for text[];
 begin
+	-- 1. Resolve the request, and take its window key.
 	<<before_active_key>>
 	begin
 		if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
@@ -57,6 +57,7 @@ begin
 		end if;
 	end;
 
+	-- 2. Take the active key, or return its holder. The loop repeats if another transaction changes the key meanwhile.
 	while r.lock_key is not null loop
 		-- Most keys are new, so check that the key has a row before running the larger query for its holder.
 		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
@@ -90,8 +91,8 @@ begin
 		end if;
 	end loop;
 
-	-- Read the clock again for the task's creation time, because this call may have waited for a key. With a time from before the wait, the
-	-- new task could appear to have been created while the key's previous holder was still pending.
+	-- 3. Read the clock again for the task's creation time, because this call may have waited for a key. With a time from before the wait,
+	-- the new task could appear to have been created while the key's previous holder was still pending.
 	--
 	-- A task ID contains the creation time in milliseconds. So generate the ID now if there is none yet, or if v_id is at least a
 	-- millisecond old. A preassigned r.task_id is always kept. If v_id_time is set, this call has already stored v_id in the rows of its
@@ -103,18 +104,12 @@ begin
 			perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
 		end if;
 	end if;
+
+	-- 4. Work out when the task may start and what it waits for, and insert it.
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
-		if r.sequence_key is not null then
-			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
-			-- _lock_sequences may have waited for another producer. If a millisecond has passed, the time in v_id is out of date. Read the
-			-- clock and generate the ID again, and store both in the rows of the request's keys.
-			if pgqueue._now() - v_now >= interval '1 millisecond' then
-				v_now := pgqueue._now();
-				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
-				perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
-			end if;
-			v_waits := pgqueue._append_to_sequences(p_namespace, array[r.sequence_key], array[v_id]);
-			v_waits_for := v_waits[1];
+		if num_nonnulls(r.sequence_key, r.awaits, v_follows) > 0 then
+			select i.id, i.created_at, i.waits[1], nullif(i.waits[2:], '{}') into v_id, v_now, v_waits_for, v_also_waits_for
+			from pgqueue._on_inserting(p_namespace, r, v_follows, v_id, v_now) i;
 		end if;
 		r.run_after := coalesce(r.run_after, pgqueue._add_delay(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
@@ -127,12 +122,6 @@ begin
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
-			end if;
-			if r.awaits is not null or v_follows is not null then
-				v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits),
-					v_waits_for]);
-				v_waits_for := v_waits[1];
-				v_also_waits_for := nullif(v_waits[2:], '{}');
 			end if;
 		end if;
 	end if;

@@ -19,6 +19,7 @@ as $$
 declare
 	v_now constant timestamptz := pgqueue._now();
 	v_receipts pgqueue.receipt[];
+	v_paused uuid[];
 	v_started uuid[];
 	v_waits text[];
 	v_row record;
@@ -89,11 +90,11 @@ begin
 		elsif pgqueue._is_wait(v_row.waits_for, 'pause') and v_row.waits_for <> pgqueue._pause_wait('fairness', v_row.fairness_key) then
 			-- The request sets a fairness key, and the task is blocked by a pause of its type or of a different fairness key. That pause
 			-- may no longer apply, so check again which pauses do.
-			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v_row.id], v_now) a, unnest(a.woken) q;
+			v_paused := array_append(v_paused, v_row.id);
 		end if;
 	end loop;
-	if v_started is not null then
-		perform pgqueue._delete_steps(p_namespace, v_started);
+	if num_nonnulls(v_paused, v_started) > 0 then
+		perform pgqueue._notify(p_namespace, q) from pgqueue._on_replaced(p_namespace, v_paused, v_started, v_now) q;
 	end if;
 	return v_receipts;
 end

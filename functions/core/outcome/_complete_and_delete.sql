@@ -68,7 +68,7 @@ begin
 		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted,
 			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now,
 				t.run_after, t.started_at) as tally,
-			pgqueue._to_release(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped, t.sequence_key) as ended
+			{{ template "to release" "'SUCCESSFUL'" }} as ended
 	)
 	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null),
 		array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),

@@ -1,7 +1,7 @@
--- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status, and enqueues the
--- failure task (task_type.on_failure) of each task that needs one. It also adds two kinds of task to the statistics: expired tasks, and
--- tasks that are discarded instead of retried after a failed attempt (see _unretried_failure). The caller must have locked the tasks and
--- inserted their rows in the table "attempt", from which the errors for the failure tasks are copied.
+-- Ends tasks, or only their current attempts, with any outcome other than success. It writes each task's new status, and calls _on_failed
+-- for those that it has settled. It also adds two kinds of task to the statistics: expired tasks, and tasks that are discarded instead of
+-- retried after a failed attempt (see _unretried_failure). The caller must have locked the tasks and inserted their rows in the table
+-- "attempt", which subscribers read.
 --
 -- p_statuses proposes a status for each task, or is null for a task that must stay unchanged. The task becomes DISCARDED instead if:
 -- - It was cancelled.
@@ -34,7 +34,6 @@ set jit = off
 as $$
 declare
 	v_failed uuid[];
-	v_failure_types text[];
 	v_lease_numbers integer[];
 	v_tallies pgqueue._tally[];
 	v_expired uuid[];
@@ -42,7 +41,8 @@ begin
 	with item as materialized (
 		select i.ordinal, t.row_id, i.crash_limit, s.status, f.id as follower, x.expired,
 			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
-			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
+			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id,
+			s.status <> 'READY' and t.status in ('READY', 'RUNNING') and f.id is null as failed,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
 			-- A task that is superseded or expires after a failed attempt becomes DISCARDED, but the statistics must count it as FAILED.
 			-- Count it now, because otherwise it would be counted as DISCARDED when it is archived.
@@ -75,14 +75,6 @@ begin
 				case when t.status <> 'RUNNING' then t.backoff_until
 					when not p_refund then coalesce(i.run_after, p_now) end as backoff_until
 		) s
-		left join lateral (
-			select o.on_failure
-			from pgqueue.task_type o
-			where o.namespace = p_namespace and o.name = t.name and s.status <> 'READY' and t.status in ('READY', 'RUNNING')
-				and f.id is null
-				and (s.status <> 'DISCARDED' or o.on_failure_discarded)
-			limit 1
-		) y on true
 		cross join lateral (
 			select case when t.waits <> '{}' then
 				pgqueue._ordered_waits(s.status, array_remove(t.waits, pgqueue._find_wait(t.waits, 'member'))
@@ -111,27 +103,20 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- If a newer task has superseded this one, _on_ended must replace this task with the newer one in its groups. It does so only for
-		-- tasks that are passed to _to_release as group members. So pass every superseded task as a member, regardless of t.grouped, which
-		-- can still be unset for a task that has just joined a group (see UNTRACKED in _insert_members). The replacement cannot be left to
-		-- maintenance, because the newer task could finish and be deleted first.
-		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
-			t.sequence_key) as ended,
-			t.id, t.expired
+		returning {{ template "to release" "t.status" }} as ended, t.id, t.expired
 	)
 	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null),
 		(select array_agg(i.tally order by i.ordinal) from item i where (i.tally).status is not null),
-		(select array_agg(i.id order by i.ordinal) from item i where i.on_failure is not null),
-		(select array_agg(i.on_failure order by i.ordinal) from item i where i.on_failure is not null),
-		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.on_failure is not null),
+		(select array_agg(i.id order by i.ordinal) from item i where i.failed),
+		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.failed),
 		array_agg(w.id) filter (where w.expired)
-	into statuses, ended, v_tallies, v_failed, v_failure_types, v_lease_numbers, v_expired
+	into statuses, ended, v_tallies, v_failed, v_lease_numbers, v_expired
 	from written w;
 	if v_tallies is not null then
 		perform pgqueue._log_tallies(p_namespace, v_tallies);
 	end if;
 	if v_failed is not null then
-		perform pgqueue._enqueue_failure_tasks(p_namespace, v_failed, v_failure_types, v_lease_numbers);
+		perform pgqueue._on_failed(p_namespace, v_failed, v_lease_numbers);
 	end if;
 	if v_expired is not null then
 		perform pgqueue._log_expired(p_namespace, v_expired, p_now);

@@ -63,7 +63,7 @@ begin
 	if p_cause <> 'RETRIED' and v_member is null then
 		return null;
 	elsif (case when p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then true
-			else not pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
+			else not pgqueue._on_reviving(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
 		-- The task stays DISCARDED, either because a newer task holds its active key ('MEMBER SUCCEEDED' only), or because its failure task
 		-- may have run (see _withdraw_failure_task). Record that the task does not wait for its group's members anymore. Otherwise
 		-- _revive_dependent could revive it later, for example once the key is free.
@@ -90,9 +90,7 @@ begin
 			v_waits := array_remove(v_waits, pgqueue._task_wait(v_predecessor));
 		end if;
 	end if;
-	if v_sequence_key is not null then
-		v_waits := pgqueue._rejoin_sequence(p_namespace, p_task_id, v_sequence_key, v_waits);
-	end if;
+	v_waits := pgqueue._on_rejoining(p_namespace, p_task_id, v_sequence_key, v_waits);
 	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
 		lane = pgqueue._lane(t.fairness_key, false), failure_task_id = null, backoff_until = null,

@@ -58,7 +58,7 @@ begin
 		set status = 'SUCCESSFUL', finished_at = v_now, result = i.result
 		from item i
 		where t.namespace = v_namespace and t.ctid = i.row_id and t.lease_number = i.lease_number and t.status = 'RUNNING'
-		returning t.id, pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) as ended
+		returning t.id, {{ template "to release" "t.status" }} as ended
 	)
 	select v_done || array_agg(d.id), array_agg(d.ended) filter (where d.ended is not null)
 	into v_done, v_ended

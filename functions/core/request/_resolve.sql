@@ -8,7 +8,6 @@ is behind its own IF, and the checks here only decide whether to call _argument_
 <<resolving>>
 declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
-	v_key text;
 	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
 	v_resolve_keys boolean;
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
@@ -39,20 +38,8 @@ begin
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
 		end if;
 	end if;
-	if num_nonnulls(r.sequence_key, r.continue_sequence, r.expires_at, r.expires_after, r.window_key_only, y.sequence_key,
-			y.expires_after) > 0 then
-		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
-			r := pgqueue._resolve_sequence(r, y);
-		end if;
-		if r.window_key_only and r.window_key is null and y.window_required is not true then
-			r.refusal := coalesce(r.refusal,
-				pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
-		elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
-			r := pgqueue._resolve_expiry(r, y.expires_after);
-		end if;
-	end if;
-	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.window_key,
-			r.window_length, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length, y.active_selector) > 0 then
+	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.window_key, r.window_length, r.refusal,
+			y.on_duplicate, y.window_length, y.active_selector) > 0 then
 		if (r.refusal).error_code is not null then
 			exit resolving;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
@@ -66,20 +53,13 @@ begin
 			v_valid := v_valid and (r.on_duplicate = any ('{REUSE,LATEST}')) is not false
 				and (r.delay_at_most is null or (r.delay <= r.delay_at_most and r.on_duplicate = 'LATEST') is true);
 		end if;
-		if num_nonnulls(y.fairness_key, y.resource_keys) > 0 then
-			r := pgqueue._apply_templates(r, y);
-		end if;
-		if r.fairness_key is not null then
-			r.refusal := coalesce(pgqueue._key_error('fairness_key', r.fairness_key), r.refusal);
-		end if;
-		if r.resource_keys is not null then
-			foreach v_key in array r.resource_keys loop
-				v_valid := v_valid and (octet_length(v_key) <= 512 and v_key !~ E'^$|[*\u0001-\u001f\u007f-\u009f]') is true
-					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
-			end loop;
-		end if;
 		v_resolve_keys := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
 			or v_given_on_duplicate is not null and (r.active_key is null or v_given_on_duplicate = 'BY_PAYLOAD');
+	end if;
+	if num_nonnulls(r.sequence_key, r.continue_sequence, r.fairness_key, r.resource_keys, r.expires_at, r.expires_after, r.window_key_only,
+			y.sequence_key, y.fairness_key, y.resource_keys, y.expires_after) > 0 then
+		r := pgqueue._on_request(p_namespace, r, y);
+		exit resolving when (r.refusal).error_code is not null;
 	end if;
 	if v_valid and v_resolve_keys is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);

@@ -18,9 +18,6 @@ begin
 		v_declared := array_append(v_declared, v_type.name);
 		v_types := array_append(v_types, v_type);
 	end loop;
-	if cardinality(v_names) = 1 then -- most batches have one type
-		return array(select pgqueue._resolve(p_namespace, unnest(p_requests), v_types[1]));
-	end if;
 	return array(
 		select pgqueue._resolve(p_namespace, i.r, v_types[array_position(v_declared, (i.r).task_name)])
 		from (select unnest(p_requests)) i (r));

@@ -1,25 +1,31 @@
 -- Keeps suspects and other tasks from sharing a batch. A suspect is a task that was running when its worker crashed (see _reap_tasks). If a
 -- mixed batch crashed a worker, it would be unclear whether a suspect was the cause.
 --
--- p_tasks are the tasks that were just claimed for the batch, and p_batch_was_empty is true if the batch had no tasks before them. If
--- p_tasks includes no suspect, the function changes nothing. Otherwise it unclaims the non-suspects if p_batch_was_empty is true, and the
--- suspects if it is false.
---
--- OUT tasks: the tasks that stay claimed. OUT complete: true if p_tasks included a suspect, in which case no more tasks may join the batch.
-create or replace function pgqueue._separate_suspects(
-	p_namespace text, p_tasks pgqueue.claimed_task[], p_batch_was_empty boolean, out tasks pgqueue.claimed_task[], out complete boolean)
-returns record
+-- If the tasks that the claim has just taken from p_queue include no suspect, the function changes nothing. Otherwise it unclaims the
+-- non-suspects if the batch had no tasks before, and the suspects if it had. No more tasks may then join the batch.
+create or replace function pgqueue._separate_suspects(p_claim pgqueue._claiming, p_queue text)
+returns pgqueue._claiming
 language plpgsql
 volatile
 as $$
 declare
+	c alias for p_claim;
+	v_namespace constant text := c.namespace;
+	v_tasks constant pgqueue.claimed_task[] := c.tasks;
+	v_was_empty constant boolean := c.remaining = c.max_tasks;
+	v_has_suspects boolean;
 	v_unclaimed uuid[];
 begin
-	select coalesce(bool_or(t.suspect), false), array_agg(c.id) filter (where t.suspect <> p_batch_was_empty) into complete, v_unclaimed
-	from unnest(p_tasks) c
+	select bool_or(t.suspect), array_agg(i.id) filter (where t.suspect <> v_was_empty) into v_has_suspects, v_unclaimed
+	from unnest(v_tasks) i
 	cross join lateral (
-		select o.crash_limit is not null as suspect from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1
+		select o.crash_limit is not null as suspect from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id limit 1
 	) t;
-	tasks := pgqueue._unclaim_some(p_namespace, p_tasks, case when complete then v_unclaimed end);
+	if v_has_suspects then
+		c.tasks := pgqueue._unclaim_some(v_namespace, v_tasks, v_unclaimed);
+		c.stop_at := c.max_tasks - 1;
+		c.notify := c.notify || p_queue;
+	end if;
+	return c;
 end
 $$;

@@ -1,14 +1,10 @@
--- Enqueues a failure task for each task in p_task_ids, which _end_tasks has just ended and which are still locked. A failure task is a task
--- of the type that the failed task's type declares as on_failure. The function also copies each failed task's error and steps to
--- failure_record, and notifies the queues. If the failure task's type rejects the payload, the failure task is still created, but is
--- immediately marked FAILED.
+-- Enqueues a failure task for each task in p_task_ids whose type declares one (on_failure). For a DISCARDED task, the type must also have
+-- on_failure_discarded. The function copies each failed task's error and steps to failure_record, and notifies the queues. If the failure
+-- task's type rejects the payload, the failure task is still created, but is immediately marked FAILED. See _on_failed for the arguments.
 --
 -- This function writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because the payloads and
 -- steps of all tasks together might be too large for one array.
--- p_task_names: the types of the failure tasks. p_lease_numbers: the lease number of the attempt that ended each task, or null if the task
--- ended outside an attempt.
-create or replace function pgqueue._enqueue_failure_tasks(
-	p_namespace text, p_task_ids uuid[], p_task_names text[], p_lease_numbers integer[])
+create or replace function pgqueue._enqueue_failure_tasks(p_namespace text, p_task_ids uuid[], p_lease_numbers integer[])
 returns void
 language plpgsql
 volatile
@@ -24,8 +20,16 @@ declare
 	v_end record;
 begin
 	for v_failed in
-		select i.id, i.name, i.number
-		from unnest(p_task_ids, p_task_names, p_lease_numbers) i (id, name, number)
+		select i.id, y.on_failure as name, i.number
+		from unnest(p_task_ids, p_lease_numbers) i (id, number)
+		cross join lateral (select o.name, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) t
+		cross join lateral (
+			select o.on_failure
+			from pgqueue.task_type o
+			where o.namespace = p_namespace and o.name = t.name and o.on_failure is not null
+				and (t.status <> 'DISCARDED' or o.on_failure_discarded)
+			limit 1
+		) y
 		-- Skip an ended task that is itself a failure task, if it was discarded because the original task is being retried (see
 		-- _withdraw_failure_task). Such a task has not failed, so it needs no failure task of its own.
 		where (select r.outdated from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = i.id limit 1) is not true
@@ -62,7 +66,9 @@ begin
 			values (p_namespace, v_id, 0, 0, 'FAILED', v_now, 'failure task rejected by its type: ' || v_new.error, 'pgqueue.Rejected');
 		end if;
 	end loop;
-	if v_rejected is not null then
+	if v_now is null then
+		return;
+	elsif v_rejected is not null then
 		-- _end_tasks calls this function again if the rejected tasks have failure tasks of their own. That recursion ends, because
 		-- declare_task allows no cycle of on_failure types.
 		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]),

@@ -1,0 +1,59 @@
+{{- /* The most times that one call claims from the same queue, when it has to unclaim tasks and looks for replacements. */ -}}
+{{- $maxTries := 10 -}}
+-- Unclaims the tasks of p_found that may not start after all, and claims replacements from the same queue. Such tasks are rare, so the
+-- checks come after the update that started them. Returns the claim with the tasks that it keeps in its field "tasks".
+create or replace function pgqueue._screen_claim(p_claim pgqueue._claiming, p_queue text, p_found pgqueue._claimed)
+returns pgqueue._claiming
+language plpgsql
+volatile
+as $$
+declare
+	c alias for p_claim;
+	v_kept pgqueue.claimed_task[] := '{}';
+	v_tasks pgqueue.claimed_task[];
+	v_prefetch record;
+	v_unclaimed integer;
+begin
+	for v_try in 1 .. {{ $maxTries }} loop
+		v_tasks := coalesce(p_found.tasks, '{}');
+		if cardinality(v_tasks) > c.remaining - c.prefetch then
+			v_prefetch := pgqueue._unsafe_to_prefetch(c.namespace, p_found, greatest(c.remaining - c.prefetch, 0), c.prefetch_bytes,
+				c.together is true);
+			c.prefetch_bytes := v_prefetch.bytes_left;
+			if v_prefetch.ids is not null then
+				c.stop_at := c.prefetch;
+				v_tasks := pgqueue._unclaim_some(c.namespace, v_tasks, v_prefetch.ids);
+				-- Other workers' claims may have skipped these tasks while this claim had them locked.
+				c.notify := c.notify || p_queue;
+			end if;
+		end if;
+		if {{ template "guard of _on_claimed" "p_found" }} then
+			c.tasks := v_tasks;
+			c := pgqueue._on_claimed(c, p_queue, p_found.promoted, p_found.suspects, p_found.limited);
+			v_tasks := c.tasks;
+		end if;
+		v_kept := v_kept || v_tasks;
+		c.remaining := c.remaining - cardinality(v_tasks);
+
+		-- Look for replacements only if there may be some:
+		--   - _claim_queue returned as many tasks as requested, so the queue may have more.
+		--   - Tasks were unclaimed because they could not be prefetched or run with the others (stop_at > 0), and are claimable again.
+		--   - This claim has unblocked waiting tasks.
+		v_unclaimed := cardinality(p_found.tasks) - cardinality(v_tasks);
+		exit when (v_unclaimed > 0 and (v_unclaimed = c.remaining or c.stop_at > 0 or c.unblocked)) is not true;
+		if c.unblocked or p_found.promoted or c.stop_at > 0 then
+			-- This claim may have made tasks claimable outside the parts of the index that it reads.
+			c.ranges := pgqueue._add_arrivals(c.namespace, c.queues, c.task_names, c.ranges, c.now, c.now, null);
+		end if;
+		if v_try = {{ $maxTries }} then
+			c.notify := c.notify || p_queue; -- so that another claim takes the remaining tasks
+			exit;
+		end if;
+		exit when c.remaining <= c.stop_at;
+		p_found := pgqueue._claim_queue(c.namespace, p_queue, c.lease_id, c.task_names, c.suspect_floor, c.remaining, c.now, c.ranges,
+			current_setting('transaction_isolation') <> 'read committed');
+	end loop;
+	c.tasks := v_kept;
+	return c;
+end
+$$;

@@ -1,0 +1,38 @@
+{{- /* The argument is the name of the result of _claim_queue. c is the claim. */ -}}
+{{- define "guard of _on_claimed" }}{{ . }}.promoted or c.has_pauses or {{ . }}.suspects or {{ . }}.limited{{ end -}}
+
+-- Called when a claim has started tasks of p_queue, which are in the claim's field "tasks". A subscriber that refuses some of them unclaims
+-- them (see _unclaim_some) and removes them from that field. The other arguments are the flags of _claim_queue's result.
+create or replace function pgqueue._on_claimed(
+	p_claim pgqueue._claiming, p_queue text, p_promoted boolean, p_suspects boolean, p_limited boolean)
+returns pgqueue._claiming
+language plpgsql
+volatile
+as $$
+declare
+	c alias for p_claim;
+	v_woken text[];
+begin
+	c.unblocked := false;
+	if p_promoted then -- fairness: tasks have moved from the timer lane to their keys' lanes
+		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, p_queue, c.now, c.now) q);
+	end if;
+	if c.has_pauses and cardinality(c.tasks) > 0 then
+		select h.tasks, h.woken into c.tasks, v_woken from pgqueue._unclaim_paused(c.namespace, c.tasks) h;
+		c.notify := c.notify || v_woken;
+		c.unblocked := v_woken is not null;
+	end if;
+	if p_suspects then
+		select i.tasks, i.floor into c.tasks, c.suspect_floor from pgqueue._isolate_suspects(c.namespace, c.lease_id, c.tasks) i;
+		if c.together then
+			c := pgqueue._separate_suspects(c, p_queue);
+		end if;
+	end if;
+	if p_limited then -- scope: last, because it takes slots for the tasks that it admits
+		select a.tasks, a.woken into c.tasks, v_woken from pgqueue._admit(c.namespace, c.tasks, c.now) a;
+		c.notify := c.notify || v_woken;
+		c.unblocked := c.unblocked or v_woken is not null;
+	end if;
+	return c;
+end
+$$;
