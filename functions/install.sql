@@ -304,6 +304,7 @@
 {{ template "feature/sequence/_diagnose_sequences.sql" . }}
 {{ template "feature/sequence/_sequence_violations.sql" . }}
 {{ template "feature/sequence/_join_sequence.sql" . }}
+{{ template "feature/sequence/_sequences_pending.sql" . }}
 
 -- feature/group
 {{ template "feature/group/_group_closed_error.sql" . }}
@@ -332,6 +333,7 @@
 {{ template "feature/group/_sweep_groups.sql" . }}
 {{ template "feature/group/_diagnose_groups.sql" . }}
 {{ template "feature/group/_group_violations.sql" . }}
+{{ template "feature/group/_groups_pending.sql" . }}
 
 -- feature/step
 {{ template "feature/step/_wake_parent.sql" . }}
@@ -367,6 +369,9 @@
 {{ template "feature/step/spawn_children.sql" . }}
 {{ template "feature/step/await_children.sql" . }}
 {{ template "feature/step/list_children.sql" . }}
+{{ template "feature/step/_resume_checked.sql" . }}
+{{ template "feature/step/_steps_pending.sql" . }}
+{{ template "feature/step/_suspended_task_has_check.sql" . }}
 
 -- feature/scope
 {{ template "feature/scope/_first_waiters.sql" . }}
@@ -401,6 +406,9 @@
 {{ template "feature/scope/_prune_resource_keys.sql" . }}
 {{ template "feature/scope/_diagnose_scopes.sql" . }}
 {{ template "feature/scope/_valid_resource_keys.sql" . }}
+{{ template "feature/scope/_delete_resource_keys.sql" . }}
+{{ template "feature/scope/_sweep_resource_keys.sql" . }}
+{{ template "feature/scope/_wake_free_keys.sql" . }}
 
 -- feature/failure
 {{ template "feature/failure/_check_on_failure.sql" . }}
@@ -427,6 +435,7 @@
 {{ template "feature/pause/pause_tasks.sql" . }}
 {{ template "feature/pause/resume_tasks.sql" . }}
 {{ template "feature/pause/list_pauses.sql" . }}
+{{ template "feature/pause/_pauses_pending.sql" . }}
 
 -- feature/fairness
 {{ template "feature/fairness/_promote_timers.sql" . }}
@@ -561,8 +570,6 @@
 {{ template "operate/maintenance/_expire_statistics.sql" . }}
 {{ template "operate/maintenance/_count_logged.sql" . }}
 {{ template "operate/maintenance/_mark_finished.sql" . }}
-{{ template "operate/maintenance/_end_superseded.sql" . }}
-{{ template "operate/maintenance/_discard_expired.sql" . }}
 {{ template "operate/maintenance/wake_step.sql" . }}
 {{ template "operate/maintenance/_retention.sql" . }}
 {{ template "operate/maintenance/_shortest_retention.sql" . }}
@@ -588,6 +595,10 @@
 {{ template "operate/maintenance/drain_step.sql" . }}
 {{ template "operate/maintenance/delete_namespace.sql" . }}
 {{ template "operate/maintenance/_wake_step.sql" . }}
+{{ template "operate/maintenance/_expiry_pending.sql" . }}
+{{ template "operate/maintenance/_sweep_expiry.sql" . }}
+{{ template "operate/maintenance/_sweep_followers.sql" . }}
+{{ template "operate/maintenance/_take_logged_counts.sql" . }}
 
 -- operate/scaling
 {{ template "operate/scaling/_unpaused_queues.sql" . }}

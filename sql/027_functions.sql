@@ -49,4 +49,37 @@ comment on column pgqueue._claiming.unblocked is 'Whether the last subscribers o
 comment on column pgqueue._claiming.tasks is 'The tasks that the last step has claimed and kept.';
 comment on column pgqueue._claiming.notify is 'The queues that claim must notify.';
 
+create type pgqueue._sweep as (
+	namespace text,
+	now timestamptz,
+	substitute boolean,
+	searching boolean,
+	cursors jsonb,
+	found text[],
+	woken text[],
+	unfinished boolean,
+	more boolean,
+	next_due interval
+);
+comment on type pgqueue._sweep is 'The state of one step of wake_step, which each of its jobs takes and returns.';
+comment on column pgqueue._sweep.substitute is 'Whether a stalled session may be running the same step (see _lock_job).';
+comment on column pgqueue._sweep.searching is 'False if a job must not search an index that is full of dead entries.';
+comment on column pgqueue._sweep.cursors is 'Where each job resumes, by the name of the job.';
+comment on column pgqueue._sweep.found is 'The resource keys that a search has found, for the steps that do not search.';
+comment on column pgqueue._sweep.woken is 'The queues to notify.';
+comment on column pgqueue._sweep.unfinished is 'Whether more work is ready, so that the next step is due immediately.';
+comment on column pgqueue._sweep.more is 'Whether a pass is incomplete, although its next step can wait.';
+comment on column pgqueue._sweep.next_due is 'The time until the next step. A job can only shorten it.';
+
+-- A job without a cursor starts from the beginning, so the old cursors need no conversion. Their columns stay, because a dump or a
+-- publisher of an earlier release has them.
+alter table pgqueue.chore add column cursors jsonb;
+comment on column pgqueue.chore.cursors is 'Where each job of wake_step resumes, by the name of the job.';
+comment on column pgqueue.chore.group_position is 'Unused.';
+comment on column pgqueue.chore.expiry_time is 'Unused.';
+comment on column pgqueue.chore.expiry_id is 'Unused.';
+comment on column pgqueue.chore.pause_position is 'Unused.';
+comment on column pgqueue.chore.pause_hash is 'Unused.';
+comment on column pgqueue.chore.pause_rescan_at is 'Unused.';
+
 {{ .functions }}

@@ -30,25 +30,6 @@ begin
 					limit 1
 				) p
 				limit 1) is null;
-	elsif p_operation = 'delete resource keys' then
-		delete from pgqueue.resource_start s
-		where s.namespace = p_namespace and s.ctid = any (array(
-			select o.row_id
-			from pgqueue.resource_key k
-			cross join lateral (
-				select r.ctid as row_id from pgqueue.resource_start r where r.namespace = p_namespace and r.key = k.key offset 0
-			) o
-			where k.namespace = p_namespace and k.ctid = any (p_ctids)));
-		delete from pgqueue.resource_state s
-		where s.namespace = p_namespace and s.ctid = any (array(
-			select o.row_id
-			from pgqueue.resource_key k
-			cross join lateral (
-				select r.ctid as row_id from pgqueue.resource_state r where r.namespace = p_namespace and r.key = k.key
-				order by r.epoch desc limit 1
-			) o
-			where k.namespace = p_namespace and k.ctid = any (p_ctids)));
-		delete from pgqueue.resource_key k where k.namespace = p_namespace and k.ctid = any (p_ctids);
 	elsif p_operation = 'delete rotations' then
 		delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (p_ctids);
 	elsif p_operation = 'delete leases' then

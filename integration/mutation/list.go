@@ -324,7 +324,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "sweep that begins anew at each step",
-		Edits: []Edit{{"_wake_step", "v_chore.position := v_keys[1000]", "v_chore.position := null"}},
+		Edits: []Edit{{"_sweep_resource_keys", "v_keys[1000]", "null"}},
 		Tests: "TestS5_ManyKeys",
 	},
 	{

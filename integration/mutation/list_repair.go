@@ -24,7 +24,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "task left waiting for an ended pause",
-		Edits: []Edit{{"_sweep_pauses", "if p_searching and not unfinished then", "if false then"}},
+		Edits: []Edit{{"_sweep_pauses", "if s.searching and not v_unfinished then", "if false then"}},
 		Tests: "TestRepairsBesideOpenTransactions",
 	},
 	{

@@ -2,18 +2,20 @@
 -- suspended in a wait for a signal or for child tasks, the function resumes it if that wait is over. This covers a signal or child outcome
 -- that arrived while the task was being suspended. If a listed task has been deleted, the function deletes its steps and signals. Running
 -- and locked tasks are left for a later call.
--- p_substitute: true if this session runs the job in place of a stalled session (see _lock_job). The function then skips deleted tasks,
--- because without a task row to lock, both sessions could process the same task.
--- woken: the queues to notify, or null if the batch had no READY task. unfinished: true if more work is ready.
-create or replace function pgqueue._sweep_steps(
-	p_namespace text, p_now timestamptz, p_substitute boolean, out woken text[], out unfinished boolean)
-returns record
+-- A substitute skips deleted tasks, because without a task row to lock, it and the stalled session could process the same task.
+create or replace function pgqueue._sweep_steps(p_sweep pgqueue._sweep)
+returns pgqueue._sweep
 language plpgsql
 volatile
 as $$
 declare
-	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'step checks');
+	s alias for p_sweep;
+	v_namespace constant text := s.namespace;
+	v_now constant timestamptz := s.now;
+	v_skipped constant bigint := pgqueue._failure_offset(v_namespace, 'step checks');
+	v_substitute constant boolean := s.substitute;
 	v_checks tid[];
+	v_full boolean;
 	v_ready uuid[];
 	v_deleted uuid[];
 	v_batch record;
@@ -21,31 +23,36 @@ declare
 begin
 	select array_agg(k.row_id), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
 		array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
-	into v_checks, v_ready, v_deleted, unfinished
+	into v_checks, v_ready, v_deleted, v_full
 	from (
 		select c.ctid as row_id, c.task_id, t.status
 		from pgqueue.step_check c
 		left join lateral (
 			select o.status
 			from pgqueue.task o
-			where o.namespace = p_namespace and o.id = c.task_id and o.status <> 'RUNNING'
+			where o.namespace = v_namespace and o.id = c.task_id and o.status <> 'RUNNING'
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			limit 1
 			for no key update skip locked
 		) t on true
-		where c.namespace = p_namespace
+		where c.namespace = v_namespace
 			and (t.status is not null
-				or not p_substitute and (select true from pgqueue.task o
-					where o.namespace = p_namespace and o.id = c.task_id limit 1) is null)
+				or not v_substitute and (select true from pgqueue.task o
+					where o.namespace = v_namespace and o.id = c.task_id limit 1) is null)
 		offset v_skipped
 		limit 500
 	) k;
-	v_batch := pgqueue._run_batch(p_namespace, 'resume', v_ready::text[], p_now);
-	woken := v_batch.woken;
-	v_failed := (v_batch.failed || (pgqueue._run_batch(p_namespace, 'delete steps', v_deleted::text[], p_now)).failed)::uuid[];
-	if v_checks is not null then
-		delete from pgqueue.step_check c where c.namespace = p_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
+	v_batch := pgqueue._run_batch(v_namespace, 'resume', v_ready::text[], v_now);
+	if v_batch.woken is not null then -- the batch had a READY task
+		s.woken := s.woken || v_batch.woken;
+		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
-	unfinished := pgqueue._save_failure_offset(p_namespace, 'step checks', v_skipped, unfinished, cardinality(v_failed));
+	v_failed := (v_batch.failed || (pgqueue._run_batch(v_namespace, 'delete steps', v_deleted::text[], v_now)).failed)::uuid[];
+	if v_checks is not null then
+		delete from pgqueue.step_check c where c.namespace = v_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
+	end if;
+	v_full := pgqueue._save_failure_offset(v_namespace, 'step checks', v_skipped, v_full, cardinality(v_failed));
+	s.unfinished := s.unfinished or v_full;
+	return s;
 end
 $$;

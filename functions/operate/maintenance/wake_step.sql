@@ -16,10 +16,11 @@ declare
 	v_namespace text := pgqueue._authorized('wake_step', wake_step.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
-	v_step record;
+	v_step pgqueue._sweep;
 	v_next interval;
-	-- Whether any READY task may be blocked. The query below normally finds that out. But while an old snapshot prevents vacuuming, which
-	-- is what _cleanup_deferred reports, the query would read many dead index entries. In that case, skip it and assume true.
+	-- Whether any READY task may be blocked, which is the idle test of _sweep_followers and _sweep_resource_keys. The query below normally
+	-- finds that out. But while an old snapshot prevents vacuuming, which is what _cleanup_deferred reports, the query would read many dead
+	-- index entries. In that case, skip it and assume true.
 	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
 	if not v_waiting then
@@ -38,15 +39,9 @@ begin
 		if not found then
 			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);
 		end if;
-	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
-		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
-		and not exists (select from pgqueue.pause p where p.namespace = v_namespace)
-		and (select true from pgqueue.sequence_entry e where e.namespace = v_namespace and e.check_at <= v_now order by e.check_at
-			limit 1) is null
-		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED'))
-		and (
-			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
-			order by t.lease_id, t.expires_at limit 1) is null then
+	elsif not (v_waiting or pgqueue._expiry_pending(v_namespace, v_now) or pgqueue._groups_pending(v_namespace)
+			or pgqueue._steps_pending(v_namespace) or pgqueue._sequences_pending(v_namespace, v_now)
+			or pgqueue._pauses_pending(v_namespace)) then
 		-- There is nothing to do. Return before _wake_step locks this job's row in the table chore, so that the function "maintain", which
 		-- visits every namespace, writes nothing in an idle namespace.
 		return interval '1 second';
@@ -54,24 +49,20 @@ begin
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
 		v_step := pgqueue._wake_step(v_namespace, case when wake_step.max_steps is null then v_now else 'infinity' end);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_step.woken) q;
-		exit when (v_step.unfinished or v_step.more_keys) is not true;
+		exit when (v_step.unfinished or v_step.more) is not true;
 	end loop;
-	if v_step.pause is null then
+	if v_step.next_due is null then
 		-- _wake_step did nothing, because another session is running it or has just run it. If there is a blocked task, or a suspended task
 		-- with a row in step_check, the next run may have a task to wake. In that case, return the time until that run is due, but at least
 		-- 0.1 seconds. Otherwise return 1 second.
-		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
-		from pgqueue.chore c
-		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (
-			select from pgqueue.step_check k
-			cross join lateral (
-				select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o
-				where o.namespace = v_namespace and o.id = k.task_id limit 1
-			) t
-			where k.namespace = v_namespace and t.status = 'READY' and t.suspended_in = t.lease_number));
+		if v_waiting or pgqueue._suspended_task_has_check(v_namespace) then
+			select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
+			from pgqueue.chore c
+			where c.namespace = v_namespace and c.name = 'wake';
+		end if;
 		return coalesce(v_next, interval '1 second');
 	end if;
-	return v_step.pause;
+	return v_step.next_due;
 end
 $$;
 comment on function pgqueue.wake_step is

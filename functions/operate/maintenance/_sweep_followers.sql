@@ -5,39 +5,46 @@
 -- handles the cases in which that transaction could not see or lock the follower:
 -- - If the predecessor is settled or deleted, the follower is unblocked.
 -- - If the predecessor is READY again, it is discarded as superseded, provided that the follower holds the active key and has not expired.
---
--- freed: whether there was a predecessor to discard or a follower to unblock. woken: the queues to notify.
-create or replace function pgqueue._end_superseded(p_namespace text, p_now timestamptz, out freed boolean, out woken text[])
-returns record
+create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep)
+returns pgqueue._sweep
 language plpgsql
 volatile
 as $$
 declare
+	s alias for p_sweep;
+	v_namespace constant text := s.namespace;
+	v_now constant timestamptz := s.now;
 	v_settled uuid[];
 	v_ready uuid[];
 begin
+	if not s.searching then
+		return s;
+	end if;
 	select array_agg(f.predecessor) filter (where (p.status in ('READY', 'RUNNING')) is not true),
 		array_agg(r.id) filter (where r.id is not null)
 	into v_settled, v_ready
 	from (
 		select t.id, t.lock_key, t.expires_at, pgqueue._waited_task(t.waits_for) as predecessor
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and pgqueue._is_wait(t.waits_for, 'task') and t.status = 'READY'
+		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'task') and t.status = 'READY'
 		order by t.waits_for
 	) f
-	left join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = f.predecessor limit 1) p on true
+	left join lateral (select t.status from pgqueue.task_live t where t.namespace = v_namespace and t.id = f.predecessor limit 1) p on true
 	left join lateral (
 		select t.id
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
-			and not pgqueue._past_expiry(f.expires_at, p_now)
-			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = f.lock_key)
+		where t.namespace = v_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
+			and not pgqueue._past_expiry(f.expires_at, v_now)
+			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = v_namespace and l.key = f.lock_key)
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		limit 1
 		for no key update skip locked
 	) r on true;
-	freed := coalesce(v_settled, v_ready) is not null;
-	woken := (pgqueue._run_batch(p_namespace, 'release followers', v_settled::text[], p_now)).woken;
-	woken := woken || (pgqueue._run_batch(p_namespace, 'supersede', v_ready::text[], p_now)).woken;
+	if coalesce(v_settled, v_ready) is not null then
+		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'release followers', v_settled::text[], v_now)).woken;
+		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'supersede', v_ready::text[], v_now)).woken;
+		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
+	end if;
+	return s;
 end
 $$;

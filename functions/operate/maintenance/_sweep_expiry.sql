@@ -1,0 +1,46 @@
+-- Discards one batch of the READY tasks that are past their expiry. It scans task_cancel_expiry_idx in order of expiry time and task ID.
+--
+-- After a full batch, the next step resumes where this one stopped, which avoids rereading rows that were locked or caused errors. A step
+-- that does not search resumes at the time of the previous one, which skips the dead index entries that an old snapshot keeps.
+create or replace function pgqueue._sweep_expiry(p_sweep pgqueue._sweep)
+returns pgqueue._sweep
+language plpgsql
+volatile
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	s alias for p_sweep;
+	v_namespace constant text := s.namespace;
+	v_now constant timestamptz := s.now;
+	v_batch constant integer := 1000;
+	v_cursor constant jsonb := s.cursors -> 'expiry';
+	v_after_time constant timestamptz := coalesce(
+		case when v_cursor ->> 'id' is not null or not s.searching then (v_cursor ->> 'time')::timestamptz end, '-infinity');
+	v_after_id constant uuid := coalesce(v_cursor ->> 'id', '00000000-0000-0000-0000-000000000000')::uuid;
+	v_last_time timestamptz;
+	v_ids uuid[];
+begin
+	with due as materialized (
+		select t.id, t.expires_at
+		from pgqueue.task_live t
+		where t.namespace = v_namespace and (t.expires_at, t.id) > (v_after_time, v_after_id) and t.expires_at <= v_now
+			and t.lease_id is null and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+		order by t.lease_id, t.expires_at, t.id
+		limit v_batch
+		for no key update skip locked
+	)
+	select array_agg(d.id order by d.expires_at, d.id), max(d.expires_at) into v_ids, v_last_time from due d;
+	s.cursors := s.cursors || jsonb_build_object('expiry', case when v_ids[v_batch] is null then jsonb_build_object('time', v_now)
+		else jsonb_build_object('time', v_last_time, 'id', v_ids[v_batch]) end);
+	s.unfinished := s.unfinished or v_ids[v_batch] is not null;
+	if v_ids is not null then
+		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'expire', v_ids::text[], v_now)).woken;
+	end if;
+	return s;
+end
+$$;
