@@ -424,8 +424,6 @@
 {{ template "feature/failure/_delete_failure_records.sql" . }}
 
 -- feature/pause
-{{ template "feature/pause/_current_pauses.sql" . }}
-{{ template "feature/pause/_is_paused.sql" . }}
 {{ template "feature/pause/_sweep_pauses.sql" . }}
 {{ template "feature/pause/_diagnose_pauses.sql" . }}
 {{ template "feature/pause/_apply_pauses.sql" . }}

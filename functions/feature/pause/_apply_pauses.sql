@@ -7,6 +7,11 @@ coalesce(
 					where p.namespace = p_namespace and p.key = {{ . }}.fairness_key and p.kind = 'fairness' limit 1))
 {{- end -}}
 
+{{- /* Whether a pause applies to a task. If the namespace has no pause, this costs one lookup for the whole statement. */ -}}
+{{- define "is paused" -}}
+(exists (select from pgqueue.pause p where p.namespace = p_namespace) and {{ template "pause of" . }} is not null)
+{{- end -}}
+
 {{- /* Whether a READY task's wait reason is out of date: it does not name the pause that applies to the task, or names a pause although
 	none applies. Null while the task waits for another task, a group or its turn in a sequence, because pauses are applied only after
 	that wait. The template's argument is the task's table alias. */ -}}

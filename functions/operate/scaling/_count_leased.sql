@@ -1,13 +1,12 @@
 -- Counts the RUNNING tasks in p_queues (null for all queues). If p_expired is true, it counts those whose lease has expired, except tasks
--- whose queue, type or fairness key is paused. If p_expired is false, it counts those whose lease has not expired. p_pauses is the result
--- of _current_pauses.
+-- whose queue, type or fairness key is paused. If p_expired is false, it counts those whose lease has not expired.
 --
 -- An exact count can be expensive, because the index task_lease_idx also contains a lease's finished tasks until they are archived. So the
 -- function also computes an estimate, which assumes one task for each lease that matches p_expired and serves these queues. The function
 -- reads at most p_limit tasks, and if it reaches that limit, it returns the larger of its count and the estimate. While archiving is
 -- deferred (see _cleanup_deferred), it reads no tasks and returns the estimate.
 create or replace function pgqueue._count_leased(
-	p_namespace text, p_queues text[], p_pauses text[], p_expired boolean, p_limit integer, p_now timestamptz)
+	p_namespace text, p_queues text[], p_expired boolean, p_limit integer, p_now timestamptz)
 returns bigint
 language plpgsql
 stable
@@ -33,7 +32,7 @@ begin
 		return v_lease_count;
 	end if;
 	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false
-			and not (p_expired and pgqueue._is_paused(s.name, s.fairness_key, p_pauses))), count(*)
+			and not (p_expired and {{ template "is paused" "s" }})), count(*)
 	into v_queues, v_read
 	from (
 		select t.*

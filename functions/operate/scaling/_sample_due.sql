@@ -1,5 +1,5 @@
 -- Samples up to 2 * p_limit due, claimable tasks for count_startable. The tasks are read from the unpaused queues among p_queues, in which
--- * means all queues. p_pauses is the result of _current_pauses.
+-- * means all queues.
 --
 -- unlimited: the number of sampled tasks that have no resource key.
 -- limited: a JSON array that holds, for each sampled task with resource keys, the array of those keys.
@@ -10,7 +10,7 @@
 -- index ranges, called a position (see "Positions" in README.md). It shares the position with the claims that ask for all task types on the
 -- same queues.
 create or replace function pgqueue._sample_due(
-	p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz,
+	p_namespace text, p_queues text[], p_limit integer, p_now timestamptz,
 	out unlimited bigint, out limited jsonb, out cut_off boolean)
 returns record
 language plpgsql
@@ -37,7 +37,7 @@ begin
 	into unlimited, limited, cut_off
 	from (
 		select t.id, r.priority, t.run_after, nullif(t.resource_keys, '{}') as resource_keys,
-			not pgqueue._past_expiry(t.expires_at, p_now) and not pgqueue._is_paused(t.name, t.fairness_key, p_pauses) as startable
+			not pgqueue._past_expiry(t.expires_at, p_now) and not {{ template "is paused" "t" }} as startable
 		from (
 			-- Each element of v_ranges is a range of task_claim_idx, and the due tasks of each fairness key have their own ranges (see
 			-- _lane). Read the ranges in two passes. The first takes up to v_share tasks from each range, so that the sample is not filled

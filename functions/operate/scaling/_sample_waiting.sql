@@ -1,7 +1,7 @@
 -- Finds tasks whose resource key has free capacity again, but which have not been woken yet. It returns up to about p_limit such tasks from
 -- p_queues (null for all), leaving out expired and paused tasks. The result is a JSON array that holds, for each task in claim order, the
--- array of its resource keys. p_pauses is the result of _current_pauses.
-create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_pauses text[], p_limit integer, p_now timestamptz)
+-- array of its resource keys.
+create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_limit integer, p_now timestamptz)
 returns jsonb
 language plpgsql
 stable
@@ -73,6 +73,6 @@ begin
 			select o.resource_keys, o.priority, o.run_after, o.expires_at, o.name, o.fairness_key from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id limit 1
 		) t
-		where not pgqueue._past_expiry(t.expires_at, p_now) and not pgqueue._is_paused(t.name, t.fairness_key, p_pauses));
+		where not pgqueue._past_expiry(t.expires_at, p_now) and not {{ template "is paused" "t" }});
 end
 $$;

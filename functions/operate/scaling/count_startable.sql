@@ -20,7 +20,6 @@ declare
 	v_max integer := coalesce(count_startable.max_tasks, 1000);
 	v_error text := pgqueue._names_error('queues', count_startable.queues);
 	v_queues text[]; -- null means all queues
-	v_pauses constant text[] := pgqueue._current_pauses(v_namespace);
 	v_due record;
 	v_scheduled text[];
 	v_unpaused text[];
@@ -33,11 +32,11 @@ begin
 	elsif '*' <> all (count_startable.queues) then
 		v_queues := count_startable.queues;
 	end if;
-	v_due := pgqueue._sample_due(v_namespace, coalesce(v_queues, '{*}'), v_pauses, v_max + 1000, v_now);
+	v_due := pgqueue._sample_due(v_namespace, coalesce(v_queues, '{*}'), v_max + 1000, v_now);
 	v_count := v_due.unlimited;
 	if v_count < v_max then
 		v_count := v_count + pgqueue._count_within_limits(v_namespace,
-			pgqueue._sample_waiting(v_namespace, v_queues, v_pauses, v_max, v_now) || v_due.limited, v_max - v_count, v_now);
+			pgqueue._sample_waiting(v_namespace, v_queues, v_max, v_now) || v_due.limited, v_max - v_count, v_now);
 	end if;
 	if v_count >= v_max then
 		return v_max::bigint;
@@ -45,12 +44,12 @@ begin
 		-- There may be startable tasks beyond the sample. Report at least 1, so that the autoscaler runs a worker, whose claims find them.
 		v_count := greatest(v_count, 1);
 	end if;
-	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_pauses, v_now);
+	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_now);
 	v_unpaused := pgqueue._unpaused_queues(v_namespace, coalesce(v_queues, v_scheduled));
 	v_count := v_count + (select count(*) from unnest(v_scheduled) q where q = any (v_unpaused))
-		+ pgqueue._count_leased(v_namespace, v_queues, v_pauses, true, v_max + 10000, v_now);
+		+ pgqueue._count_leased(v_namespace, v_queues, true, v_max + 10000, v_now);
 	if count_startable.include_running then
-		v_count := v_count + pgqueue._count_leased(v_namespace, v_queues, v_pauses, false, v_max + 10000, v_now);
+		v_count := v_count + pgqueue._count_leased(v_namespace, v_queues, false, v_max + 10000, v_now);
 	end if;
 	return least(v_count, v_max);
 end

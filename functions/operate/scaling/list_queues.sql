@@ -16,7 +16,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_queues', list_queues.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_known text[] := pgqueue._due_schedule_queues(v_namespace, pgqueue._current_pauses(v_namespace), v_now);
+	v_known text[] := pgqueue._due_schedule_queues(v_namespace, v_now);
 begin
 	-- The search of task_claim_idx at the end of this function misses a new queue that has only running or blocked tasks. To find such
 	-- queues, sample the newest tasks and the tasks of unclosed leases. While an old snapshot prevents vacuuming (see _cleanup_deferred),
