@@ -112,6 +112,8 @@
 {{ template "core/wait/_lock_sequences.sql" . }}
 {{ template "core/wait/_mark_dependencies.sql" . }}
 {{ template "core/wait/_pin_tasks.sql" . }}
+{{ template "core/wait/_waiting_keys.sql" . }}
+{{ template "core/wait/_count_waiting.sql" . }}
 
 -- core/key
 {{ template "core/key/_window_key.sql" . }}
@@ -380,8 +382,6 @@
 {{ template "feature/scope/_move_floors.sql" . }}
 {{ template "feature/scope/_wake_first.sql" . }}
 {{ template "feature/scope/_wake.sql" . }}
-{{ template "feature/scope/_waiting_keys.sql" . }}
-{{ template "feature/scope/_count_waiting.sql" . }}
 {{ template "feature/scope/_no_slot_requests.sql" . }}
 {{ template "feature/scope/_save_holders.sql" . }}
 {{ template "feature/scope/_resource_capacity.sql" . }}

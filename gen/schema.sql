@@ -2471,18 +2471,20 @@ create table pgqueue.chore ( -- table
 	due_at timestamptz not null,
 	-- The task or key after which an incremental job resumes; null to start from the beginning.
 	"position" text,
-	-- Where wake_step resumes its search for manually deleted group members.
+	-- Unused.
 	group_position text,
-	-- With expiry_id, the position in task_cancel_expiry_idx at which the last call of _discard_expired stopped.
+	-- Unused.
 	expiry_time timestamptz,
-	-- The task ID at which the last call of _discard_expired stopped; null if that call reached the last expired task.
+	-- Unused.
 	expiry_id uuid,
-	-- The ID of the last task that _sweep_pauses has checked in its current scan of task_live; null if no scan is in progress.
+	-- Unused.
 	pause_position uuid,
-	-- A hash of the namespace's rows in pause when _sweep_pauses began its current scan. A different hash triggers another scan.
+	-- Unused.
 	pause_hash bigint,
-	-- When _sweep_pauses starts another scan even if the pauses have not changed, to find tasks that it missed.
-	pause_rescan_at timestamptz
+	-- Unused.
+	pause_rescan_at timestamptz,
+	-- Where each job of wake_step resumes, by the name of the job.
+	cursors jsonb
 );
 
 -- Caches the ranges of task_claim_idx that contain claimable tasks, so that claims can skip the rest of the index. A claim writes a row

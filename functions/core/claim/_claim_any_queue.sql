@@ -11,7 +11,7 @@ declare
 	v_queue text;
 	v_served text;
 	v_found pgqueue._claimed;
-	v_tasks pgqueue.claimed_task[] := '{}';
+	v_tasks pgqueue.claimed_task[] := '{}'::pgqueue.claimed_task[];
 begin
 	while c.remaining > c.stop_at loop
 		v_queue := pgqueue._next_queue(c.namespace, v_queue, v_rotation.lane, c.ranges, c.now);

@@ -9,7 +9,7 @@ volatile
 as $$
 declare
 	c alias for p_claim;
-	v_kept pgqueue.claimed_task[] := '{}';
+	v_kept pgqueue.claimed_task[] := '{}'::pgqueue.claimed_task[];
 	v_tasks pgqueue.claimed_task[];
 	v_prefetch record;
 	v_unclaimed integer;

@@ -26,7 +26,7 @@ declare
 	v_max integer := coalesce(claim.max_tasks, 1);
 	v_now timestamptz := pgqueue._now();
 	c pgqueue._claiming := row(v_namespace, claim.lease_id, v_now, v_max, v_max, 0, claim.prefetch, claim.prefetch_bytes,
-		null, null, null, null, null, null, null, null, null, null, null, null, null);
+		null, null, null, null, null, null, null, null, null, null, null, null, null)::pgqueue._claiming;
 	v_position pgqueue.claim_position;
 	v_queue text;
 	v_found pgqueue._claimed;

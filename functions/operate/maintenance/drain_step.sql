@@ -19,7 +19,7 @@ declare
 	v_queues text[];
 	v_paused text[];
 	v_task_names text[];
-	v_wake record;
+	v_wake pgqueue._sweep;
 	v_parent_ids uuid[];
 begin
 	select coalesce(l.queues, array['default']), l.task_names into v_queues, v_task_names
@@ -40,7 +40,7 @@ begin
 		v_queues := null;
 	end if;
 	v_paused := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
-	if v_wake.pause is null then
+	if v_wake.next_due is null then
 		-- Another session has locked the maintenance job 'wake', so _wake_step did nothing here. That session may be about to unblock or
 		-- resume a task that this lease can run. So return true if any task that this lease can run is blocked, has a row in step_check, or
 		-- is a parent whose wait for its children may be over (see _unchecked_parents).
