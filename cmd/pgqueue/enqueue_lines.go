@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )

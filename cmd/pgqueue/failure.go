@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
-	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

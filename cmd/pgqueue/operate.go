@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgqueue/pgqueue/internal/bulk"
-	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

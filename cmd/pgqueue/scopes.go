@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgqueue/pgqueue/internal/limits"
+	"github.com/pgqueue/pgqueue/internal/ops/limits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )

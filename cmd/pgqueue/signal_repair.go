@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 )
 
 const retryUsage = "then retry each FAILED or LOST task, and end the backoff of a RETRYING one"

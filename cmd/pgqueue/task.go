@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgqueue/pgqueue/internal/children"
-	"github.com/pgqueue/pgqueue/internal/limits"
+	"github.com/pgqueue/pgqueue/internal/ops/children"
+	"github.com/pgqueue/pgqueue/internal/ops/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/pgqueue/pgqueue/internal/children"
+	"github.com/pgqueue/pgqueue/internal/ops/children"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

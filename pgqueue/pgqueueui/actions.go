@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
-	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
-	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/pgqueue/pgqueue/gen"
-	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )

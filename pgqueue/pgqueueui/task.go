@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/pgqueue/pgqueue/internal/children"
-	"github.com/pgqueue/pgqueue/internal/limits"
+	"github.com/pgqueue/pgqueue/internal/ops/children"
+	"github.com/pgqueue/pgqueue/internal/ops/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"

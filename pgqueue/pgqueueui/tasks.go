@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
-	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )

@@ -6,7 +6,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgqueue/pgqueue/internal/retry"
-	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/ops/retry"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
