@@ -14,7 +14,7 @@ var batchHandlers = []Mutation{
 	},
 	{
 		Name:  "suspects in a batch with new tasks",
-		Edits: []Edit{{"_separate_suspects", "case when complete then v_unclaimed end", "null"}},
+		Edits: []Edit{{"_separate_suspects", "v_tasks, v_unclaimed)", "v_tasks, null)"}},
 		Tests: "TestY4_Poison",
 	},
 }
