@@ -14,8 +14,8 @@
 //	the web UI, without a browser        env.ui          uiEnv       helpers_ui_test.go
 //	server settings or a restart         startOwnServer  a server    standby_test.go
 //
-// Each of the first four creates a database, in which every new session compiles the functions again. That costs more than most tests do,
-// so give related cases a namespace each in one database, with env.newNamespace or scenarios.
+// Each of the first four takes a database for itself, usually one that earlier tests have used; see "Reused databases" in CONTRIBUTING.md.
+// Subtests can share it and have a namespace each, with env.newNamespace or scenarios.
 //
 // Some features have their own fixture, built on env:
 //
