@@ -146,11 +146,16 @@ func TestSearch_History(t *testing.T) {
 				}
 			}
 			query := fmt.Sprintf("explain (analyze, buffers, format json) select * from pgqueue.%snamespace => '%s')", call, e.ns)
-			exec(t, conn, query) // warms the catalog caches, so that the measured run reads no catalog pages
-			if err := json.Unmarshal([]byte(value[string](t, conn, query)), &plans); err != nil {
-				t.Fatal(err)
+			// The first run loads the catalog caches. Other databases' schema changes can make the server empty them again at any time,
+			// so take the run that has read the fewest pages.
+			var runs []int
+			for range 4 {
+				if err := json.Unmarshal([]byte(value[string](t, conn, query)), &plans); err != nil {
+					t.Fatal(err)
+				}
+				runs = append(runs, plans[0].Plan.Hit+plans[0].Plan.Read)
 			}
-			pages = append(pages, plans[0].Plan.Hit+plans[0].Plan.Read)
+			pages = append(pages, slices.Min(runs))
 		}
 		return pages
 	}
