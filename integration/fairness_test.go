@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
-	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -18,7 +17,7 @@ import (
 func TestJ1_WeightedRoundRobin(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newFairnessEnv(t, pgtest.Private()) // without dead rows, which could make claims save a position
+	base := newFairnessEnv(t)
 	sessions := []gen.DB{base.pool, base.session(t, serializable)}
 	for seed := range uint64(12) {
 		q, random := base.inNewNamespace(t), rand.New(rand.NewPCG(seed, 0))

@@ -60,9 +60,10 @@ var linearizable = (&porcupine.NondeterministicModel{
 		call, before := input.(*linearCall), *state.(*linearState)
 		before.during = call.during
 		for _, o := range call.outcomes(&before) {
-			if call.result == "" {
+			switch call.result {
+			case "":
 				after = append(after, o.after.finalize())
-			} else if call.result == o.result {
+			case o.result:
 				// Further outcomes with this result differ only by more maintenance, which a later call can still assume.
 				return []any{o.after.finalize()}
 			}

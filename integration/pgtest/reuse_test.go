@@ -141,6 +141,10 @@ func TestSessionIsNotReused(t *testing.T) {
 			orderly(t, conn)
 			value[bool](t, other, "select pg_terminate_backend($1)", int(conn.PgConn().PID()))
 		}},
+		"pretended to be Citus": {nil, func(t *testing.T, _ *DB, conn *pgx.Conn) {
+			execute(t, conn, "set citus.version = 'test'")
+			orderly(t, conn)
+		}},
 		"login settings changed": {nil, func(t *testing.T, db *DB, conn *pgx.Conn) {
 			execute(t, conn, "alter database "+db.Name+" set work_mem = 777")
 			orderly(t, conn)

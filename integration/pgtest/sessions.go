@@ -46,8 +46,10 @@ var parked struct {
 // park resets the session and keeps it for the next client. A session that cannot be reset, for example because a test has terminated it,
 // is closed.
 func (s *session) park() error {
-	query := resetSession + "; set application_name = '" + parkedName + "'; show application_name"
-	// Another answer means that the client has left results unread.
+	query := resetSession + "; set application_name = '" + parkedName + `';
+		select pg_catalog.current_setting('application_name') where pg_catalog.current_setting('citus.version', true) is null`
+	// Another answer means that the client has left results unread, or has set citus.version to reach the functions' branches for Citus.
+	// RESET leaves such a setting empty instead of undefined, so the session would keep taking those branches.
 	if name, err := s.ask(query); err != nil || name != parkedName {
 		return s.socket.Close()
 	}
