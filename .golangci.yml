@@ -153,7 +153,7 @@ linters:
           - staticcheck
         text: SA5011
       # Helpers of tests take what reads well at the call.
-      - path: (_test\.go$|^integration/)
+      - path: (_test\.go$|(^|/)integration/)
         linters:
           - unparam
 
