@@ -138,22 +138,22 @@ linters:
           - errcheck
         text: Error return value of .*\.(Close|Rollback|Release)` is not checked
       # These fail the test themselves, and return the error for those who look closer.
-      - path: (^|/)integration/
+      - path: ^integration/
         linters:
           - errcheck
         source: want(Error|Race)\(
       # These have the signature of a function value.
-      - path: (^|/)bench/
+      - path: ^bench/
         linters:
           - unparam
         text: Targets - g is unused
       # It does not know that testing.TB's Fatalf never returns.
-      - path: pgqueue/pgqueuetest/tasks\.go$
+      - path: ^pgqueue/pgqueuetest/tasks\.go$
         linters:
           - staticcheck
         text: SA5011
       # Helpers of tests take what reads well at the call.
-      - path: (_test\.go$|(^|/)integration/)
+      - path: (_test\.go$|^integration/)
         linters:
           - unparam
 
