@@ -77,7 +77,7 @@ func (c *clientConn) beforeWrite(packet []byte) (net.Conn, error) {
 func (c *clientConn) connect(packet []byte) (socket net.Conn, err error) {
 	var message pgproto3.StartupMessage
 	var startup string
-	// Other roles always log in anew, because tests change their passwords and privileges, and drop them.
+	// Other roles always get a new session, because tests change their passwords and privileges, and drop them.
 	if len(packet) > 4 && message.Decode(packet[4:]) == nil && message.Parameters["user"] == c.database.user &&
 		message.Parameters["database"] == c.database.name {
 		settings := c.database.takeAdjustable(message.Parameters)

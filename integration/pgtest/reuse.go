@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -22,9 +21,6 @@ import (
 const maxUsedBytes = 4 << 20
 
 const undefinedTable = "42P01"
-
-// maxIdle limits the databases that wait for their next test.
-const maxIdle = 12
 
 // database is a copy of the template that serves one test after another. Between tests its tables are emptied and its sessions are parked
 // (see session). If a test has changed anything that emptying the tables does not undo, the database is dropped instead.
@@ -42,12 +38,8 @@ type database struct {
 	cleanAt       string // the ID of the transaction that last found the database clean
 }
 
-// idle holds the databases that no test uses, least recently used first.
-var idle struct {
-	sync.Mutex
-
-	databases []*database
-}
+// idle holds the databases that wait for their next test.
+var idle = lru[database]{max: 12}
 
 // outliving is a testing.TB that keeps a cleanup function instead of registering it, so that a database can outlive the test that created
 // it. pgqueuetest.Main removes those that are never dropped.
@@ -62,36 +54,13 @@ func (o *outliving) Cleanup(f func()) { o.cleanup = f }
 // borrow returns a database of the given kind, which only t uses until it ends.
 func borrow(t testing.TB, k kind) *DB {
 	t.Helper()
-	d := takeIdle(k)
+	d := idle.take(func(d *database) bool { return d.kind == k })
 	if d == nil {
 		d = create(t, k)
 	}
 	db := &DB{Name: d.name, address: d.address, loan: &loan{database: d}}
 	t.Cleanup(func() { db.loan.end(t) })
 	return db
-}
-
-func takeIdle(k kind) *database {
-	idle.Lock()
-	defer idle.Unlock()
-	for i, d := range slices.Backward(idle.databases) {
-		if d.kind == k {
-			idle.databases = slices.Delete(idle.databases, i, i+1)
-			return d
-		}
-	}
-	return nil
-}
-
-// putIdle returns the database that must make room for d, if any.
-func putIdle(d *database) (evicted *database) {
-	idle.Lock()
-	defer idle.Unlock()
-	if idle.databases = append(idle.databases, d); len(idle.databases) > maxIdle {
-		evicted = idle.databases[0]
-		idle.databases = slices.Delete(idle.databases, 0, 1)
-	}
-	return evicted
 }
 
 func create(t testing.TB, k kind) *database {
@@ -270,7 +239,7 @@ func (l *loan) end(t testing.TB) {
 	if err != nil {
 		t.Errorf("pgtest: reset the database: %v", err)
 	} else if reusable {
-		d = putIdle(d)
+		d = idle.put(d)
 	}
 	if d != nil {
 		d.drop(t)

@@ -3,9 +3,7 @@ package pgtest
 import (
 	"errors"
 	"net"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -13,9 +11,6 @@ import (
 
 // parkedName is the application_name of a session that waits for its next client.
 const parkedName = "pgtest parked"
-
-// maxParked limits the parked sessions of a test binary, which count against max_connections.
-const maxParked = 80
 
 // resetSession is DISCARD ALL without DISCARD PLANS.
 const resetSession = `close all; set session authorization default; reset all; deallocate all; unlisten *;
@@ -36,12 +31,8 @@ type session struct {
 	greeting []byte // the server's answer to that message, from AuthenticationOk to ReadyForQuery
 }
 
-// parked holds the sessions that have no client, least recently used first.
-var parked struct {
-	sync.Mutex
-
-	sessions []*session
-}
+// parked holds the sessions that have no client. They count against max_connections.
+var parked = lru[session]{max: 80}
 
 // park resets the session and keeps it for the next client. A session that cannot be reset, for example because a test has terminated it,
 // is closed.
@@ -53,15 +44,10 @@ func (s *session) park() error {
 	if name, err := s.ask(query); err != nil || name != parkedName {
 		return s.socket.Close()
 	}
-	parked.Lock()
-	defer parked.Unlock()
-	parked.sessions = append(parked.sessions, s)
-	if len(parked.sessions) <= maxParked {
-		return nil
+	if evicted := parked.put(s); evicted != nil {
+		return evicted.close()
 	}
-	oldest := parked.sessions[0]
-	parked.sessions = slices.Delete(parked.sessions, 0, 1)
-	return oldest.close()
+	return nil
 }
 
 // adjustable lists the startup parameters that tests vary most. A session need not have started with a client's values of these, because
@@ -84,7 +70,7 @@ func (d *database) takeAdjustable(parameters map[string]string) (statements stri
 // unpark returns a parked session that has the given startup parameters, after running the statements in settings, or nil.
 func unpark(d *database, startup, settings string) (*session, error) {
 	for {
-		s := takeParked(func(s *session) bool { return s.database == d && s.startup == startup })
+		s := parked.take(func(s *session) bool { return s.database == d && s.startup == startup })
 		if s == nil {
 			return nil, nil
 		}
@@ -98,23 +84,10 @@ func unpark(d *database, startup, settings string) (*session, error) {
 	}
 }
 
-// takeParked removes and returns the most recently used session that matches, or nil.
-func takeParked(matches func(*session) bool) *session {
-	parked.Lock()
-	defer parked.Unlock()
-	for i, s := range slices.Backward(parked.sessions) {
-		if matches(s) {
-			parked.sessions = slices.Delete(parked.sessions, i, i+1)
-			return s
-		}
-	}
-	return nil
-}
-
 // closeParked closes the parked sessions of a database.
 func closeParked(d *database) (err error) {
 	for {
-		s := takeParked(func(s *session) bool { return s.database == d })
+		s := parked.take(func(s *session) bool { return s.database == d })
 		if s == nil {
 			return err
 		}
