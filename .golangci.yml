@@ -142,16 +142,6 @@ linters:
         linters:
           - errcheck
         source: want(Error|Race)\(
-      # These have the signature of a function value.
-      - path: ^bench/
-        linters:
-          - unparam
-        text: Targets - g is unused
-      # It does not know that testing.TB's Fatalf never returns.
-      - path: ^pgqueue/pgqueuetest/tasks\.go$
-        linters:
-          - staticcheck
-        text: SA5011
       # Helpers of tests take what reads well at the call.
       - path: (_test\.go$|^integration/)
         linters:
