@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/Shopify/toxiproxy/v2"
@@ -17,9 +19,11 @@ type cutter struct {
 	producer
 
 	proxy         *toxiproxy.Proxy
+	cluster       *cluster
 	before, after int
 }
 
+// commitTimeout is how long a cutter waits for the reply to a COMMIT that cannot arrive.
 const commitTimeout = 300 * time.Millisecond
 
 func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
@@ -74,10 +78,34 @@ func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first
 	if err != nil {
 		return first, false, false, err
 	}
-	committing, stop := context.WithTimeout(ctx, commitTimeout)
-	defer stop()
-	failed := tx.Commit(committing)
-	return receipt.TaskID, true, failed != nil, remove()
+	committing, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	reply := make(chan error, 1)
+	go func() { reply <- tx.Commit(committing) }()
+	sleep(ctx, commitTimeout)
+	if side == downstream {
+		// Giving up sends a cancel request, which would abort a COMMIT that a busy server has not finished yet.
+		err = k.waitUntilStored(ctx, receipt.TaskID)
+	}
+	giveUp()
+	failed := <-reply
+	return receipt.TaskID, true, failed != nil, errors.Join(err, remove())
+}
+
+// waitUntilStored waits until a session that bypasses the proxies sees the task.
+func (k *cutter) waitUntilStored(ctx context.Context, task uuid.UUID) error {
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	for {
+		stored, err := one[bool](ctx, k.cluster.admin(), storedSQL, task)
+		if err != nil {
+			return fmt.Errorf("wait for the COMMIT of task %s: %w", task, err)
+		}
+		if stored {
+			return nil
+		}
+		sleep(ctx, 10*time.Millisecond)
+	}
 }
 
 func (k *cutter) checkRetry(r *request, side string, first uuid.UUID, o pgqueue.Outcome) {

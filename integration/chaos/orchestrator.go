@@ -143,7 +143,7 @@ func (c *orchestrator) start(ctx context.Context, fail func(error)) (err error) 
 			c.producers = append(c.producers, p)
 			c.victims = append(c.victims, p.name)
 		} else {
-			c.cutters = append(c.cutters, &cutter{producer: *p, proxy: c.proxies.all[p.name]})
+			c.cutters = append(c.cutters, &cutter{producer: *p, proxy: c.proxies.all[p.name], cluster: c.cluster})
 		}
 	}
 	for n := range workers {

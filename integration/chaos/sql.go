@@ -17,6 +17,7 @@ var (
 
 const (
 	pendingSQL    = `select count(*) from pgqueue.task where status in ('READY', 'RUNNING')`
+	storedSQL     = `select exists (select from pgqueue.task where namespace = 'default' and id = $1)`
 	settledSQL    = `select task_id, from_status, to_status, lease_number, at from chaos.settled order by n`
 	attemptsSQL   = `select task_id, lease_number, outcome::text as outcome from pgqueue.attempt`
 	windowsSQL    = `select window_key, task_id from pgqueue.unique_window`
