@@ -29,6 +29,7 @@
 {{ template "base/common/_raise.sql" . }}
 {{ template "base/common/_key_error.sql" . }}
 {{ template "base/common/_excerpt.sql" . }}
+{{ template "base/common/_waiters_to_wake.sql" . }}
 {{ template "base/common/_queues_to_notify.sql" . }}
 {{ template "base/common/_notify.sql" . }}
 {{ template "base/common/_retention_error.sql" . }}
@@ -79,6 +80,7 @@
 {{ template "base/job/_save_failure_offset.sql" . }}
 {{ template "base/job/_run_batch.sql" . }}
 {{ template "base/job/_defer_cleanup.sql" . }}
+{{ template "base/job/_overdue_jobs.sql" . }}
 
 -- core/wait
 {{ template "core/wait/_step_wait.sql" . }}
@@ -223,7 +225,6 @@
 {{ template "core/claim/_unclaim_some.sql" . }}
 {{ template "core/claim/_isolate_suspects.sql" . }}
 {{ template "core/claim/_unsafe_to_prefetch.sql" . }}
-{{ template "core/claim/_claim_error.sql" . }}
 {{ template "core/claim/_lease_suspect_floor.sql" . }}
 {{ template "core/claim/claim.sql" . }}
 {{ template "core/claim/next_due.sql" . }}
@@ -232,6 +233,26 @@
 {{ template "core/claim/resume_queue.sql" . }}
 {{ template "core/claim/_claim_any_queue.sql" . }}
 {{ template "core/claim/_screen_claim.sql" . }}
+{{ template "core/claim/_add_queue.sql" . }}
+{{ template "core/claim/_claim.sql" . }}
+{{ template "core/claim/_has_due_task.sql" . }}
+{{ template "core/claim/_lock_lease.sql" . }}
+{{ template "core/claim/_neglected_types.sql" . }}
+{{ template "core/claim/_order_queues.sql" . }}
+{{ template "core/claim/_queues_with_tasks.sql" . }}
+{{ template "core/claim/_reject_lease.sql" . }}
+
+-- core/poll
+{{ template "core/poll/_next_waiter.sql" . }}
+{{ template "core/poll/_peer_key.sql" . }}
+{{ template "core/poll/_queues_to_check.sql" . }}
+{{ template "core/poll/_set_poll_state.sql" . }}
+{{ template "core/poll/_set_waiter.sql" . }}
+{{ template "core/poll/_stop_waiting.sql" . }}
+{{ template "core/poll/_update_waiters.sql" . }}
+{{ template "core/poll/_waiter_change.sql" . }}
+{{ template "core/poll/_wake_peers.sql" . }}
+{{ template "core/poll/poll.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}
@@ -597,6 +618,8 @@
 {{ template "operate/maintenance/_sweep_expiry.sql" . }}
 {{ template "operate/maintenance/_sweep_followers.sql" . }}
 {{ template "operate/maintenance/_take_logged_counts.sql" . }}
+{{ template "operate/maintenance/_findings.sql" . }}
+{{ template "operate/maintenance/run_job.sql" . }}
 
 -- operate/scaling
 {{ template "operate/scaling/_unpaused_queues.sql" . }}

@@ -18,7 +18,7 @@ var hookCallers = map[string][]string{
 	"_on_inserting":  {"_enqueue"},
 	"_on_enqueued":   {"enqueue_arrays", "enqueue_many"},
 	"_on_replaced":   {"_replace_tasks"},
-	"_on_claiming":   {"claim"},
+	"_on_claiming":   {"_claim"},
 	"_on_claimed":    {"_screen_claim"},
 	"_on_failed":     {"_end_tasks"},
 	"_on_ended":      {"*"},

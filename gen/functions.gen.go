@@ -755,6 +755,30 @@ func haltedSequenceTargets(r *HaltedSequence) []any {
 	}
 }
 
+// JobRun is a row of pgqueue.job_run.
+//
+// The result of run_job.
+type JobRun struct {
+	// When to run the job again. Null if another worker runs it: wait until it is listed as overdue.
+	NextRun *time.Duration
+	// The jobs that this worker should run.
+	Overdue []string
+	// For the job reap, the tasks that became READY.
+	Requeued int64
+	// For the job reap, the tasks that became LOST.
+	Lost int64
+	// For the job reap, the tasks that became DISCARDED.
+	Discarded int64
+}
+
+const jobRunColumns = "r.next_run, r.overdue, r.requeued, r.lost, r.discarded"
+
+func jobRunTargets(r *JobRun) []any {
+	return []any{
+		&r.NextRun, &r.Overdue, &r.Requeued, &r.Lost, &r.Discarded,
+	}
+}
+
 // KeyExplanation is a row of pgqueue.key_explanation.
 //
 // The result of explain_key for one key.
@@ -895,6 +919,45 @@ const openWindowColumns = "r.task_name, r.window_key, r.task_id, r.status, r.acc
 func openWindowTargets(r *OpenWindow) []any {
 	return []any{
 		&r.TaskName, &r.WindowKey, (*[16]byte)(&r.TaskID), (*label)(&r.Status), &r.AcceptedAt, &r.ExpiresAt,
+	}
+}
+
+// PollResult is a row of pgqueue.poll_result.
+//
+// A row of poll. The last row has a null id, and only next_poll and overdue. Each row before it is a task, with the columns of
+// claimed_task.
+type PollResult struct {
+	ID           *uuid.UUID
+	Name         *string
+	Queue        *string
+	Payload      json.RawMessage
+	Metadata     json.RawMessage
+	ResourceKeys []string
+	Priority     *int
+	Attempt      *int
+	MaxAttempts  *int
+	LeaseNumber  *int
+	Timeout      *time.Duration
+	RunAfter     *time.Time
+	ScheduledAt  *time.Time
+	CreatedAt    *time.Time
+	ClaimedAt    *time.Time
+	Fence        *int64
+	// Poll again after this time at the latest, for example because a task is then due. Null if the usual interval will do.
+	NextPoll *time.Duration
+	// The maintenance jobs that this worker should run; see run_job. Null without the argument runner.
+	Overdue []string
+}
+
+const pollResultColumns = "r.id, r.name, r.queue, r.payload, r.metadata, r.resource_keys, r.priority, r.attempt, r.max_attempts, " +
+	"r.lease_number, r.timeout, r.run_after, r.scheduled_at, r.created_at, r.claimed_at, r.fence, r.next_poll, " +
+	"r.overdue"
+
+func pollResultTargets(r *PollResult) []any {
+	return []any{
+		nullUUID{&r.ID}, &r.Name, &r.Queue, (*[]byte)(&r.Payload), (*[]byte)(&r.Metadata), &r.ResourceKeys, &r.Priority,
+		&r.Attempt, &r.MaxAttempts, &r.LeaseNumber, &r.Timeout, &r.RunAfter, &r.ScheduledAt, &r.CreatedAt, &r.ClaimedAt,
+		&r.Fence, &r.NextPoll, &r.Overdue,
 	}
 }
 
@@ -2184,7 +2247,8 @@ type ClaimParams struct {
 // Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
 // by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of
 // each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused
-// queues, types and fairness keys, and task types that the lease does not list are skipped too.
+// queues, types and fairness keys, and task types that the lease does not list are skipped too. A worker that waits for tasks
+// should call poll instead, which wakes only one worker for a task.
 //
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
@@ -4890,6 +4954,64 @@ func PendingHolder(ctx context.Context, db DB, p PendingHolderParams) ([]Receipt
 	return many(ctx, db, receiptColumns, "pgqueue.pending_holder", &a, receiptTargets)
 }
 
+// PollParams are the arguments of pgqueue.poll, which [Poll] describes. Nil fields are omitted, so the function's defaults
+// apply.
+type PollParams struct {
+	LeaseID uuid.UUID
+
+	MaxTasks      *int
+	WaitFor       *time.Duration
+	Routine       *bool
+	Runner        *uuid.UUID
+	Shuffle       *bool
+	Prefetch      *int
+	PrefetchBytes *int64
+	BatchOf       *string
+	BatchWait     *time.Duration
+	Namespace     *string
+}
+
+// Poll calls pgqueue.poll.
+//
+// The main call of a worker: it claims tasks as claim does, and then returns one more row, with a null id, that says when to
+// poll again and which maintenance is overdue. Of the idle workers that have the same queues and task types, a new task wakes
+// only one, and they take turns. An idle worker's polls write nothing, except about twice a minute for all of them, and beside
+// an old snapshot or a backlog of other task types.
+//
+// LISTEN on two channels. 'pgqueue:<lease_id>' wakes this worker: poll even if it has no free slot, so that another is woken
+// instead. 'pgqueue:<namespace>' wakes all workers of the queue in its payload, or those of *: poll if a slot is free.
+// Otherwise poll after next_poll or your usual interval, whichever is shorter.
+//
+// lease_id: from open_lease, which names the queues. max_tasks: the worker's free slots, 0 to 10000; default 1.
+//
+// wait_for: the worker is woken for tasks that are due within this time; pass three times your usual interval. Pass 0 if you
+// will poll again within milliseconds, which suppresses the notifications. Omit it if the worker does not listen, and, with
+// max_tasks 0, when it begins to shut down.
+//
+// routine: true if only your interval or next_poll caused this poll. A delayed task then sets next_poll only for the worker
+// whose turn it is, so keep an earlier next_poll until it has passed. Default false.
+//
+// runner: the worker's ID for run_job; pass it about every 2 seconds to get the overdue jobs. shuffle: try the queues in a
+// random order; default false. prefetch, prefetch_bytes, batch_of, batch_wait: as in claim; next_poll includes the end of
+// batch_wait. namespace: default 'default'.
+//
+// Use READ COMMITTED and autocommit. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.
+func Poll(ctx context.Context, db DB, p PollParams) ([]PollResult, error) {
+	var a args
+	a.add("lease_id", "uuid", p.LeaseID)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "wait_for", "interval", p.WaitFor)
+	optional(&a, "routine", "boolean", p.Routine)
+	optional(&a, "runner", "uuid", p.Runner)
+	optional(&a, "shuffle", "boolean", p.Shuffle)
+	optional(&a, "prefetch", "integer", p.Prefetch)
+	optional(&a, "prefetch_bytes", "bigint", p.PrefetchBytes)
+	optional(&a, "batch_of", "text", p.BatchOf)
+	optional(&a, "batch_wait", "interval", p.BatchWait)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, pollResultColumns, "pgqueue.poll", &a, pollResultTargets)
+}
+
 // PreviewPruneParams are the arguments of pgqueue.preview_prune, which [PreviewPrune] describes. Nil fields are omitted, so the
 // function's defaults apply.
 type PreviewPruneParams struct {
@@ -5328,6 +5450,40 @@ func RevokeGrants(ctx context.Context, db DB, p RevokeGrantsParams) (int, error)
 	a.add("role_name", "text", p.RoleName)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.revoke_grants", &a, value[int])
+}
+
+// RunJobParams are the arguments of pgqueue.run_job, which [RunJob] describes. Nil fields are omitted, so the function's
+// defaults apply.
+type RunJobParams struct {
+	Runner uuid.UUID
+	Job    string
+
+	Every     *time.Duration
+	Namespace *string
+}
+
+// RunJob calls pgqueue.run_job.
+//
+// Runs one step of a maintenance job, unless another worker of the namespace runs that job on time. Call it for each job when
+// the worker starts, and again after next_run. If that is null, wait until poll or run_job lists the job as overdue. If neither
+// has been called for 2.5 seconds, call the job watch.
+//
+// runner: a random ID that the worker keeps while it runs. job: reap (reap_lost), schedules (run_schedules), wake (wake_step),
+// archive (archive_step), prune (prune_step) or watch. The job watch does nothing but return the overdue jobs at the right
+// moments, so that its runner can take over within a second. A worker may leave out any job.
+//
+// overdue can also list two things for every worker to do, at most every few seconds: abandoned (list_abandoned_sessions has
+// found sessions) and unhandled (list_unhandled may find tasks).
+//
+// every: the interval of the job reap; default 5 seconds. A worker that passes it calls the job at that interval, whether or
+// not it is overdue. namespace: default 'default'. Errors: 22023 bad argument.
+func RunJob(ctx context.Context, db DB, p RunJobParams) (JobRun, error) {
+	var a args
+	a.add("runner", "uuid", p.Runner)
+	a.add("job", "text", p.Job)
+	optional(&a, "every", "interval", p.Every)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, jobRunColumns, "pgqueue.run_job", &a, jobRunTargets)
 }
 
 // RunNowParams are the arguments of pgqueue.run_now, which [RunNow] describes. Nil fields are omitted, so the function's

@@ -377,6 +377,20 @@ create table pgqueue.halted_sequence ( -- type
 	tasks_behind bigint not null
 );
 
+-- The result of run_job.
+create table pgqueue.job_run ( -- type
+	-- When to run the job again. Null if another worker runs it: wait until it is listed as overdue.
+	next_run interval,
+	-- The jobs that this worker should run.
+	overdue text[] not null,
+	-- For the job reap, the tasks that became READY.
+	requeued bigint not null,
+	-- For the job reap, the tasks that became LOST.
+	lost bigint not null,
+	-- For the job reap, the tasks that became DISCARDED.
+	discarded bigint not null
+);
+
 -- The result of explain_key for one key.
 create table pgqueue.key_explanation ( -- type
 	-- ACTIVE or WINDOW.
@@ -458,6 +472,31 @@ create table pgqueue.open_window ( -- type
 	accepted_at timestamptz not null,
 	-- When the window expires.
 	expires_at timestamptz not null
+);
+
+-- A row of poll. The last row has a null id, and only next_poll and overdue. Each row before it is a task, with the columns of
+-- claimed_task.
+create table pgqueue.poll_result ( -- type
+	id uuid,
+	name text,
+	queue text,
+	payload jsonb,
+	metadata jsonb,
+	resource_keys text[],
+	priority integer,
+	attempt integer,
+	max_attempts integer,
+	lease_number integer,
+	timeout interval,
+	run_after timestamptz,
+	scheduled_at timestamptz,
+	created_at timestamptz,
+	claimed_at timestamptz,
+	fence bigint,
+	-- Poll again after this time at the latest, for example because a task is then due. Null if the usual interval will do.
+	next_poll interval,
+	-- The maintenance jobs that this worker should run; see run_job. Null without the argument runner.
+	overdue text[]
 );
 
 -- Tasks of one type and state that prune would delete; see preview_prune.
@@ -1237,7 +1276,8 @@ create function pgqueue.check_invariants(namespace text default null) returns se
 -- Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority
 -- (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows
 -- are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues, types and fairness keys, and
--- task types that the lease does not list are skipped too.
+-- task types that the lease does not list are skipped too. A worker that waits for tasks should call poll instead, which wakes only one
+-- worker for a task.
 create function pgqueue.claim(
 	lease_id uuid,
 	queues text[] default null,
@@ -1985,6 +2025,24 @@ create function pgqueue.pause_tasks(
 -- It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 create function pgqueue.pending_holder(task_name text, active_key text, namespace text default null) returns setof pgqueue.receipt;
 
+-- The main call of a worker: it claims tasks as claim does, and then returns one more row, with a null id, that says when to poll again and
+-- which maintenance is overdue. Of the idle workers that have the same queues and task types, a new task wakes only one, and they take
+-- turns. An idle worker's polls write nothing, except about twice a minute for all of them, and beside an old snapshot or a backlog of
+-- other task types.
+create function pgqueue.poll(
+	lease_id uuid,
+	max_tasks integer default null,
+	wait_for interval default null,
+	routine boolean default null,
+	runner uuid default null,
+	shuffle boolean default null,
+	prefetch integer default null,
+	prefetch_bytes bigint default null,
+	batch_of text default null,
+	batch_wait interval default null,
+	namespace text default null
+) returns setof pgqueue.poll_result;
+
 -- Counts, by type and state, the tasks that prune would delete with the same arguments. It is read-only and scans every task that is old
 -- enough. namespace: default 'default'. Errors: 22023 bad argument.
 create function pgqueue.preview_prune(
@@ -2101,6 +2159,11 @@ create function pgqueue.retry(
 -- Revokes a role's producer, worker, reader and admin grants, and any other privilege it has in schema pgqueue. Remaining grants keep their
 -- privileges. Returns the number of grants revoked. Only the schema owner and superusers can call it.
 create function pgqueue.revoke_grants(role_name text, namespace text default null) returns integer;
+
+-- Runs one step of a maintenance job, unless another worker of the namespace runs that job on time. Call it for each job when the worker
+-- starts, and again after next_run. If that is null, wait until poll or run_job lists the job as overdue. If neither has been called for
+-- 2.5 seconds, call the job watch.
+create function pgqueue.run_job(runner uuid, job text, every interval default null, namespace text default null) returns pgqueue.job_run;
 
 -- Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts,
 -- dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other
@@ -2391,6 +2454,20 @@ create table pgqueue._wait_floor ( -- type
 	next_due timestamptz
 );
 
+-- The one worker, among those with the same peer_key, that a new task in a queue wakes.
+create table pgqueue._waiter ( -- type
+	peer_key bigint,
+	lease_id uuid,
+	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
+	polling boolean,
+	-- When it became the waiter.
+	since timestamptz,
+	-- When notifications end, unless it or a peer polls before.
+	until timestamptz,
+	-- It is woken for tasks that are due within this time. Its polls find later ones.
+	within interval
+);
+
 -- =========================================================================================================================================
 -- Internal tables, which any release may change
 -- =========================================================================================================================================
@@ -2484,7 +2561,9 @@ create table pgqueue.chore ( -- table
 	-- Unused.
 	pause_rescan_at timestamptz,
 	-- Where each job of wake_step resumes, by the name of the job.
-	cursors jsonb
+	cursors jsonb,
+	-- In the rows of run_job, the worker that runs the job.
+	runner uuid
 );
 
 -- Caches the ranges of task_claim_idx that contain claimable tasks, so that claims can skip the rest of the index. A claim writes a row
@@ -2608,7 +2687,12 @@ create table pgqueue.lease ( -- table
 	-- The tasks that the worker passed to its last call of report_stuck. They may have ended since.
 	stuck_task_ids uuid[],
 	-- The task types in task_names that the worker runs with a batch handler; null if there are none.
-	batch_names text[]
+	batch_names text[],
+	-- A hash of queues, task_names and batch_names. Leases with the same one can take each other's tasks. Null until the first poll.
+	peer_key bigint,
+	-- As of the last poll: waiting for a notification, polling every few milliseconds, busy, or away if it wants no notifications. It is
+	-- unsettled if the poll could not update queue.waiters.
+	poll_state text
 );
 
 -- The task types and fairness keys whose tasks may not start. Write it with pause_tasks and resume_tasks.
@@ -2630,7 +2714,9 @@ create table pgqueue.queue ( -- table
 	idle_until timestamptz,
 	-- The time until which an enqueue sends a notification for this queue. It equals idle_until, but is null while a worker polls the queue
 	-- every few milliseconds, which makes notifications unnecessary.
-	waiting_until timestamptz
+	waiting_until timestamptz,
+	-- The workers that call poll and that a new task wakes; null if there are none.
+	waiters pgqueue._waiter[]
 );
 
 -- The usage of each resource key. Claims insert missing rows. A transaction must lock a key's row before it starts tasks with that key.

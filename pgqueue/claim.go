@@ -16,6 +16,8 @@ type claimResult struct {
 	tasks          int
 	bytes          int  // the total size of their payloads and metadata
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
+
+	nextPoll time.Time // when the worker must claim again at the latest; zero if its poll interval will do
 }
 
 // claim claims due tasks and starts a run for each, in slots that the caller has reserved. Cancelling ctx does not cancel the runs, so that
@@ -24,29 +26,44 @@ type claimResult struct {
 // If the database rejects the lease, claim removes the lease from w.leases. If the query was sent and fails with any other error, it may
 // still have committed, and the lease may hold tasks that the worker never received. claim then stops using the lease for new claims, and
 // has those tasks returned to the queue (see leases.retire).
-func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
+func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResult, err error) {
 	w.health.claimingSince.CompareAndSwap(nil, new(time.Now()))
 	defer func() { w.recordClaim(err) }()
 	held := w.leases.beginClaim()
 	if held == nil {
 		return claimResult{}, errNoLease
 	}
-	p.LeaseID, p.Queues, p.Namespace = held.id, w.queues(), &w.client.namespace
+	p.LeaseID, p.Shuffle, p.Namespace = held.id, optional(w.shuffleQueues), &w.client.namespace
+	handlers := context.WithoutCancel(ctx)
+	if !held.listening() {
+		p.WaitFor = nil
+	}
+	if value(p.Routine) {
+		p.Runner = &w.jobs.runner
+	} else {
+		ctx = conn.Urgent(ctx)
+	}
 	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())
 	defer cancel()
 	start := time.Now()
 	sent := false
-	tasks, err := callFor(claiming, w.db, conn.Claim, func(db gen.DB) ([]gen.ClaimedTask, error) {
+	rows, err := callFor(claiming, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) {
 		sent = true
-		return gen.Claim(claiming, db, p)
+		return gen.Poll(claiming, db, p)
 	})
+	tasks, last := splitPoll(rows)
+	if last.NextPoll != nil {
+		result.nextPoll = time.Now().Add(*last.NextPoll)
+	}
+	if last.Overdue != nil {
+		w.jobs.report(last.Overdue)
+	}
 	w.onClaimed(claiming, len(tasks), time.Since(start), err)
 	runs := make([]*run, len(tasks))
 	result.tasks = len(tasks)
-	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
 		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil}
-		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
+		runs[i].ctx, runs[i].cancel = context.WithCancelCause(handlers)
 		result.bytes += len(task.Payload) + len(task.Metadata)
 		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
 	}
@@ -64,4 +81,28 @@ func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResu
 		w.leases.retire(held)
 	}
 	return result, err
+}
+
+// splitPoll divides the result of the SQL function poll into its tasks and its last row.
+func splitPoll(rows []gen.PollResult) (tasks []gen.ClaimedTask, last gen.PollResult) {
+	tasks = make([]gen.ClaimedTask, 0, len(rows))
+	for _, r := range rows {
+		if r.ID == nil {
+			last = r
+			continue
+		}
+		tasks = append(tasks, gen.ClaimedTask{
+			ID: *r.ID, Name: *r.Name, Queue: *r.Queue, Payload: r.Payload, Metadata: r.Metadata, ResourceKeys: r.ResourceKeys,
+			Priority: *r.Priority, Attempt: *r.Attempt, MaxAttempts: *r.MaxAttempts, LeaseNumber: *r.LeaseNumber, Timeout: r.Timeout,
+			RunAfter: *r.RunAfter, ScheduledAt: r.ScheduledAt, CreatedAt: *r.CreatedAt, ClaimedAt: *r.ClaimedAt, Fence: r.Fence,
+		})
+	}
+	return tasks, last
+}
+
+// affectsClaims reports whether the worker should claim again after writing this run's outcome. It should if the outcome frees resource
+// keys or may return the task to the queue. It also should if the task may have been running in a worker that crashed: only a limited
+// number of such tasks run together, so others may be waiting for this one to end.
+func (r *run) affectsClaims() bool {
+	return r.hasResourceKeys() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

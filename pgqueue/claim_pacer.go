@@ -23,21 +23,22 @@ const (
 	// claim, so when claims are slow, counting up to maxFutileWakes would take too long.
 	maxFutileTime = 150 * time.Millisecond
 	pollingPeriod = 2 * time.Second
+	// Wake-ups are in quick succession if the worker is idle for less than idleAfter between them.
+	idleAfter = 25 * time.Millisecond
 )
 
-// claimPacer decides when the worker claims next. An idle worker registers as waiting, so that enqueues notify it. During a steady stream
-// of tasks it polls every few milliseconds instead, and enqueues need not notify.
+// claimPacer decides when the worker claims next. An idle worker waits for a notification, a delayed task's due time or its poll interval.
+// During a steady stream of tasks it polls every few milliseconds instead, and enqueues need not notify.
 type claimPacer struct {
 	wake     signal
 	poll     time.Duration
 	noListen bool // NoListen: the worker receives no notifications
-	timer    dueTimer
 
-	streaming       bool
-	lastTasksAt     time.Time // when a claim last returned tasks
-	registeredUntil time.Time // until this time, the worker is certainly registered for notifications
-	recheck         bool      // the last claim registered for notifications; claim again to find tasks enqueued just before it did
-	pause           time.Duration
+	streaming   bool
+	lastTasksAt time.Time // when a claim last returned tasks
+	pause       time.Duration
+	nextPoll    time.Time // the earliest time at which the database has asked for a claim; zero if there is none
+	routine     bool      // only the passing of time causes the next claim
 
 	wokenSoon   bool // the worker's last wait was ended by a wake-up and lasted less than idleAfter.
 	futileWakes int
@@ -66,22 +67,27 @@ func (p *claimPacer) countWake(tasks int) {
 	p.wokenSoon = false
 }
 
-// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0, which turns
-// notifications off, while the worker polls every streamPollInterval. It is nil if the worker does not listen.
+// waitFor returns the next claim's wait_for argument: how soon a task must be due to wake the worker. It is 0, which turns notifications
+// off, while the worker polls every streamPollInterval.
 func (p *claimPacer) waitFor() *time.Duration {
-	var wait time.Duration
-	switch {
-	case p.noListen:
-		return nil
-	case !p.streaming:
-		wait = 3 * p.poll
+	if p.streaming {
+		return new(time.Duration(0))
 	}
-	return &wait
+	return new(3 * p.poll)
 }
 
-// next waits until the next claim is due. It is called after a claim that returned too few tasks to fill the worker's free slots. start is
-// when that claim began, and tasks is how many tasks it returned.
-func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
+// record takes note of a claim that began at start. An earlier nextPoll stays until it has passed, because a routine claim reports a due
+// time only to the one worker whose turn it is.
+func (p *claimPacer) record(start, nextPoll time.Time) {
+	if !p.nextPoll.After(start) {
+		p.nextPoll = time.Time{}
+	}
+	p.nextPoll, p.routine = earliest(p.nextPoll, nextPoll), false
+}
+
+// next waits until the next claim is due. It is called after a claim that returned too few tasks to fill the worker's free slots. tasks is
+// how many it returned.
+func (p *claimPacer) next(ctx context.Context, tasks int) {
 	gap := time.Since(p.lastTasksAt)
 	if tasks > 0 {
 		p.lastTasksAt = time.Now()
@@ -97,27 +103,12 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 		// The worker is leaving streaming mode, in which it polled and had notifications turned off. Enqueues made in that time sent no
 		// notification, so if one of them has yet to commit, only polling will find its task. Therefore claim again now, and then poll with
 		// pauses that start short and grow.
-		p.registeredUntil, p.pause = time.Time{}, streamPollInterval
-		return
-	}
-	registered := p.noListen || p.recheck || start.Before(p.registeredUntil)
-	pause := jitter(p.pause)
-	if tasks == 0 {
-		// A claim that finds no task registers the worker for notifications for 3 * p.poll (see waitFor). However, pgqueue._register_waiter
-		// leaves a recent registration unchanged, so the registration may end sooner. To be safe, rely on only half of that time.
-		p.registeredUntil = start.Add(3 * p.poll / 2)
-	} else {
-		registered = registered && (p.noListen || time.Until(p.registeredUntil) > pause)
-	}
-	// An enqueue sends a notification only if the worker is already registered. So after registering, claim once more to find the tasks
-	// that were enqueued just before the registration.
-	p.recheck = !registered && tasks == 0
-	if !registered {
+		p.pause = streamPollInterval
 		return
 	}
 	idleSince := time.Now()
-	woken := p.timer.wait(ctx, p.wake, start, pause)
-	if !woken {
+	woken := p.wake.wait(ctx, time.Until(earliest(idleSince.Add(jitter(p.pause)), p.nextPoll)))
+	if p.routine = !woken; p.routine {
 		p.pause = min(2*p.pause, p.poll)
 	}
 	if p.wokenSoon = woken && time.Since(idleSince) < idleAfter; !p.wokenSoon {

@@ -42,6 +42,7 @@ type claimSummary struct {
 	tasks      int
 	more       bool // more tasks may be due
 	prefetched bool
+	nextPoll   time.Time // the earliest claimResult.nextPoll
 }
 
 func newClaimScheduler(w *Worker) *claimScheduler {
@@ -72,7 +73,7 @@ func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c 
 		}
 		t.turn++
 		s.lastTurn = t.turn
-		params := gen.ClaimParams{WaitFor: p.waitFor(), Polling: optional(p.polling())}
+		params := gen.PollParams{WaitFor: p.waitFor(), Routine: optional(p.routine)}
 		if s.batch == nil {
 			err = t.claimPlain(claiming, params, &c)
 		} else {
@@ -116,7 +117,7 @@ func (t *claimScheduler) prioritize() {
 
 // claimPlain claims a task for each free slot, for the types without a batch handler, and adds the result to c. If tasks have been
 // finishing quickly, it also prefetches: it claims extra tasks, which wait in the worker for a slot.
-func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimSummary) error {
+func (t *claimScheduler) claimPlain(ctx context.Context, p gen.PollParams, c *claimSummary) error {
 	w := t.w
 	prefetch := min(w.prefetchSize(&t.prefetcher, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
 	maxTasks := w.slots.take(prefetch)
@@ -125,6 +126,7 @@ func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *c
 		p.PrefetchBytes = new(int64(maxPrefetchBytes))
 	}
 	result, err := w.claim(ctx, p)
+	c.nextPoll = earliest(c.nextPoll, result.nextPoll)
 	t.prefetcher.recordClaim(result)
 	t.backlog = result.tasks == maxTasks && !result.unprefetchable
 	w.slots.release(maxTasks - result.tasks)
@@ -136,7 +138,7 @@ func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *c
 
 // claimBatch claims one batch of s's task type, which takes one of the worker's slots, and adds the result to c. The database returns no
 // tasks while too few are due to fill the batch and BatchConfig.Wait has not passed.
-func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.ClaimParams, c *claimSummary) error {
+func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.PollParams, c *claimSummary) error {
 	w, config := t.w, s.batch.config
 	p.BatchOf, p.MaxTasks, p.PrefetchBytes = &s.batch.name, new(cmp.Or(s.maxTasks, config.Size)), new(int64(config.MaxBytes))
 	if !w.config.ExitWhenEmpty {
@@ -145,6 +147,7 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 	w.slots.takeOne()
 	start := time.Now()
 	result, err := w.claim(ctx, p)
+	c.nextPoll = earliest(c.nextPoll, result.nextPoll)
 	if result.tasks == 0 {
 		w.slots.release(1)
 		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))

@@ -107,9 +107,13 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 // reclaimAndSchedule reclaims one batch of tasks from expired leases, and runs one batch of due schedules. It reports whether either had
 // work.
 func (d *drainer) reclaimAndSchedule(ctx context.Context) (more bool, err error) {
-	afterReaping, reapErr := d.w.reap(ctx)
-	afterSchedules, err := d.w.runSchedules(ctx)
-	return afterReaping <= 0 || afterSchedules <= 0, errors.Join(reapErr, err)
+	w := d.w
+	more, reapErr := w.reap(ctx)
+	more = more || reapErr == nil && w.endAbandoned(ctx)
+	afterSchedules, err := callFor(ctx, w.db, conn.Maintenance, func(db gen.DB) (time.Duration, error) {
+		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
+	})
+	return more || afterSchedules <= 0, errors.Join(reapErr, err)
 }
 
 func (d *drainer) pause(ctx context.Context) {

@@ -20,10 +20,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 	if w.config.ExitWhenEmpty {
 		f.drainer.start(ctx)
 	}
-	f.pacer = claimPacer{
-		wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen,
-		timer: dueTimer{query: w.nextDue, batchWait: w.shortestBatchWait()},
-	}
+	f.pacer = claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen}
 	for w.awaitSlots(ctx, f.last.more) {
 		claimErr := f.claim(ctx, claiming)
 		if done, err := f.waitAfterClaim(ctx, claimErr); done || err != nil {
@@ -41,24 +38,19 @@ type fetcher struct {
 	drainer   drainer
 	failures  int // consecutive failed claims
 
-	last  claimSummary // the result of the latest call of claimScheduler.claim
-	start time.Time    // when that call began
-	busy  bool         // whether the worker had unfinished tasks when that call began
+	last claimSummary // the result of the latest call of claimScheduler.claim
+	busy bool         // whether the worker had unfinished tasks when that call began
 }
 
-// claim claims tasks with claimScheduler.claim, and stores the result in f.last. Depending on the result, it then resets the cached time at
-// which the next task is due, drainer.idleSince and the count of failed claims.
+// claim claims tasks with claimScheduler.claim, and stores the result in f.last. Depending on the result, it then resets
+// drainer.idleSince and the count of failed claims.
 func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.busy = f.w.leases.busy()
 	f.w.claimNow.reset()
-	f.start = time.Now()
+	f.w.called.reset()
+	start := time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
-	// Discard the cached time at which the next task is due, if the claim returned tasks or failed. If any batch handler has a
-	// BatchConfig.Wait, discard it after an empty claim too. An empty claim does not report whether a partial batch is waiting, so the
-	// worker must query the due time again in order to wake when that batch's wait ends.
-	if f.last.tasks > 0 || err != nil || f.pacer.timer.batchWait > 0 {
-		f.pacer.timer.forget()
-	}
+	f.pacer.record(start, f.last.nextPoll)
 	if f.last.tasks > 0 || err != nil {
 		f.drainer.idleSince = time.Time{}
 	}
@@ -90,7 +82,7 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 			f.pacer.pause = streamPollInterval
 		}
 	case !w.config.ExitWhenEmpty:
-		f.pacer.next(ctx, f.start, f.last.tasks)
+		f.pacer.next(ctx, f.last.tasks)
 	case f.last.tasks == 0:
 		return f.drainer.finished(ctx, f.busy)
 	}
@@ -108,10 +100,10 @@ const gatherTime = 2 * time.Millisecond
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
-	if !w.slots.await(soon, 1) {
+	if !w.awaitSlot(ctx, soon) {
 		w.handBack()
 	}
-	if !w.slots.await(ctx, 1) || ctx.Err() != nil {
+	if !w.awaitSlot(ctx, ctx) || ctx.Err() != nil {
 		return false
 	}
 	if more {

@@ -90,16 +90,6 @@ func (w *Worker) checkBatches() error {
 	return nil
 }
 
-// shortestBatchWait returns the smallest positive BatchConfig.Wait among the worker's batch handlers, or 0 if there is none.
-func (w *Worker) shortestBatchWait() (shortest time.Duration) {
-	for _, name := range w.batchNames {
-		if wait := w.handlers[name].batch.config.Wait; wait > 0 {
-			shortest = min(cmp.Or(shortest, wait), wait)
-		}
-	}
-	return shortest
-}
-
 // Batch holds the tasks of one call of a batch handler. Its methods are safe for concurrent use.
 type Batch[T any] struct {
 	// Tasks are in the order in which they were claimed. There is at least one. A task whose payload cannot be decoded fails its

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -42,6 +43,10 @@ type lease struct {
 	// inSync is set if the worker stopped claiming under this lease only because it reached tasksPerLease. In that case no reply from the
 	// database was lost, so the worker knows of every task under the lease. None of them needs to be returned to the queue.
 	inSync bool
+
+	listeners atomic.Int32    // how many connections listen on the lease's channel
+	removed   context.Context // cancelled when the worker forgets the lease
+	remove    context.CancelFunc
 }
 
 // leases tracks a worker's leases and the runs (task executions) under them. Usually there is one lease.
@@ -53,6 +58,7 @@ type leases struct {
 	w              *Worker
 	instance       string          // a random ID stored with each lease, so that list_workers shows them as one worker
 	needsAttention signal          // wakes the maintain method to close an old lease or open a new one
+	opened         signal          // wakes Worker.listen to subscribe to a new lease
 	failover       context.Context // cancelled at the next database failover
 
 	// claiming is held for the duration of a claim. After a failover, reconcile locks it to wait until the tasks of any claim in flight
@@ -69,7 +75,10 @@ type leases struct {
 }
 
 func newLeases(w *Worker) *leases {
-	return &leases{w: w, instance: uuid.NewString(), needsAttention: newSignal(), failover: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
+	return &leases{
+		w: w, instance: uuid.NewString(), needsAttention: newSignal(), opened: newSignal(), failover: w.client.db.NextFailover(),
+		runs: make(map[*run]struct{}),
+	}
 }
 
 func (l *leases) open(ctx context.Context) error {
@@ -86,9 +95,11 @@ func (l *leases) open(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held := &lease{id: id, requestedAt: sentAt}
+	held.removed, held.remove = context.WithCancel(context.Background())
 	l.w.health.heartbeat.Store(&sentAt)
 	held.expiry = time.AfterFunc(l.remaining(sentAt), func() { l.lose(held, errNotRenewed) })
 	l.current, l.all = held, append(l.all, held)
+	l.opened.notify()
 	l.w.claimNow.notify() // the tasks of a previous lease may be claimable again
 	return nil
 }
@@ -300,6 +311,7 @@ func (l *leases) lose(held *lease, reason error) {
 // remove forgets a closed or lost lease and cancels its remaining runs, whose tasks the worker no longer holds.
 func (l *leases) remove(held *lease) {
 	held.expiry.Stop()
+	held.remove()
 	l.retire(held)
 	l.mu.Lock()
 	held.lost = true

@@ -85,7 +85,7 @@ func (m *Maintainer) setFailing(failing map[string]error) {
 // recordingFailures wraps a job so that a failed run stores its error in m.failing, for Check to report, and a successful run removes it.
 func (m *Maintainer) recordingFailures(c maintenanceJob) maintenanceJob {
 	do := c.do
-	c.do = func(ctx context.Context) (time.Duration, error) {
+	c.do = func(ctx context.Context) (*time.Duration, error) {
 		pause, err := do(ctx)
 		m.mu.Lock()
 		defer m.mu.Unlock()

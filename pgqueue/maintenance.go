@@ -7,28 +7,18 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// maintenanceJob is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job
-// concurrently.
+// maintenanceJob is a periodic maintenance job for the worker's whole namespace. The database lets one worker at a time run it, and the
+// others stand by (see the SQL function run_job).
 type maintenanceJob struct {
 	name     string
 	interval time.Duration
-	// do runs the job once and returns the delay until its next run.
-	do func(ctx context.Context) (next time.Duration, err error)
-}
-
-func (w *Worker) maintenanceJobs() []maintenanceJob {
-	all := []maintenanceJob{
-		{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}, {"wake", wakeInterval, w.wake}, {"archive", archiveInterval, w.archive},
-	}
-	if !w.config.NoPruning {
-		all = append(all, maintenanceJob{"prune", pruneInterval, w.prune})
-	}
-	if w.taskNames != nil {
-		all = append(all, maintenanceJob{"list unhandled task types", w.config.ReapInterval, w.unhandledTasksJob()})
-	}
-	return all
+	// do runs the job once and returns the delay until its next run, or nil if the worker should stand by.
+	do func(ctx context.Context) (next *time.Duration, err error)
+	// standBy waits until the worker should try to run the job, or ctx ends.
+	standBy func(ctx context.Context)
 }
 
 const (
@@ -38,16 +28,81 @@ const (
 	wakeInterval       = time.Second
 )
 
+func (w *Worker) maintenanceJobs() []maintenanceJob {
+	reap, watch := w.sharedJob("reap", w.config.ReapInterval), w.sharedJob("watch", wakeInterval)
+	if w.config.ReapInterval != defaultReapInterval {
+		// The database reports this job as overdue by its default interval, so keep to the configured one instead.
+		reap.standBy = func(ctx context.Context) { sleep(ctx, jitter(w.config.ReapInterval)) }
+	}
+	watch.standBy = w.jobs.awaitWatch
+	all := []maintenanceJob{
+		reap, watch, w.sharedJob("schedules", wakeInterval), w.sharedJob("wake", wakeInterval), w.sharedJob("archive", archiveInterval),
+		w.findingJob("abandoned", w.reapAbandoned),
+	}
+	if !w.config.NoPruning {
+		all = append(all, w.sharedJob("prune", pruneInterval))
+	}
+	if w.taskNames != nil {
+		all = append(all, w.findingJob("unhandled", w.unhandledTasksLogger()))
+	}
+	return all
+}
+
+// sharedJob returns the job of run_job that has this name.
+func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
+	p := gen.RunJobParams{Runner: w.jobs.runner, Job: name, Namespace: &w.client.namespace}
+	if name == "reap" && interval != defaultReapInterval {
+		p.Every = &interval
+	}
+	purpose := conn.Maintenance
+	if name == "watch" {
+		purpose = conn.Worker // it is too quick to need a connection of its own
+	}
+	return maintenanceJob{name: name, interval: interval, standBy: w.jobs.await(name), do: func(ctx context.Context) (*time.Duration, error) {
+		result, err := callFor(ctx, w.db, purpose, func(db gen.DB) (gen.JobRun, error) { return gen.RunJob(ctx, db, p) })
+		if err != nil {
+			return nil, err
+		}
+		w.jobs.ran(name)
+		w.jobs.report(result.Overdue)
+		w.reportReaped(ctx, Reaped{Requeued: result.Requeued, Lost: result.Lost, Discarded: result.Discarded})
+		return result.NextRun, nil
+	}}
+}
+
+// findingJob returns a job that every worker runs for itself: once when it starts, and then only while the job "reap" finds a reason to.
+func (w *Worker) findingJob(name string, look func(ctx context.Context) error) maintenanceJob {
+	return maintenanceJob{
+		name: name, interval: w.config.ReapInterval,
+		do: func(ctx context.Context) (*time.Duration, error) {
+			w.jobs.ran(name)
+			return nil, look(ctx)
+		},
+		standBy: func(ctx context.Context) {
+			sleep(ctx, jitter(w.config.ReapInterval))
+			w.jobs.await(name)(ctx)
+		},
+	}
+}
+
 // runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow job does not delay the others. A run's
 // timeout is the job's interval, clamped between one second and maintenanceTimeout. A run that times out is rolled back. So that a slow
 // server can still finish the work, the next run then gets twice the timeout, up to maintenanceTimeout.
 //
-// The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
+// The first run waits for a random part of the interval. Otherwise workers for many namespaces, which start together and share a pool,
 // would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 	baseTimeout := min(max(c.interval, time.Second), maintenanceTimeout)
-	limit, pause := baseTimeout, rand.N(c.interval)
-	for sleep(ctx, pause) {
+	limit := baseTimeout
+	for pause := new(rand.N(c.interval)); ; {
+		if pause == nil {
+			c.standBy(ctx)
+		} else {
+			sleep(ctx, *pause)
+		}
+		if ctx.Err() != nil {
+			return
+		}
 		var err error
 		w.maintaining.RLock()
 		jobCtx, cancel := context.WithTimeout(ctx, limit)
@@ -58,7 +113,7 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 		}
 		cancel()
 		if err != nil {
-			pause = jitter(c.interval)
+			pause = new(jitter(c.interval))
 			if ctx.Err() == nil {
 				w.warn(c.name, err)
 			}
@@ -66,75 +121,44 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 	}
 }
 
-// nextDelay returns the delay until a job's next run: none while it has more work, otherwise its interval with jitter.
-func nextDelay(more bool, interval time.Duration) time.Duration {
-	if more {
-		return 0
-	}
-	return jitter(interval)
-}
-
-// reap reclaims the tasks of expired leases, including this worker's own former leases. If there are no such tasks, it terminates any
-// transactions left open by workers that have lost their lease. It returns the delay until its next run.
-func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
-	reaped, err := workerCall(ctx, w, func(db gen.DB) (Reaped, error) {
+// reap reclaims one batch of tasks from expired leases, whichever worker runs that job, and reports whether there were any.
+func (w *Worker) reap(ctx context.Context) (more bool, err error) {
+	reaped, err := callFor(ctx, w.db, conn.Maintenance, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
 	})
-	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
-	if more {
-		level := slog.LevelInfo
-		if reaped.Lost > 0 {
-			level = slog.LevelWarn
-		}
-		w.log.Log(ctx, level, "reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
-		w.claimNow.notify()
+	return w.reportReaped(ctx, reaped), err
+}
+
+// reportReaped logs the tasks that the worker has reclaimed, claims again if there were any, and reports whether there were.
+func (w *Worker) reportReaped(ctx context.Context, reaped Reaped) bool {
+	if reaped.Requeued+reaped.Lost+reaped.Discarded == 0 {
+		return false
 	}
-	return nextDelay(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
+	level := slog.LevelInfo
+	if reaped.Lost > 0 {
+		level = slog.LevelWarn
+	}
+	w.log.Log(ctx, level, "reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+	w.claimNow.notify()
+	return true
 }
 
-// wake calls wake_step, which discards expired tasks and unblocks waiting ones, such as those whose resource key has free capacity again.
-// It returns the delay that wake_step computes, so that the next call happens as soon as a rate limit allows more tasks to start. With a
-// fixed one-second interval, a call made just before that moment would wake nothing, and the tasks would wait almost a second longer.
-func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
-	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
-		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})
-	})
+// reapAbandoned terminates the transactions that lost workers have left open, and reclaims the tasks that those had locked.
+func (w *Worker) reapAbandoned(ctx context.Context) (err error) {
+	if w.endAbandoned(ctx) {
+		_, err = w.reap(ctx)
+	}
+	return err
 }
 
-// runSchedules enqueues the tasks of due schedules, and returns the delay until its next run. All workers call it, and the database divides
-// the schedules among them.
-func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
-	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
-		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
-	})
-}
-
-// archive moves a batch of finished tasks to the table task_history, and returns the delay until its next run. The database lets only one
-// worker at a time archive a namespace.
-func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
-	more, err := workerCall(ctx, w, func(db gen.DB) (bool, error) {
-		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.client.namespace})
-	})
-	return nextDelay(more, archiveInterval), err
-}
-
-// prune deletes one batch of expired window keys and of tasks that are past their retention. It returns the delay until its next run. The
-// database lets only one worker at a time prune a namespace, and limits how often a namespace is pruned.
-func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
-	pruned, err := workerCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
-		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})
-	})
-	return nextDelay(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
-}
-
-// unhandledTasksJob returns a job that warns about tasks that wait in this worker's queues, but for which this worker has no handler. It
-// warns once per task type and queue.
-func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, error) {
+// unhandledTasksLogger returns a function that warns about tasks that wait in this worker's queues, but for which this worker has no
+// handler. It warns once per task type and queue.
+func (w *Worker) unhandledTasksLogger() func(ctx context.Context) error {
 	logged := make(map[gen.UnhandledType]bool)
-	return func(ctx context.Context) (time.Duration, error) {
+	return func(ctx context.Context) error {
 		held := w.leases.forClaims()
 		if held == nil {
-			return jitter(w.config.ReapInterval), nil
+			return nil
 		}
 		types, err := workerCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {
 			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: held.id, Namespace: &w.client.namespace})
@@ -145,6 +169,6 @@ func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, e
 				w.log.Warn("tasks of this type wait for another worker: this one has no handler for them", "name", t.TaskName, "queue", t.Queue)
 			}
 		}
-		return jitter(w.config.ReapInterval), err
+		return err
 	}
 }

@@ -25,7 +25,10 @@ func newSlots(limit int, execute func(r *run)) *slots {
 }
 
 // await waits until n slots are free or ctx ends, and reports whether they are free.
-func (s *slots) await(ctx context.Context, n int) bool {
+func (s *slots) await(ctx context.Context, n int) bool { return s.awaitUnless(ctx, n, nil) }
+
+// awaitUnless is like await, but also stops waiting when interrupt is notified.
+func (s *slots) awaitUnless(ctx context.Context, n int, interrupt signal) bool {
 	for {
 		s.mu.Lock()
 		if s.free >= n {
@@ -36,6 +39,8 @@ func (s *slots) await(ctx context.Context, n int) bool {
 		s.mu.Unlock()
 		select {
 		case <-s.ready:
+		case <-interrupt:
+			return false
 		case <-ctx.Done():
 			return false
 		}

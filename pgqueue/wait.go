@@ -62,3 +62,11 @@ func endsAfter(ctx, event context.Context, d time.Duration) (context.Context, co
 		cancel()
 	}
 }
+
+// earliest returns the earlier of two times, of which a zero one means never.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

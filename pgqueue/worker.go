@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
@@ -36,7 +36,8 @@ type WorkerConfig struct {
 	Lease time.Duration
 	// PollInterval is how often an idle worker polls for tasks, in addition to notifications. Defaults to 2 s.
 	PollInterval time.Duration
-	// ReapInterval is how often the worker reclaims tasks from expired leases. Defaults to 5 s.
+	// ReapInterval is how often tasks are reclaimed from expired leases. The namespace's worker with the shortest interval does that.
+	// Defaults to 5 s.
 	ReapInterval time.Duration
 	// NoPruning disables pruning, for example when pg_cron does it. By default, one worker at a time deletes its
 	// namespace's tasks that are past their retention; see Client.SetRetention.
@@ -111,7 +112,9 @@ type Worker struct {
 	leases   *leases
 	slots    *slots
 	outcomes *outcomeWriter
+	jobs     *jobBoard
 	claimNow signal // makes the fetch loop claim immediately
+	called   signal // a task has woken this worker and no other, so the worker must claim it or pass it on
 
 	prefetchSize  func(a *prefetcher, more bool) int // how many tasks to prefetch; tests replace it, as the default depends on timing
 	tasksPerLease int                                // how many tasks to claim before replacing a lease; tests lower it
@@ -145,6 +148,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.DrainTimeout = cmp.Or(config.DrainTimeout, defaultDrainTimeout)
 	config.Logger = cmp.Or(config.Logger, client.log)
 	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), claimNow: newSignal()}
+	w.called, w.jobs = newSignal(), newJobBoard()
 	w.prefetchSize, w.tasksPerLease = (*prefetcher).nextSize, tasksPerLease
 	w.abandoned, w.abandon = context.WithCancel(context.Background())
 	return w
@@ -278,6 +282,9 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	stopFetching()
 	w.health.draining.Store(true)
 	prefetched := w.handBack()
+	if w.slots.taken() > 0 { // otherwise the lease is closed in a moment, which has the same effect
+		helpers.Go(func() { w.passTurn(background, gen.PollParams{}) })
+	}
 	w.drain(draining)
 	w.outcomes.flush(draining)
 	stopDraining()
@@ -309,11 +316,7 @@ func (w *Worker) startJobsAndListener(ctx context.Context, helpers *sync.WaitGro
 	}
 	helpers.Go(func() { w.vacuum(ctx) })
 	if !w.config.NoListen {
-		helpers.Go(func() {
-			w.db.Listen(ctx, &conn.Subscription{
-				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.claimNow.notify, Direct: w.config.ListenConfig, Log: w.log,
-			})
-		})
+		helpers.Go(func() { w.listen(ctx) })
 	}
 }
 
@@ -341,17 +344,6 @@ func (w *Worker) resolveQueues() {
 		slices.Sort(queues)
 		w.config.Queues = slices.Compact(queues)
 	}
-}
-
-// queues returns the worker's queues in a random order for the next claim. If the queues were configured explicitly, it returns nil, which
-// makes the claim use the list that is stored with the lease.
-func (w *Worker) queues() []string {
-	if !w.shuffleQueues {
-		return nil
-	}
-	queues := slices.Clone(w.config.Queues)
-	rand.Shuffle(len(queues), func(i, j int) { queues[i], queues[j] = queues[j], queues[i] })
-	return queues
 }
 
 // drain waits for the running handlers to return. If the context "draining" ends first, drain cancels the handlers' contexts and waits for

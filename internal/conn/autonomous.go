@@ -31,7 +31,7 @@ func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	if rows.tracer != nil {
 		rows.ctx = rows.tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
 	}
-	batch, err := a.batch(rows.ctx, sql, args, state.shouldPrepare(sql))
+	batch, err := a.batch(rows.ctx, sql, args, state.toPrepare(sql))
 	if err != nil {
 		rows.err = err
 		rows.Close()
@@ -49,14 +49,15 @@ func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	return rows, rows.err
 }
 
-func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare bool) (*pgconn.Batch, error) {
+// batch returns the statements that run sql. It prepares as many of them as the parameter "prepare" says.
+func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare int) (*pgconn.Batch, error) {
 	var params pgx.ExtendedQueryBuilder
 	if err := params.Build(a.conn.TypeMap(), nil, args); err != nil {
 		return nil, err
 	}
 	label := " -- " + sql // shows the query in pg_stat_activity and the server's log during COMMIT, FETCH and CLOSE
 	batch := &pgconn.Batch{}
-	for _, s := range []struct {
+	for i, s := range []struct {
 		sql              string
 		values           [][]byte
 		formats, results []int16
@@ -67,7 +68,7 @@ func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare b
 		{sql: fetchCall + label, results: []int16{pgx.BinaryFormatCode}},
 		{sql: closeCall + label},
 	} {
-		if !prepare {
+		if i >= prepare {
 			batch.ExecParams(s.sql, s.values, nil, s.formats, s.results)
 			continue
 		}
@@ -115,12 +116,16 @@ func stateOf(conn *pgx.Conn) *callState {
 	return state
 }
 
-// shouldPrepare counts a use of sql on this connection, and reports whether to run it as a prepared statement. The first few uses are not
-// prepared, because preparing takes extra round trips. On a new connection, those could delay a worker's heartbeat until its lease expires.
-func (s *callState) shouldPrepare(sql string) bool {
-	const unprepared = 5
-	s.uses[sql] = min(s.uses[sql], unprepared) + 1
-	return s.uses[sql] > unprepared && s.config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
+// toPrepare counts a use of sql on this connection, and returns how many of the call's five statements to run as prepared ones. Preparing
+// one takes a round trip. On a new connection that could delay a worker's heartbeat until its lease expires, so the first few uses prepare
+// none. Each later use prepares one more, so that no call is delayed by more than one round trip.
+func (s *callState) toPrepare(sql string) int {
+	const unprepared, statements = 3, 5
+	if s.config.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
+		return 0
+	}
+	s.uses[sql] = min(s.uses[sql]+1, unprepared+statements)
+	return s.uses[sql] - unprepared
 }
 
 // heldRows are the rows that autonomous fetches from its cursor. Closing them also reads the remaining results of the pgconn batch.

@@ -29,8 +29,10 @@ const (
 	// Handler is one statement that is run for a task's handler, on the application's pool. The statement holds no lock while the server
 	// waits for the client, so a frozen client blocks no other session (see the type autonomous).
 	Handler
-	// Worker is like Handler, but uses the pool that is reserved for workers. It requires a DB returned by [DB.ForWorker].
+	// Worker is like Handler, but uses the connections that are reserved for workers. It requires a DB returned by [DB.ForWorker].
 	Worker
+	// Maintenance is like Worker, for a call that may take long. It never occupies a connection for claims.
+	Maintenance
 	// Claim is like Worker, but uses the pool that is reserved for claims.
 	Claim
 )

@@ -39,7 +39,7 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	if l.checked = true; !arrived {
+	if l.checked, l.delivers = true, arrived; !arrived {
 		l.outage.Log.Warn(problem + remedy)
 	}
 	return nil
@@ -88,7 +88,7 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
 		return false, err
 	}
-	_, notifyErr := l.pools.pool.Exec(ctx, "notify "+channel) //sql:connection
+	_, notifyErr := l.pools.poolFor(Worker).Exec(ctx, "notify "+channel) //sql:connection
 	if notifyErr != nil {
 		return true, nil
 	}

@@ -23,6 +23,9 @@ type Subscription struct {
 	// Wake is called for each notification on Channel whose payload is in Payloads, and whenever notifications may have been missed. It
 	// must not block.
 	Wake func()
+	// Changed, if not nil, is called with 1 when a connection begins to deliver the notifications, and with -1 when it stops. It must not
+	// block.
+	Changed func(listeners int32)
 	// Direct, if not nil, is used for the LISTEN connection instead of the pool's connection settings.
 	Direct *pgx.ConnConfig
 	Log    *slog.Logger
@@ -98,7 +101,8 @@ type listener struct {
 	stop   context.CancelFunc
 	ended  sync.WaitGroup
 
-	checked bool // checkDelivery has completed
+	checked  bool // checkDelivery has completed
+	delivers bool // its test notification has arrived
 
 	mu            sync.Mutex
 	subscriptions []*Subscription
@@ -157,13 +161,14 @@ func (l *listener) run(ctx context.Context) {
 }
 
 func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
-	channels := make(map[string]bool)
+	var active []*Subscription
+	defer func() { l.announce(active, -1) }()
 	for {
-		subscriptions, n, err := l.next(ctx, conn, channels)
+		n, err := l.next(ctx, conn, &active)
 		if err != nil {
 			return err
 		}
-		for _, s := range subscriptions {
+		for _, s := range active {
 			if n != nil && n.Channel == s.Channel && slices.Contains(s.Payloads, n.Payload) {
 				s.Wake()
 			}
@@ -171,30 +176,65 @@ func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// next waits for a notification on conn. The map channels holds the channels that conn already listens on. Before waiting, next runs LISTEN
-// for each subscribed channel that is missing from the map, and adds it to the map. It returns the subscriptions that existed when it was
-// called, and the notification. The notification is nil if the subscriptions change or listenCheckInterval passes first.
-func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
+func (l *listener) announce(subscriptions []*Subscription, change int32) {
+	for _, s := range subscriptions {
+		if s.Changed != nil && l.delivers {
+			s.Changed(change)
+		}
+	}
+}
+
+// update runs LISTEN and UNLISTEN until active, the subscriptions that conn serves, are those that are wanted.
+func (l *listener) update(ctx context.Context, conn *pgx.Conn, active *[]*Subscription, wanted []*Subscription) error {
+	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
+	defer cancel()
+	// run sends the command for the channel of s, unless an active subscription has that channel.
+	run := func(command string, s *Subscription) (err error) {
+		if !slices.ContainsFunc(*active, func(other *Subscription) bool { return other.Channel == s.Channel }) {
+			_, err = conn.Exec(ctx, command+" "+pgx.Identifier{s.Channel}.Sanitize())
+		}
+		return err
+	}
+	for _, s := range missingFrom(*active, wanted) {
+		if err := run("listen", s); err != nil { //sql:connection
+			return err
+		}
+		l.outage.Succeed(time.Now())
+		*active = append(*active, s)
+		l.announce([]*Subscription{s}, 1)
+		s.Wake()
+	}
+	for _, s := range missingFrom(wanted, *active) {
+		*active = slices.DeleteFunc(*active, func(other *Subscription) bool { return other == s })
+		l.announce([]*Subscription{s}, -1)
+		if err := run("unlisten", s); err != nil { //sql:connection
+			return err
+		}
+	}
+	return nil
+}
+
+// missingFrom returns the candidates that are not in list.
+func missingFrom(list, candidates []*Subscription) []*Subscription {
+	listed := make(map[*Subscription]bool, len(list))
+	for _, s := range list {
+		listed[s] = true
+	}
+	return slices.DeleteFunc(slices.Clone(candidates), func(s *Subscription) bool { return listed[s] })
+}
+
+// next brings active, the subscriptions that conn serves, up to date, and waits for a notification. The result is nil if the subscriptions
+// change or listenCheckInterval passes first.
+func (l *listener) next(ctx context.Context, conn *pgx.Conn, active *[]*Subscription) (n *pgconn.Notification, err error) {
 	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	l.mu.Lock()
-	l.interrupt, subscriptions = cancel, slices.Clone(l.subscriptions)
+	l.interrupt = cancel
+	wanted := slices.Clone(l.subscriptions)
 	l.mu.Unlock()
-	checking, cancelCheck := context.WithTimeout(ctx, listenCheckInterval)
-	defer cancelCheck()
-	for _, s := range subscriptions {
-		if channels[s.Channel] {
-			continue
-		}
-		if _, err := conn.Exec(checking, "listen "+pgx.Identifier{s.Channel}.Sanitize()); err != nil { //sql:connection
-			return nil, nil, err
-		}
-		l.outage.Succeed(time.Now())
-		channels[s.Channel] = true
-		for _, other := range subscriptions {
-			if other.Channel == s.Channel {
-				other.Wake()
-			}
+	if !slices.Equal(*active, wanted) {
+		if err := l.update(ctx, conn, active, wanted); err != nil {
+			return nil, err
 		}
 	}
 	n, err = conn.WaitForNotification(waiting)
@@ -206,5 +246,5 @@ func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string
 			err = errReadOnly
 		}
 	}
-	return subscriptions, n, err
+	return n, err
 }

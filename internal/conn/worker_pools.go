@@ -71,6 +71,13 @@ func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) 
 func (w *workerPools) poolFor(p Purpose) *pgxpool.Pool {
 	switch p {
 	case Worker:
+		// A worker that is nearly idle needs only one connection, so its heartbeats and outcomes borrow the one for claims. As soon as two
+		// calls overlap, the other pool has a connection, and keeps it while it is used every few seconds.
+		if w.pool.Stat().TotalConns() == 0 && w.claims.Stat().IdleConns() > 0 {
+			return w.claims
+		}
+		return w.pool
+	case Maintenance:
 		return w.pool
 	case Claim:
 		return w.claims

@@ -1,13 +1,22 @@
--- Notifies the workers that wait on a queue, unless the setting pgqueue.notify is off. Callers that use two-phase commit turn it off,
--- because PREPARE TRANSACTION rejects a transaction that has sent a notification.
-create or replace function pgqueue._notify(p_namespace text, p_queue text)
+{{- /* Precedes each lease ID in the argument of _notify. No queue's name has a control character. */ -}}
+{{- define "lease mark" }}E'\n'{{ end -}}
+-- Notifies workers, unless the setting pgqueue.notify is off. Callers that use two-phase commit turn it off, because PREPARE TRANSACTION
+-- rejects a transaction that has sent a notification.
+--
+-- p_target is either a queue's name, which wakes all of its workers through the namespace's channel, or a list of leases (see
+-- _waiters_to_wake), each of which has a channel of its own. Callers pass both on as "queues to notify".
+create or replace function pgqueue._notify(p_namespace text, p_target text)
 returns void
 language plpgsql
 volatile
 as $$
 begin
-	if (current_setting('pgqueue.notify', true) = any ('{off,false,no,0}')) is not true then
-		perform pg_notify('pgqueue:' || p_namespace, p_queue);
+	if current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') then
+		return;
+	elsif starts_with(p_target, {{ template "lease mark" }}) then
+		perform pg_notify('pgqueue:' || l, '') from unnest(string_to_array(substr(p_target, 2), {{ template "lease mark" }})) l;
+	else
+		perform pg_notify('pgqueue:' || p_namespace, p_target);
 	end if;
 end
 $$;

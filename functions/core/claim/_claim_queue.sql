@@ -1,6 +1,6 @@
 -- Claims up to p_limit due tasks of one queue under the lease p_lease_id, and returns them as _start_tasks does. The result's field "tasks"
 -- is null if no task was claimed, as when the queue is paused. The function scans each priority separately, highest first, so that each
--- scan can stop at the first task that is not due.
+-- scan can stop at the first task that is not due. It locks the lease, which takes a transaction ID, only when it has seen a task to claim.
 --
 -- p_task_names: the types to claim, or null for all.
 -- p_suspect_floor: skip the tasks whose crash_limit is at most this number (see _suspect_floor). Null skips none.
@@ -17,8 +17,10 @@ declare
 	v_claimed pgqueue._claimed;
 	v_remaining integer := p_limit;
 	v_priority integer := 101; -- above the highest priority
-	v_paused_at timestamptz;
 	v_lane text;
+	v_due boolean;
+	v_claimable boolean;
+	v_locked boolean;
 	v_ctids tid[];
 begin
 	if p_explain_conflict then
@@ -30,22 +32,15 @@ begin
 				upper(current_setting('transaction_isolation')));
 		end;
 	end if;
-	select q.paused_at into v_paused_at
-	from pgqueue.queue q
-	where q.namespace = p_namespace and q.name between p_queue and p_queue
-	order by q.name desc -- A backward index scan usually reaches the live version of this often updated row before its dead versions.
-	limit 1;
-	if v_paused_at is not null then
-		return v_claimed;
-	end if;
 	loop
 		-- Find the next lower priority and its first lane (see _lane). The lane for tasks without a fairness key sorts last. So if a
 		-- different lane is first, this priority has tasks with fairness keys, and must be claimed by round robin.
 		if p_ranges is null then
-			select t.priority::integer, t.lane into v_priority, v_lane
+			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}
+			into v_priority, v_lane, v_due, v_claimable
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
-			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end
+			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after
 			limit 1;
 		else
 			select r.priority, r.lane into v_priority, v_lane
@@ -55,6 +50,13 @@ begin
 			limit 1;
 		end if;
 		exit when not found;
+		if not (v_due and v_claimable) then -- the first task of this priority does not show that there is one to claim
+			continue when not v_due and v_lane = {{ template "unkeyed lane" }};
+			continue when v_locked is null
+				and not pgqueue._has_due_task(p_namespace, p_queue, v_priority, p_task_names, p_suspect_floor, p_now);
+		end if;
+		v_locked := coalesce(v_locked, pgqueue._lock_lease(p_namespace, p_lease_id, p_queue, p_now));
+		exit when not v_locked;
 		if v_lane <> {{ template "unkeyed lane" }} then
 			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now,
 				v_priority, p_ranges, v_claimed);
@@ -64,9 +66,7 @@ begin
 					select t.ctid
 					from pgqueue.task_live t
 					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority
-						and t.lane = {{ template "unkeyed lane" }}
-						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
-						and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+						and t.lane = {{ template "unkeyed lane" }} and t.run_after <= p_now and {{ template "may be claimed" }}
 					order by t.run_after, t.id
 					limit v_remaining
 					for no key update skip locked);

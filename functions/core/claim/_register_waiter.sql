@@ -7,7 +7,7 @@
 -- p_wait_for. If that task is due after the end of the previous registration, its enqueue sent no notification. Idle workers need a
 -- notification in order to set a timer for the task's due time.
 --
--- A renewal misses such a task if the enqueue has not committed yet. However, an idle Go worker polls three times per p_wait_for, and each
+-- A renewal misses such a task if the enqueue has not committed yet. However, an idle worker polls three times per p_wait_for, and each
 -- poll renews the registration. The next renewal thus comes before the previous registration would have ended, and can still find the task
 -- before it is due.
 create or replace function pgqueue._register_waiter(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
@@ -20,7 +20,6 @@ declare
 	v_until timestamptz := pgqueue._add_delay(v_now, p_wait_for);
 	v_queue text;
 	v_registered boolean;
-	v_lock_timeout text;
 begin
 	foreach v_queue in array p_queues loop
 		select q.waiting_until > v_until - (v_until - v_now) / 6 into v_registered
@@ -29,15 +28,8 @@ begin
 		order by q.name desc
 		limit 1;
 		continue when v_registered;
-		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so insert only if the row is missing
-			v_lock_timeout := current_setting('lock_timeout');
-			begin
-				perform pgqueue._set_lock_timeout('50ms');
-				insert into pgqueue.queue (namespace, name) values (p_namespace, v_queue) on conflict do nothing;
-				perform pgqueue._set_lock_timeout(v_lock_timeout);
-			exception when lock_not_available then
-				continue;
-			end;
+		if not found then
+			perform pgqueue._add_queue(p_namespace, v_queue);
 		end if;
 		with free as materialized (
 			select q.ctid as row_id

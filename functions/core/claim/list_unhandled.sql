@@ -16,28 +16,15 @@ set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('list_unhandled', list_unhandled.namespace);
-	v_since timestamptz := pgqueue._now() - interval '5 seconds';
-	-- v_first is the lowest task ID to sample. IDs sort by creation time, and normally there is no lower bound. But while an old snapshot
-	-- keeps dead index entries from being removed, the search for 1000 tasks could read the entries of all tasks deleted since that
-	-- snapshot was taken. In that case, only tasks created in the 10 seconds before v_since are sampled.
-	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._min_id_at(v_since - interval '10 seconds')
-		else '00000000-0000-0000-0000-000000000000' end;
+	v_types pgqueue.unhandled_type[] := pgqueue._neglected_types(v_namespace, pgqueue._now());
 begin
 	return query
-	select distinct n.queue::text, n.name::text
+	select n.queue, n.task_name
 	from pgqueue.lease l
-	cross join lateral (
-		-- Sample in ID order rather than in claim order. While an old snapshot exists, a scan in claim order would first have to read the
-		-- dead index entries of all tasks that were claimed since the snapshot was taken.
-		select t.queue, t.name, t.claimable, t.run_after
-		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._min_id_at(v_since)
-		order by t.id desc
-		limit 1000
-	) n
-	where l.namespace = v_namespace and l.id = list_unhandled.lease_id and n.claimable and n.run_after <= v_since
-		and n.name <> all (l.task_names) and coalesce(l.queues, '{default}') && array[n.queue::text, '*']
-	order by 1, 2;
+	cross join unnest(v_types) n
+	where l.namespace = v_namespace and l.id = list_unhandled.lease_id and n.task_name <> all (l.task_names)
+		and coalesce(l.queues, '{default}') && array[n.queue, '*']
+	order by n.queue collate "C", n.task_name collate "C";
 end
 $$;
 comment on function pgqueue.list_unhandled is

@@ -33,6 +33,8 @@ begin
 		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
 	end if;
+	v_queues := pgqueue._stop_waiting(v_namespace, close_lease.lease_id, v_now);
+	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
 	-- End the lease unless a task listed in v_keep is still running. At REPEATABLE READ and SERIALIZABLE, such a task may not be visible as
 	-- running, because its claim may have committed after the snapshot. At those levels, end the lease only if v_keep is empty.
 	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')

@@ -26,6 +26,7 @@ begin
 		v_batch := pgqueue._batch_due(c.namespace, c.queues, p_batch_of, c.max_tasks, p_batch_wait, c.now, v_position.ranges);
 		if (v_batch.due_at <= c.now) is not true then
 			c.stop_at := c.max_tasks;
+			c.batch_due := v_batch.due_at;
 			-- _batch_due had to read these tasks, so their reads are not wasted although none is claimed.
 			c.reads := c.reads + {{ template "reads per task" }} * v_batch.tasks;
 		end if;

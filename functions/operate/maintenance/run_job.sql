@@ -1,0 +1,76 @@
+create or replace function pgqueue.run_job(
+	runner uuid,
+	job text,
+	every interval default null,
+	namespace text default null)
+returns pgqueue.job_run
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('run_job', run_job.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_name text := 'runner of ' || run_job.job;
+	v_jobs record := pgqueue._overdue_jobs(v_namespace, run_job.runner, v_now);
+	v_chore pgqueue.chore;
+	v_reaped pgqueue.reaped := (0::bigint, 0::bigint, 0::bigint);
+	v_next interval;
+begin
+	if (run_job.job = any ('{schedules,wake,watch,reap,archive,prune}') and run_job.runner is not null) is not true then
+		raise exception using errcode = '22023', message = case when run_job.runner is null then 'runner must not be null'
+			else format('job is %L, it must be reap, schedules, wake, archive, prune or watch', run_job.job) end;
+	elsif run_job.every <= interval '0' or run_job.every is not null and run_job.job <> 'reap' then
+		raise exception using errcode = '22023', message = 'every must be positive, and applies only to the job reap';
+	end if;
+	if run_job.job <> all (v_jobs.jobs || v_jobs.own) then
+		-- Another worker runs the job on time. Take over only if this one is to run it more often.
+		perform from pgqueue.chore c
+		where c.namespace = v_namespace and c.name between v_name and v_name and c.due_at - v_now > run_job.every
+		order by c.name desc
+		limit 1;
+		if not found then
+			return row(null, v_jobs.jobs, 0, 0, 0)::pgqueue.job_run;
+		end if;
+	end if;
+
+	-- If the row is locked, its runner is slow or has stalled. Run the job all the same: each has its own rules for concurrent calls.
+	v_chore := pgqueue._lock_job(v_namespace, v_name, 'infinity');
+	if run_job.job = 'schedules' then
+		v_next := pgqueue.run_schedules(namespace => v_namespace);
+	elsif run_job.job = 'wake' then
+		v_next := pgqueue.wake_step(v_namespace);
+	elsif run_job.job = 'watch' then
+		v_next := least(greatest(v_jobs.deadline - v_now + interval '10 ms', interval '0.25 seconds'), interval '1.5 seconds');
+	elsif run_job.job = 'archive' then
+		v_next := case when pgqueue.archive_step(v_namespace) then interval '0' else interval '2 seconds' end;
+	elsif run_job.job = 'prune' then
+		select case when p.tasks + p.windows > 0 then interval '0' else interval '5 seconds' end into v_next
+		from pgqueue.prune_step(v_namespace) p;
+	else
+		v_reaped := pgqueue.reap_lost(namespace => v_namespace);
+		v_next := case when v_reaped.requeued + v_reaped.lost + v_reaped.discarded > 0 then interval '0'
+			else coalesce(run_job.every, interval '5 seconds') end;
+		v_chore.position := nullif(pgqueue._findings(v_namespace, v_now), '{}')::text;
+		v_jobs.jobs := array(select unnest(v_jobs.jobs) union select unnest(v_chore.position::text[]) order by 1);
+	end if;
+	if v_chore.name is not null then
+		v_chore.due_at := pgqueue._now() + least(v_next, {{ template "longest job interval" }});
+		update pgqueue.chore c set runner = run_job.runner, due_at = v_chore.due_at, position = v_chore.position
+		where c.namespace = v_namespace and c.name = v_name;
+	end if;
+	return row(greatest(v_next, interval '0'), array_remove(v_jobs.jobs, run_job.job), v_reaped.requeued, v_reaped.lost,
+		v_reaped.discarded)::pgqueue.job_run;
+end
+$$;
+comment on function pgqueue.run_job is
+'Runs one step of a maintenance job, unless another worker of the namespace runs that job on time. Call it for each job when the worker starts, and again after next_run. If that is null, wait until poll or run_job lists the job as overdue. If neither has been called for 2.5 seconds, call the job watch.
+runner: a random ID that the worker keeps while it runs. job: reap (reap_lost), schedules (run_schedules), wake (wake_step), archive (archive_step), prune (prune_step) or watch. The job watch does nothing but return the overdue jobs at the right moments, so that its runner can take over within a second. A worker may leave out any job.
+overdue can also list two things for every worker to do, at most every few seconds: abandoned (list_abandoned_sessions has found sessions) and unhandled (list_unhandled may find tasks).
+every: the interval of the job reap; default 5 seconds. A worker that passes it calls the job at that interval, whether or not it is overdue. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -1,0 +1,59 @@
+package pgqueue
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// maxUnwatched is how long a worker may go without learning which maintenance jobs are overdue. It is longer than the default poll
+// interval, so that an idle worker needs no call for that.
+const maxUnwatched = 2500 * time.Millisecond
+
+// jobBoard passes the database's reports of overdue maintenance jobs to the goroutines that stand by for them.
+type jobBoard struct {
+	runner     uuid.UUID // identifies the worker in the SQL function run_job
+	overdue    sync.Map  // a signal for each job, by name
+	reportedAt atomic.Pointer[time.Time]
+}
+
+func newJobBoard() *jobBoard { return &jobBoard{runner: uuid.New()} }
+
+func (b *jobBoard) signal(job string) signal {
+	s, _ := b.overdue.LoadOrStore(job, newSignal())
+	return s.(signal)
+}
+
+// report records which jobs are overdue.
+func (b *jobBoard) report(jobs []string) {
+	b.reportedAt.Store(new(time.Now()))
+	for _, job := range jobs {
+		b.signal(job).notify()
+	}
+}
+
+// ran forgets the reports of a job that the worker has just tried to run.
+func (b *jobBoard) ran(job string) { b.signal(job).reset() }
+
+// await returns a function that waits until the job is overdue or ctx ends.
+func (b *jobBoard) await(job string) func(ctx context.Context) {
+	return func(ctx context.Context) {
+		select {
+		case <-b.signal(job):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitWatch waits until the job "watch" is overdue, there has been no report for maxUnwatched, or ctx ends.
+func (b *jobBoard) awaitWatch(ctx context.Context) {
+	for ctx.Err() == nil {
+		left := maxUnwatched - time.Since(value(b.reportedAt.Load()))
+		if left <= 0 || b.signal("watch").wait(ctx, left) {
+			return
+		}
+	}
+}

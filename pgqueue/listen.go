@@ -1,0 +1,75 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
+)
+
+// This file connects the worker to notifications. A new task wakes one of the idle workers, through the channel of its lease. The
+// namespace's channel wakes all workers of a queue. See "Waking one worker" in functions/README.md.
+
+// listen subscribes to the namespace's channel, and to that of each lease for as long as the worker has it. It returns when ctx ends.
+func (w *Worker) listen(ctx context.Context) {
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	subscribe := func(ctx context.Context, s *conn.Subscription) {
+		s.Direct, s.Log = w.config.ListenConfig, w.log
+		w.db.Listen(ctx, s)
+	}
+	listeners.Go(func() {
+		subscribe(ctx, &conn.Subscription{Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.claimNow.notify})
+	})
+	for subscribed := (*lease)(nil); ctx.Err() == nil; {
+		if held := w.leases.forClaims(); held != nil && held != subscribed {
+			subscribed = held
+			listeners.Go(func() {
+				whileHeld, cancel := endsAfter(ctx, held.removed, 0)
+				defer cancel()
+				subscribe(whileHeld, &conn.Subscription{
+					Channel: "pgqueue:" + held.id.String(), Payloads: []string{""},
+					Wake:    func() { w.called.notify(); w.claimNow.notify() },
+					Changed: func(listeners int32) { held.listeners.Add(listeners); w.claimNow.notify() },
+				})
+			})
+		}
+		select {
+		case <-w.leases.opened:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// listening reports whether notifications on the lease's channel reach the worker. Only then may it take turns with other workers.
+func (l *lease) listening() bool { return l.listeners.Load() > 0 }
+
+// awaitSlot waits until a slot is free or the context "waiting" ends, and reports whether one is free. A task that wakes the worker
+// meanwhile is passed on to another worker.
+func (w *Worker) awaitSlot(ctx, waiting context.Context) bool {
+	for !w.slots.awaitUnless(waiting, 1, w.called) {
+		if waiting.Err() != nil {
+			return false
+		}
+		w.passTurn(ctx, gen.PollParams{WaitFor: new(3 * w.config.PollInterval)})
+	}
+	return true
+}
+
+// passTurn tells the database that the worker takes no tasks now, so that they wake another worker. If that fails, the other workers find
+// them by polling.
+func (w *Worker) passTurn(ctx context.Context, p gen.PollParams) {
+	held := w.leases.forClaims()
+	if held == nil || w.config.NoListen {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
+	defer cancel()
+	p.LeaseID, p.MaxTasks, p.Namespace = held.id, new(0), &w.client.namespace
+	_, err := callFor(ctx, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) { return gen.Poll(ctx, db, p) })
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) && !errors.Is(err, ErrInvalidState) { // the next heartbeat reports a lost lease
+		w.warn("pass tasks on to another worker", err)
+	}
+}
