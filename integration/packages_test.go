@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"io/fs"
 	"maps"
@@ -29,9 +30,9 @@ func TestPackages(t *testing.T) {
 	}
 	source := commitCheckout(t)
 	for name, test := range map[string]func(*testing.T){
-		"install python": func(t *testing.T) { installPython(t, source) },
-		"install node":   func(t *testing.T) { installNode(t, source) },
-		"copied files":   checkOldExamplesWithCurrentWorkers,
+		"install python":    func(t *testing.T) { installPython(t, source) },
+		"install node":      func(t *testing.T) { installNode(t, source) },
+		"released programs": checkReleasedPrograms,
 		"python library": func(t *testing.T) {
 			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy", "test_config")
 		},
@@ -120,16 +121,31 @@ func wantInstalled(t *testing.T, dir, folder string) {
 	}
 }
 
+// installPython runs each pip command of docs/packages.md with both directories that releases have documented. All must install the same
+// package.
 func installPython(t *testing.T, source string) {
 	app := t.TempDir()
 	// Run pip without a package index. It builds the wheel with the setuptools that Debian has installed.
 	pip := func(args ...string) {
 		outputIn(t, app, debianPython, append([]string{"-m", "pip", "--quiet", "--no-cache-dir"}, append(args, "--no-index")...)...)
 	}
-	pip("wheel", "--no-build-isolation", "--no-deps", "git+file://"+source+"#subdirectory=examples/python")
-	wheels, err := filepath.Glob(filepath.Join(app, "pgqueue-*-py3-none-any.whl"))
-	if err != nil || len(wheels) != 1 {
-		t.Fatalf("pip built %v, error %v", wheels, err)
+	commit := outputIn(t, source, "git", "rev-parse", "HEAD")
+	var first string
+	wantPackage := func(site string) {
+		t.Helper()
+		wantInstalled(t, filepath.Join(site, "pgqueue"), "../clients/python/worker")
+		info := filepath.Join(site, "pgqueue-"+projectVersion(t)+".dist-info")
+		metadata := readText(t, info, "METADATA") + readText(t, info, "top_level.txt") + readText(t, info, "LICENSE")
+		if first = cmp.Or(first, metadata); metadata != first {
+			t.Errorf("%s has\n%s\nwant\n%s", info, metadata, first)
+		}
+	}
+	for _, folder := range []string{"clients/python", "examples/python"} {
+		for _, spec := range []string{"git+file://" + source + "@" + commit + "#subdirectory=" + folder, filepath.Join(source, folder)} {
+			site := t.TempDir()
+			pip("install", "--no-build-isolation", "--no-deps", "--no-compile", "--target", site, spec)
+			wantPackage(site)
+		}
 	}
 
 	// Create a virtual environment that contains only the database driver, psycopg2.
@@ -137,16 +153,22 @@ func installPython(t *testing.T, source string) {
 	python := filepath.Join(app, "venv/bin/python")
 	site := outputIn(t, app, python, "-c", "import site; print(site.getsitepackages()[0])")
 	outputIn(t, app, "sh", "-c", `cp -r /usr/lib/python3/dist-packages/psycopg2 /usr/lib/python3/dist-packages/psycopg2-*-info "$0"`, site)
-	pip("--python", python, "install", wheels[0])
+	for _, folder := range []string{"examples/python", "clients/python"} {
+		archives := t.TempDir()
+		pip("wheel", "--no-build-isolation", "--no-deps", "--wheel-dir", archives, filepath.Join(source, folder))
+		wheel := filepath.Join(archives, "pgqueue-"+projectVersion(t)+"-py3-none-any.whl")
+		pip("--python", python, "install", "--force-reinstall", "--no-deps", wheel)
+		wantPackage(site)
+	}
+	outputIn(t, app, debianPython, "-m", "pip", "--python", python, "check")
 
-	wantInstalled(t, filepath.Join(site, "pgqueue"), "../examples/python/worker")
 	got := outputIn(t, app, python, "-c", `import importlib.metadata as m, importlib.resources as r, pgqueue
 print(pgqueue.__version__, m.requires("pgqueue"), r.files("pgqueue").joinpath("py.typed").is_file())
 print(*(f.read_text() for f in m.files("pgqueue") if f.name == "LICENSE"))`)
 	if want := projectVersion(t) + " ['psycopg2 (>=2.9)'] True\n" + strings.TrimSpace(readText(t, "../LICENSE")); got != want {
 		t.Errorf("the package has\n%s\nwant\n%s", got, want)
 	}
-	runDocumentedOrderExample(t, python, "python", app, ".py")
+	runDocumentedOrderExamples(t, python, "python", app, ".py")
 }
 
 func installNode(t *testing.T, source string) {
@@ -155,7 +177,7 @@ func installNode(t *testing.T, source string) {
 		writeText(t, app, "package.json", "{}")
 		outputIn(t, app, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", spec)
 		installed := filepath.Join(app, "node_modules/pgqueue")
-		wantInstalled(t, filepath.Join(installed, "examples/node/worker"), "../examples/node/worker")
+		wantInstalled(t, filepath.Join(installed, "clients/node/worker"), "../clients/node/worker")
 		var manifest struct {
 			Types        string
 			Dependencies map[string]string
@@ -175,14 +197,27 @@ func installNode(t *testing.T, source string) {
 	install("git+file://" + source)
 	archives := t.TempDir()
 	app := install(filepath.Join(archives, outputIn(t, archives, "npm", "pack", "--silent", source)))
-	runDocumentedOrderExample(t, "node", "js", app, ".mjs")
+	runDocumentedOrderExamples(t, "node", "js", app, ".mjs")
 }
 
-// runDocumentedOrderExample runs the first two code examples for language in docs/packages.md. The first is a worker, and the second is a
-// producer that places an order and pays for it.
-func runDocumentedOrderExample(t *testing.T, interpreter, language, app, extension string) {
+// runDocumentedOrderExamples runs the examples of docs/packages.md with the package that is installed in app: those of the working tree,
+// and those of every release.
+func runDocumentedOrderExamples(t *testing.T, interpreter, language, app, extension string) {
 	t.Helper()
-	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/packages.md"), 2)
+	const page = "docs/packages.md"
+	runOrderExample(t, readText(t, "..", page), interpreter, language, app, extension)
+	for _, release := range releasesWith(t, page) {
+		t.Run("page of "+release, func(t *testing.T) {
+			runOrderExample(t, outputIn(t, "..", "git", "show", release+":"+page), interpreter, language, app, extension)
+		})
+	}
+}
+
+// runOrderExample runs the first two code examples for language in the text of a page. The first is a worker, and the second is a producer
+// that places an order and pays for it.
+func runOrderExample(t *testing.T, page, interpreter, language, app, extension string) {
+	t.Helper()
+	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, 2)
 	if len(blocks) != 2 || strings.Count(blocks[0][1], "\n") > 20 {
 		t.Fatalf("want a worker of at most 20 lines and a producer: %q", blocks)
 	}
@@ -202,41 +237,69 @@ func runDocumentedOrderExample(t *testing.T, interpreter, language, app, extensi
 	}
 }
 
-// checkOldExamplesWithCurrentWorkers checks that the example programs of an earlier release (schema 13, commit 025e465) still work with a
-// copy of the current examples/*/worker directories. That release's own worker directories are tested by tools/behavior.
-func checkOldExamplesWithCurrentWorkers(t *testing.T) {
-	s := newExampleEnv(t, "")
-	released := func(language, name string) string {
-		app := t.TempDir()
-		if err := os.CopyFS(filepath.Join(app, "worker"), os.DirFS("../examples/"+language+"/worker")); err != nil {
-			t.Fatal(err)
-		}
-		modules, err := filepath.Abs("../examples/node/node_modules")
-		if err == nil {
-			err = os.Symlink(modules, filepath.Join(app, "node_modules"))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		writeText(t, app, "package.json", `{"type": "module"}`)
-		return writeText(t, app, name, outputIn(t, "..", "git", "show", "025e465:examples/"+language+"/"+name))
-	}
-	exampleOrder(t, s, debianPython+" "+released("python", "order.py"))
-	for order, command := range []string{debianPython + " " + released("python", "consume.py"), "node " + released("node", "consume.js")} {
-		exec(t, s.pool, "insert into public.shop_order (id) values ($1)", order)
-		wantCreated(t, enqueue(t, s.pool, invoiceOf(order)))
-		s.succeeds(t, command, "--drain")
-		if s.rows(t, "public.shop_invoice where order_id = $1", order) != 1 {
-			t.Errorf("%s wrote no invoice", command)
+// releasesWith returns the commits of the releases that have a file or directory, oldest first.
+func releasesWith(t *testing.T, path string) (commits []string) {
+	t.Helper()
+	for line := range strings.Lines(readText(t, "../tools/compat/releases.txt")) {
+		if commit := strings.TrimSpace(line); !strings.HasPrefix(commit, "#") && outputIn(t, "..", "git", "ls-tree", commit, path) != "" {
+			commits = append(commits, commit)
 		}
 	}
+	if len(commits) == 0 {
+		t.Fatalf("no release has %s", path)
+	}
+	return commits
+}
+
+// checkReleasedPrograms checks that the example programs of every release that has a Python or Node package still work with a copy of the
+// current package. The release's own packages are tested by tools/behavior.
+func checkReleasedPrograms(t *testing.T) {
+	for _, l := range []struct{ name, interpreter, extension string }{{"python", debianPython, ".py"}, {"node", "node", ".js"}} {
+		folder := "examples/" + l.name + "/"
+		for _, release := range releasesWith(t, folder+"worker") {
+			t.Run(l.name+" of "+release, func(t *testing.T) {
+				t.Parallel()
+				s, app := newExampleEnv(t, ""), appWithCopiedPackage(t, l.name)
+				command := func(program string) string {
+					name := program + l.extension
+					return l.interpreter + " " + writeText(t, app, name, outputIn(t, "..", "git", "show", release+":"+folder+name))
+				}
+				if slices.Contains(releasesWith(t, folder+"order"+l.extension), release) {
+					exampleOrder(t, s, command("order"))
+				}
+				s.succeeds(t, command("produce"), "1", "request-1")
+				s.succeeds(t, command("consume"), "--drain")
+				if n := s.rows(t, "public.shop_invoice where order_id = 1"); n != 1 {
+					t.Errorf("%d invoices, want 1", n)
+				}
+			})
+		}
+	}
+}
+
+// appWithCopiedPackage returns a new directory with a copy of a language's package in worker/, and what Node needs to import it.
+func appWithCopiedPackage(t *testing.T, language string) string {
+	t.Helper()
+	app := t.TempDir()
+	if err := os.CopyFS(filepath.Join(app, "worker"), os.DirFS("../clients/"+language+"/worker")); err != nil {
+		t.Fatal(err)
+	}
+	modules, err := filepath.Abs("../examples/node/node_modules")
+	if err == nil {
+		err = os.Symlink(modules, filepath.Join(app, "node_modules"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeText(t, app, "package.json", `{"type": "module"}`)
+	return app
 }
 
 // libraryTests runs the Python or Node package's own test suite, using the command given by name and args. It checks that the suite
 // succeeds and runs at least one test.
 func libraryTests(t *testing.T, language, name string, args ...string) {
 	cmd := osexec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Env = "../examples/"+language, newExampleEnv(t, "").env
+	cmd.Dir, cmd.Env = "../clients/"+language, newExampleEnv(t, "").env
 	out, err := cmd.CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?m)^(Ran|\S+ pass) [1-9]`).Match(out) {
 		t.Errorf("%s: %v\n%s", cmd, err, out)

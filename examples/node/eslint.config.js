@@ -1,17 +1,3 @@
-import js from '@eslint/js';
-import globals from 'globals';
-import typescript from 'typescript-eslint';
+import config from '../../clients/node/eslint.config.js';
 
-export default [
-  { ignores: ['keys.js', 'produce.js'] },
-  js.configs.recommended,
-  { languageOptions: { globals: globals.nodeBuiltin }, rules: { eqeqeq: 'error', 'prefer-const': 'error' } },
-  ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
-  {
-    files: ['**/*.ts'],
-    rules: {
-      '@typescript-eslint/no-explicit-any': 'off', // payloads are whatever the application enqueued
-      '@typescript-eslint/ban-ts-comment': ['error', { 'ts-ignore': 'allow-with-description' }],
-    },
-  },
-];
+export default [{ ignores: ['keys.js', 'produce.js', 'worker'] }, ...config];

@@ -79,8 +79,11 @@ func TestAssemble(t *testing.T) {
 	writeFiles(t, root, map[string]string{
 		"go.mod": "module m\n\nrequire (\n\ta.example/kept v1.0.0\n\ta.example/dropped v1.0.0\n)\n", "go.sum": "old\n",
 		"functions/f.sql": "old", "functions/README.md": "old", "README.md": "old", "docs/sql/f.sql": "old", "internal/slow/slow.go": "old",
-		"integration/a_test.go": `import ` + internalImport + `slow"`,
+		"integration/a_test.go": `import ` + internalImport + `slow"`, "clients/worker/w.py": "old",
 	})
+	if err := root.link("examples/worker", "../clients/worker"); err != nil {
+		t.Fatal(err)
+	}
 	git("init")
 	git("add", ".")
 	git("commit", "--no-gpg-sign", "-m", "release")
@@ -90,7 +93,7 @@ func TestAssemble(t *testing.T) {
 	writeFiles(t, root, map[string]string{
 		"go.mod": "module m\n\nrequire a.example/kept v1.1.0\n", "go.sum": "new\n",
 		"functions/f.sql": "new", "functions/README.md": "new", "README.md": "new", "docs/sql/f.sql": "new", "docs/sql/g.sql": "new",
-		"integration/a_test.go": "new", "integration/b_test.go": "new",
+		"integration/a_test.go": "new", "integration/b_test.go": "new", "clients/worker/w.py": "new",
 	})
 	if err := combined.assemble(string(root), "HEAD"); err != nil {
 		t.Fatal(err)
@@ -100,6 +103,7 @@ func TestAssemble(t *testing.T) {
 		"functions/f.sql": "new", "functions/README.md": "new", "README.md": "old", "docs/sql/f.sql": "old", "docs/sql/g.sql": "select 1;\n",
 		"internal/slow/slow.go": "", "internal/released/slow/slow.go": "old",
 		"integration/a_test.go": `import ` + internalImport + `released/slow"`, "integration/b_test.go": "",
+		"clients/worker/w.py": "old", "examples/worker/w.py": "old",
 	} {
 		if got := read(t, combined, file); got != want {
 			t.Errorf("%s is %q, want %q", file, got, want)

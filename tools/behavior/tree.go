@@ -16,7 +16,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// tree is a directory that combines the working tree's code with a release's checks: its integration tests, examples and documentation.
+// tree is a directory that combines the working tree's code with a release's checks: its integration tests, examples, Python and Node
+// packages, and documentation.
 type tree string
 
 const (
@@ -26,11 +27,11 @@ const (
 	releasedInternal = "released/"
 )
 
-// isCheck reports whether a file belongs to the integration tests, examples or documentation. These files are taken from the release rather
-// than from the working tree.
+// isCheck reports whether a file belongs to the integration tests, the examples, the Python and Node packages that they import, or the
+// documentation. These files are taken from the release rather than from the working tree.
 func isCheck(file string) bool {
 	top, _, nested := strings.Cut(file, "/")
-	return top == "integration" || top == "examples" || top == "docs" || !nested && path.Ext(file) == ".md"
+	return top == "integration" || top == "examples" || top == "clients" || top == "docs" || !nested && path.Ext(file) == ".md"
 }
 
 func (t tree) assemble(root, release string) error {
@@ -47,6 +48,11 @@ func (t tree) assemble(root, release string) error {
 			return nil
 		} else if err != nil {
 			return err
+		}
+		if header.Typeflag == tar.TypeSymlink && isCheck(header.Name) {
+			if err := t.link(header.Name, header.Linkname); err != nil {
+				return err
+			}
 		}
 		if header.Typeflag != tar.TypeReg {
 			continue
@@ -194,6 +200,13 @@ func (t tree) write(file string, content []byte, mode fs.FileMode) error {
 		return err
 	}
 	return os.WriteFile(t.path(file), content, mode.Perm())
+}
+
+func (t tree) link(file, target string) error {
+	if err := os.MkdirAll(filepath.Dir(t.path(file)), 0o755); err != nil {
+		return err
+	}
+	return os.Symlink(target, t.path(file))
 }
 
 func output(dir, name string, args ...string) ([]byte, error) {
