@@ -1,42 +1,81 @@
-// Notifications and maintenance. Each function runs until done is aborted.
+// Notifications and maintenance. Each loop runs until done is aborted.
+import { randomUUID } from 'node:crypto';
 import pg from 'pg';
 import { query } from './database.js';
-import { pause } from './time.js';
+import { now, pause } from './time.js';
 
 /** @import { Database } from './database.js' */
+/** @import { Lease } from './lease.js' */
 
-/**
- * SQL function: an expression for the seconds until its next call.
- * @type {Record<string, string>}
- */
-export const MAINTENANCE = {
-  reap_lost: 'case when requeued + lost + discarded > 0 then 0 else 5 end',
-  prune_step: 'case when tasks > 0 then 0 else 5 end',
-  wake_step: 'extract(epoch from r)',
-  run_schedules: 'extract(epoch from r)',
-};
+export const JOBS = ['reap', 'schedules', 'wake', 'prune', 'watch']; // prune also archives
+const STALE = 1.5; // seconds after the last report of overdue jobs, when a poll asks for the next
+const UNWATCHED = 2.5; // seconds after it, when the job watch asks because no poll has
 
-/** @param {Database} db @param {string} name @param {AbortSignal} done */
-export async function maintain(db, name, done) {
-  const sql = db.statement(name, {}, `(${MAINTENANCE[name]})::float8 as seconds`);
-  let { timeout } = db;
-  while (!done.aborted) {
-    try {
-      const [{ seconds }] = await db.query(sql, timeout);
-      timeout = db.timeout;
-      await pause(seconds, done);
-    } catch (error) {
-      console.warn(`${name}: ${error}`);
-      timeout = Math.min(2 * timeout, 60); // a slow step must eventually finish
-      await pause(1, done);
+/** Runs the jobs that the database gives to this worker, and stands by for the others. */
+export class Maintenance {
+  #db;
+  #done;
+  #runner = randomUUID();
+  #overdue = new Map(JOBS.map((job) => [job, new AbortController()]));
+  #reportedAt = now() - STALE;
+
+  /** @param {Database} db @param {AbortSignal} done */
+  constructor(db, done) {
+    this.#db = db;
+    this.#done = done;
+    done.addEventListener('abort', () => this.report(JOBS)); // ends the waits
+  }
+
+  /** Returns the argument with which a poll asks for the overdue jobs, if it should. */
+  runner() {
+    return now() - this.#reportedAt >= STALE ? this.#runner : undefined;
+  }
+
+  /** @param {string[]} overdue */
+  report(overdue) {
+    this.#reportedAt = now();
+    for (const job of overdue) this.#overdue.get(job)?.abort();
+  }
+
+  /** @param {string} job */
+  async run(job) {
+    const sql = this.#db.statement('run_job', { runner: this.#runner, job }, 'extract(epoch from next_run)::float8 as seconds, overdue');
+    let { timeout } = this.#db;
+    await this.#standBy(job);
+    while (!this.#done.aborted) {
+      try {
+        const [{ seconds, overdue }] = await this.#db.query(sql, timeout);
+        timeout = this.#db.timeout;
+        this.#overdue.set(job, new AbortController());
+        this.report(overdue);
+        await (seconds === null ? this.#standBy(job) : pause(seconds, this.#done));
+      } catch (error) {
+        console.warn(`${job}: ${error}`);
+        timeout = Math.min(2 * timeout, 60); // a slow step must eventually finish
+        await pause(1, this.#done);
+      }
+    }
+  }
+
+  /** Waits until the job is overdue. @param {string} job */
+  async #standBy(job) {
+    const overdue = this.#overdue.get(job)?.signal;
+    while (!overdue?.aborted && !this.#done.aborted) {
+      const left = job === 'watch' ? this.#reportedAt + UNWATCHED - now() : 3600;
+      if (left <= 0) return;
+      await pause(left, overdue);
     }
   }
 }
 
-/** @param {Database} db @param {() => void} wake @param {AbortSignal} done */
-export async function listen(db, wake, done) {
+/**
+ * Listens on the channels of the namespace and the lease, for as long as the lease is held.
+ * @param {Database} db @param {Lease} lease @param {() => void} wake @param {AbortSignal} done
+ */
+export async function listen(db, lease, wake, done) {
   const { queues, namespace } = db.config;
-  while (!done.aborted) {
+  const own = `pgqueue:${lease.id}`;
+  while (!done.aborted && lease.held()) {
     const ended = new AbortController();
     const end = () => ended.abort();
     done.addEventListener('abort', end);
@@ -44,18 +83,21 @@ export async function listen(db, wake, done) {
     try {
       client = await db.connect();
       client.on('error', end);
-      client.on('notification', ({ payload = '*' }) => {
-        if (payload === '*' || queues.includes('*') || queues.includes(payload)) wake();
+      client.on('notification', ({ channel, payload = '*' }) => {
+        if (channel === own) lease.called = true;
+        if (channel === own || payload === '*' || queues.includes('*') || queues.includes(payload)) wake();
       });
-      await query(client, `listen ${pg.escapeIdentifier(`pgqueue:${namespace}`)}`, db.timeout);
+      await query(client, `listen ${pg.escapeIdentifier(`pgqueue:${namespace}`)}; listen ${pg.escapeIdentifier(own)}`, db.timeout);
+      lease.listening = true;
       wake(); // for notifications missed while disconnected
-      while (!ended.signal.aborted) {
+      while (!ended.signal.aborted && lease.held()) {
         await query(client, 'select 1', db.timeout); // detects a silent connection
         await pause(db.timeout, ended.signal);
       }
     } catch (error) {
       console.warn(`listen: ${error}`);
     } finally {
+      lease.listening = false;
       done.removeEventListener('abort', end);
       void client?.end();
     }

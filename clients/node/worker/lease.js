@@ -9,16 +9,18 @@ import { interval, now } from './time.js';
  *   run_after: number, scheduled_at: number | null, created_at: number, claimed_at: number}} Claimed
  */
 const COLUMNS = [
-  'id, name, queue, payload, metadata, resource_keys, priority, attempt, max_attempts, lease_number, fence',
-  ...['timeout', 'run_after', 'scheduled_at', 'created_at', 'claimed_at'].map((name) => `extract(epoch from ${name})::float8 as ${name}`),
+  'id, name, queue, payload, metadata, resource_keys, priority, attempt, max_attempts, lease_number, fence, overdue',
+  ...['timeout', 'run_after', 'scheduled_at', 'created_at', 'claimed_at', 'next_poll']
+    .map((name) => `extract(epoch from ${name})::float8 as ${name}`),
 ].join(', ');
-const LATENCY = 0.02; // allowance for a call to reach the server
 
 export class Lease {
   #db;
   #expiresAt = 0;
   renewAt = 0;
   uncertain = false; // the server may hold tasks under this lease that the worker never received
+  listening = false; // notifications on the lease's channel reach the worker
+  called = false; // a task has woken this worker and no other, so it must claim the task or pass it on
 
   /** @param {Database} db @param {string[]} taskNames */
   static async open(db, taskNames) {
@@ -59,10 +61,16 @@ export class Lease {
     return cancelled;
   }
 
-  /** @param {number} count @returns {Promise<Claimed[]>} */
-  async claim(count) {
+  /**
+   * Claims up to count tasks.
+   * @param {number} count @param {boolean} routine @param {string | undefined} runner
+   * @returns {Promise<{rows: Claimed[], nextPoll: number | null, overdue: string[] | null}>}
+   */
+  async poll(count, routine, runner) {
     try {
-      return await this.#db.call('claim', { lease_id: this.id, max_tasks: count, wait_for: interval(3 * this.#db.config.poll) }, COLUMNS);
+      const rows = await this.#poll({ max_tasks: count, routine, runner }, this.listening);
+      const { next_poll: nextPoll, overdue } = rows.pop();
+      return { rows, nextPoll, overdue };
     } catch (error) {
       this.uncertain = true;
       this.renewAt = 0;
@@ -70,14 +78,15 @@ export class Lease {
     }
   }
 
-  /**
-   * Returns the seconds until a task is due; 0 if one became due since the last claim.
-   * @param {number} claimedAt @returns {Promise<number>}
-   */
-  async nextDue(claimedAt) {
-    const args = { lease_id: this.id, since: interval(now() - claimedAt + LATENCY) };
-    const [{ seconds }] = await this.#db.call('next_due', args, 'extract(epoch from r)::float8 as seconds');
-    return seconds;
+  /** Has another worker woken for the tasks that this one cannot take. @param {boolean} stopping */
+  async passOn(stopping) {
+    await this.#poll({ max_tasks: 0 }, this.listening && !stopping);
+  }
+
+  /** @param {import('./database.js').Args} args @param {boolean} listening */
+  #poll(args, listening) {
+    this.called = false;
+    return this.#db.call('poll', { lease_id: this.id, wait_for: listening ? interval(3 * this.#db.config.poll) : undefined, ...args }, COLUMNS);
   }
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */

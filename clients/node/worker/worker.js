@@ -1,6 +1,6 @@
 // Claims tasks, runs them concurrently and enforces deadlines.
 // A handler that blocks the event loop also blocks heartbeats: move CPU-bound work to a worker thread.
-import { listen, maintain, MAINTENANCE } from './background.js';
+import { JOBS, listen, Maintenance } from './background.js';
 import { configure } from './config.js';
 import { Database } from './database.js';
 import { Cancelled, LeaseLost, Shutdown, sqlstate, Timeout } from './errors.js';
@@ -14,6 +14,7 @@ export class Worker {
   #handlers;
   #db;
   #vitals;
+  #maintenance;
   #active = false;
   /** @type {Lease | undefined} */
   #lease;
@@ -25,7 +26,7 @@ export class Worker {
   #done = new AbortController();
   #shutdownAt = Infinity;
   #claimAt = 0;
-  #emptyClaims = 0;
+  #timer = Infinity; // the earliest time at which the database has asked for a poll
 
   /** @param {import('./config.js').Options} options @param {Record<string, import('./task.js').Handler>} handlers */
   constructor(options, handlers) {
@@ -33,6 +34,7 @@ export class Worker {
     this.#handlers = { ...handlers };
     this.#db = new Database(this.#config);
     this.#vitals = new Vitals(this.#config);
+    this.#maintenance = new Maintenance(this.#db, this.#done.signal);
   }
 
   /** Reports the worker's state without calling the database. */
@@ -58,8 +60,7 @@ export class Worker {
     await this.#openLease(); // fails fast on bad settings
     this.#active = true;
     void this.#dispatch();
-    void listen(this.#db, () => this.#wake.abort(), this.#done.signal);
-    for (const name of Object.keys(MAINTENANCE)) void maintain(this.#db, name, this.#done.signal);
+    for (const job of JOBS) void this.#maintenance.run(job);
     while (this.#supervise()) await pause(0.05);
     this.#active = false;
     this.#done.abort();
@@ -73,6 +74,7 @@ export class Worker {
   async #openLease() {
     this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers));
     this.#vitals.heartbeat();
+    void listen(this.#db, this.#lease, () => this.#wake.abort(), this.#done.signal);
   }
 
   /** Enforces deadlines without touching the database. Returns false when the worker is done. */
@@ -112,7 +114,6 @@ export class Worker {
       if (this.#wake.signal.aborted) {
         this.#wake = new AbortController();
         this.#claimAt = 0;
-        this.#emptyClaims = 0;
       }
     }
   }
@@ -131,7 +132,8 @@ export class Worker {
     } else if (now() >= lease.renewAt) {
       await this.#heartbeat(lease);
     } else if (stopping || this.#tasks.size >= this.#config.concurrency) {
-      return lease.renewAt;
+      if (!lease.called) return lease.renewAt;
+      await lease.passOn(stopping);
     } else if (now() < this.#claimAt) {
       return Math.min(lease.renewAt, this.#claimAt);
     } else {
@@ -159,21 +161,21 @@ export class Worker {
     const running = this.#tasks.size;
     const sent = now();
     this.#vitals.claimStarted();
-    const rows = await lease.claim(this.#config.concurrency - running).catch((error) => {
+    const routine = this.#claimAt > 0; // nothing has woken the worker
+    const { rows, nextPoll, overdue } = await lease.poll(this.#config.concurrency - running, routine, this.#maintenance.runner()).catch((error) => {
       this.#vitals.claimFailed(sqlstate(error));
       throw error;
     });
     this.#vitals.claimSucceeded();
+    if (overdue) this.#maintenance.report(overdue);
     if (this.#done.signal.aborted || !lease.held()) return;
     for (const row of rows) void this.#execute(new Task(this.#db, lease, row));
-    // The first empty claim turns notifications on; the second finds what was enqueued before that.
-    this.#emptyClaims = rows.length ? 0 : this.#emptyClaims + 1;
-    if (this.#emptyClaims < 2) return;
-    if (this.#config.exitWhenEmpty && !running) {
+    if (this.#timer <= sent) this.#timer = Infinity;
+    if (nextPoll !== null) this.#timer = Math.min(this.#timer, now() + nextPoll);
+    this.#claimAt = Math.min(this.#timer, now() + this.#config.poll);
+    if (this.#config.exitWhenEmpty && !running && !rows.length) {
       if (await lease.drained()) this.stop();
       this.#claimAt = now() + 0.1;
-    } else {
-      this.#claimAt = Math.min(await lease.nextDue(sent), this.#config.poll) + now();
     }
   }
 

@@ -10,11 +10,10 @@ from .times import interval
 
 # JSON arrives as text and times as numbers, so that a value Python cannot parse fails its task instead of the claim.
 COLUMNS = """id::text, name, queue, payload::text, metadata::text, resource_keys, priority, attempt, max_attempts,
-    lease_number, fence, """ + ", ".join(
+    lease_number, fence, overdue, """ + ", ".join(
     f"extract(epoch from {name})::float8 as {name}"
-    for name in ("timeout", "run_after", "scheduled_at", "created_at", "claimed_at")
+    for name in ("timeout", "run_after", "scheduled_at", "created_at", "claimed_at", "next_poll")
 )
-LATENCY = 0.02  # allowance for a call to reach the server
 
 
 class Lease:
@@ -22,6 +21,8 @@ class Lease:
         self._db = db
         self._lost = False
         self.uncertain = False  # the server may hold tasks under this lease that the worker never received
+        self.listening = False  # notifications on the lease's channel reach the worker
+        self.called = False  # a task has woken this worker and no other, so it must claim the task or pass it on
         sent = monotonic()
         args: dict[str, object] = {
             "worker": f"{socket.gethostname()}:{os.getpid()}",
@@ -52,18 +53,22 @@ class Lease:
             self._lost = True
         return list(row.cancelled)
 
-    def claim(self, count: int) -> list[Any]:
-        args = {"lease_id": self.id, "max_tasks": count, "wait_for": interval(3 * self._db.config.poll)}
+    def poll(self, count: int, routine: bool, runner: str | None) -> list[Any]:
+        """Claims up to count tasks. The last row is no task: it has next_poll and overdue."""
         try:
-            return self._db.call("claim", args, COLUMNS)
+            return self._poll({"max_tasks": count, "routine": routine, "runner": runner}, self.listening)
         except Exception:
             self.uncertain, self.renew_at = True, monotonic()
             raise
 
-    def next_due(self, claimed_at: float) -> float:
-        """Returns the seconds until a task is due; 0 if one became due since the last claim."""
-        args: dict[str, object] = {"lease_id": self.id, "since": interval(monotonic() - claimed_at + LATENCY)}
-        return float(self._db.call("next_due", args, "extract(epoch from r) as seconds")[0].seconds)
+    def pass_on(self, stopping: bool) -> None:
+        """Has another worker woken for the tasks that this one cannot take."""
+        self._poll({"max_tasks": 0}, self.listening and not stopping)
+
+    def _poll(self, args: dict[str, object], listening: bool) -> list[Any]:
+        self.called = False
+        wait_for = interval(3 * self._db.config.poll) if listening else None
+        return self._db.call("poll", {"lease_id": self.id, "wait_for": wait_for, **args}, COLUMNS)
 
     def drained(self) -> bool:
         """Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that."""

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Mapping
 from time import monotonic, sleep
 
-from .background import MAINTENANCE, listen, maintain
+from .background import JOBS, Maintenance, listen
 from .config import Config
 from .database import Database
 from .errors import Cancelled, LeaseLost, Shutdown, Timeout, sqlstate
@@ -33,7 +33,8 @@ class Worker:
         self._wake, self._done = threading.Event(), threading.Event()
         self._shutdown_at = math.inf
         self._claim_at = -math.inf
-        self._empty_claims = 0
+        self._timer = math.inf  # the earliest time at which the database has asked for a poll
+        self._maintenance = Maintenance(self._db, self._done)
         self._stuck: set[str] = set()
         self._vitals = Vitals(config)
         self._active = False
@@ -57,9 +58,8 @@ class Worker:
         self._active = True
         try:
             spawn(self._dispatch)
-            spawn(listen, self._db, self._wake, self._done)
-            for function in MAINTENANCE:
-                spawn(maintain, self._db, function, self._done)
+            for job in JOBS:
+                spawn(self._maintenance.run, job)
             while self._supervise():
                 sleep(0.05)
             if (lease := self._lease) and lease.held():
@@ -69,6 +69,7 @@ class Worker:
             self._active = False
             self._done.set()
             self._wake.set()
+            self._maintenance.release()
             self._db.close_idle()
         if self._stuck:
             raise RuntimeError(f"stuck handlers: tasks {', '.join(self._stuck)}")
@@ -76,6 +77,7 @@ class Worker:
     def _open_lease(self) -> None:
         self._lease = Lease(self._db, list(self._handlers))
         self._vitals.heartbeat()
+        spawn(listen, self._db, self._lease, self._wake, self._done)
 
     def _running(self) -> list[Task]:
         with self._lock:
@@ -119,7 +121,7 @@ class Worker:
                 woken = True
             if woken:
                 self._wake.clear()
-                self._claim_at, self._empty_claims = -math.inf, 0
+                self._claim_at = -math.inf
 
     def _step(self) -> float:
         """Does what is due and returns the time of the next step."""
@@ -135,7 +137,9 @@ class Worker:
         elif monotonic() >= lease.renew_at:
             self._heartbeat(lease)
         elif stopping or len(self._running()) >= self._config.concurrency:
-            return lease.renew_at
+            if not lease.called:
+                return lease.renew_at
+            lease.pass_on(stopping)
         elif monotonic() < self._claim_at:
             return min(lease.renew_at, self._claim_at)
         else:
@@ -159,11 +163,14 @@ class Worker:
         running, sent = len(self._running()), monotonic()
         self._vitals.claim_started()
         try:
-            rows = lease.claim(self._config.concurrency - running)
+            routine = self._claim_at > -math.inf  # nothing has woken the worker
+            *rows, last = lease.poll(self._config.concurrency - running, routine, self._maintenance.runner())
         except Exception as error:
             self._vitals.claim_failed(sqlstate(error))
             raise
         self._vitals.claim_succeeded()
+        if last.overdue is not None:
+            self._maintenance.report(last.overdue)
         with self._lock:
             if self._done.is_set() or not lease.held():
                 return
@@ -175,16 +182,15 @@ class Worker:
                     lease.uncertain = True
                     raise
                 self._tasks.add(task)
-        # The first empty claim turns notifications on; the second finds what was enqueued before that.
-        self._empty_claims = 0 if rows else self._empty_claims + 1
-        if self._empty_claims < 2:
-            return
-        if self._config.exit_when_empty and not running:
+        if self._timer <= sent:
+            self._timer = math.inf
+        if last.next_poll is not None:
+            self._timer = min(self._timer, monotonic() + last.next_poll)
+        self._claim_at = min(self._timer, monotonic() + self._config.poll)
+        if self._config.exit_when_empty and not running and not rows:
             if lease.drained():
                 self.stop()
             self._claim_at = monotonic() + 0.1
-        else:
-            self._claim_at = min(lease.next_due(sent), self._config.poll) + monotonic()
 
     def _execute(self, task: Task) -> None:
         try:
