@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -50,7 +51,9 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	}()
 	address := o.databaseURL
 	if address == "" {
-		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: localSettings}); err != nil {
+		settings := maps.Clone(localSettings)
+		maps.Copy(settings, o.settings)
+		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: settings}); err != nil {
 			return nil, fmt.Errorf("start a server (or give one with --database-url): %w", err)
 		}
 		address = e.local.URL

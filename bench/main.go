@@ -26,6 +26,7 @@ type options struct {
 	keyLength   time.Duration
 	plot        string
 	merge       string
+	settings    map[string]string // replace those of localSettings; there is no flag for them
 }
 
 func main() {

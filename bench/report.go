@@ -77,6 +77,10 @@ func (r report) head(b *strings.Builder) {
 }
 
 func (g group) table(b *strings.Builder) {
+	if g.Workload == "W30" {
+		g.fleetTable(b)
+		return
+	}
 	reference := bareName
 	if g.Workload == "W3" {
 		reference = bareHeldSystem().name
@@ -139,7 +143,10 @@ func (g group) remarks(v variant) string {
 		addRemark("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
 	case "W18":
 		addRemark("%.2f of the rate without keys", ratio(v.Samples, g.samples(pgqueueName), rate))
+	case "W31":
+		addRemark("%.0f/s up to the last completion", median(pick(v.Samples, extra("settled_per_second"))))
 	case "W5":
+		addRemark("%.0f/s up to the last completion", median(pick(v.Samples, extra("settled_per_second"))))
 		addRemark("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
 	case "W6":
 		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))

@@ -17,6 +17,7 @@ type scale struct {
 	tasks           int                // W5: tasks in the backlog
 	slowTasks       int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
 	latencies       int                // W6: tasks whose latency is measured
+	quietLatencies  int                // W6: the same for tasks that are 2 s apart
 	pending         int                // W7, W18, W27, W28, W29: tasks in the long backlog
 	snapshotTasks   int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
 	history         []int              // W9: the sizes of the history to compare, in tasks
@@ -30,6 +31,8 @@ type scale struct {
 	awaited         int                // W14: tasks that the client awaits
 	members         int                // W15: members of the group
 	keyLength       time.Duration      // W25: duration of each run
+	fleets          bool               // whether to run W30
+	endToEnd        int                // W31: tasks that are sent in batches; a twentieth as many are sent singly
 	long            longScale
 }
 
@@ -48,12 +51,14 @@ func newScale(o options) scale {
 		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshotTasks: 100_000,
 		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, sustained: 3_000_000, retention: time.Minute,
 		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
+		quietLatencies: 15, fleets: true, endToEnd: 100_000,
 	}
 	if o.quick {
 		s = scale{
 			rounds: 3, slowRounds: 1, latencyRounds: 1, budget: 215 * time.Second, weights: quickWeights, cell: 500 * time.Millisecond, warm: 200 * time.Millisecond,
 			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, snapshotTasks: 30_000,
 			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, serialTasks: 200, rateLimitLength: 5 * time.Second, keyLength: time.Second, schedules: 1000, awaited: 2000, members: 10_000,
+			quietLatencies: 2, endToEnd: 10_000,
 		}
 	}
 	if o.enqueues {

@@ -75,14 +75,17 @@ func pick(samples []sample, m measure) []float64 {
 
 // ratio returns the median of m(a[i]) / m(b[i]) over the rounds i, or NaN if no round gives a finite quotient. Dividing within a round
 // cancels out changes in the machine's speed between rounds.
-func ratio(a, b []sample, m measure) float64 {
-	var ratios []float64
+func ratio(a, b []sample, m measure) float64 { return median(ratios(a, b, m)) }
+
+// ratios returns the finite quotients m(a[i]) / m(b[i]) of the rounds i.
+func ratios(a, b []sample, m measure) []float64 {
+	var found []float64
 	for i := range min(len(a), len(b)) {
 		if r := m(a[i]) / m(b[i]); !math.IsNaN(r) && !math.IsInf(r, 0) {
-			ratios = append(ratios, r)
+			found = append(found, r)
 		}
 	}
-	return median(ratios)
+	return found
 }
 
 // samples returns a variant's samples, or nil if the group has no such variant.

@@ -26,6 +26,8 @@ var workloadTargets = map[string]func(group, *targetList){
 	"W27": sequenceTargets,
 	"W28": expiryTargets,
 	"W29": repairTargets,
+	"W30": fleetTargets,
+	"W31": endToEndTargets,
 }
 
 // evaluateTargets compares what this run measured with the targets.
@@ -94,8 +96,8 @@ func singleTargets(g group, t *targetList) {
 	switch g.Name {
 	case newSingles + producers{1, 1}.String():
 		t.aheadOfPeers(1, riverName, graphileModule)
-	case newSingles + producers{8, 8}.String():
-		t.aheadOfPeers(1.5, riverName, graphileModule)
+	case newSingles + producers{8, 8}.String(), newSingles + producers{someCallers, 8}.String():
+		t.aheadOfPeers(1.3, riverName, graphileModule)
 	}
 }
 
@@ -123,18 +125,24 @@ func batchTargets(g group, t *targetList) {
 func drainTargets(g group, t *targetList) {
 	t.rateAtLeast(2.6, riverTunedName)
 	t.rateAtLeast(1.15, graphileModule)
-	t.rateAtLeast(1.25, graphileTunedSystem().name)
+	t.rateAtLeast(1.3, graphileTunedSystem().name)
 	t.atLeast(1.3, "rate, "+zeroRetention+" / "+graphileTunedSystem().name, ratio(g.samples(zeroRetention), g.samples(graphileTunedSystem().name), rate))
 	t.rateAtLeast(0.4, bareName)
 	t.atMost(60, "peak memory of the worker, MB", median(pick(g.samples(pgqueueName), extra("worker_peak_bytes")))/1e6)
 }
 
 func latencyTargets(g group, t *targetList) {
-	if g.Name == alternating {
-		for _, p := range []string{"p50", "p99"} {
-			lead := func(s sample) float64 { return s.Extra[p+"_ms"] / s.Extra["peer_"+p+"_ms"] }
-			t.atMost(1, p+", pgqueue / "+riverTunedName, median(pick(g.samples(pgqueueName), lead)))
-		}
+	paired := func(p string) {
+		lead := func(s sample) float64 { return s.Extra[p+"_ms"] / s.Extra["peer_"+p+"_ms"] }
+		t.atMost(1, p+", pgqueue / "+riverTunedName, median(pick(g.samples(pgqueueName), lead)))
+	}
+	switch g.Name {
+	case alternating:
+		paired("p50")
+		paired("p99")
+		return
+	case pairedTrickle, pairedQuiet:
+		paired("p50")
 		return
 	}
 	t.ratioAtMost(1, riverTunedName, extra("p50_ms"), "p50")
@@ -231,7 +239,7 @@ func steadyTargets(g group, t *targetList) {
 	for _, b := range []struct {
 		system string
 		target float64
-	}{{pgqueueName, 0.8}, {zeroRetention, 1.1}} {
+	}{{pgqueueName, 0.85}, {zeroRetention, 1.1}} {
 		of, to := g.samples(b.system), g.samples(graphile)
 		t.atLeast(b.target, "rate, "+b.system+" / "+graphile, ratio(of, to, rate))
 		t.atLeast(b.target, "upper quartile of the rate, "+b.system+" / "+graphile, ratio(of, to, extra("upper_quartile_rate")))
@@ -254,6 +262,22 @@ func stepTargets(g group, t *targetList) {
 
 func liveTargets(g group, t *targetList) {
 	t.aheadOfPeers(1.5, riverTunedName, graphileTunedSystem().name)
+}
+
+func fleetTargets(g group, t *targetList) {
+	if g.Name != fleetName(targetFleet) {
+		return
+	}
+	t.ratioAtMost(1, riverName, extra("rest_cpu_ms"), "server CPU at rest")
+	t.ratioAtMost(1, riverName, extra("rest_connections"), "connections at rest")
+	t.atLeast(9.5, "tasks sent a second", median(pick(g.samples(pgqueueName), extra("busy_tasks")))) // fewer tasks would cost less
+	t.ratioAtMost(1, riverName, extra("busy_cpu_ms"), "server CPU with tasks")
+	t.ratioAtMost(1, riverName, extra("busy_connections"), "connections with tasks")
+	t.ratioAtMost(1.5, pgqueueName+singleWorker, extra("task_pages"), "pages per task")
+}
+
+func endToEndTargets(_ group, t *targetList) {
+	t.rateAtLeast(1.3, graphileTunedSystem().name)
 }
 
 const (

@@ -19,7 +19,6 @@ const (
 
 	// tasksPerKey is the number of tasks per fairness key in the variant with the most keys. Every variant runs the same total number of
 	// tasks. The value is large enough that the worker archives finished tasks (moves them to task_history) several times per measurement.
-	// In a shorter measurement, a fast variant would finish before much of its archiving, and so appear faster than it is.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000

@@ -45,30 +45,11 @@ func workload19() workload {
 				name += baselineSuffix
 			}
 			s.install = withSuspended(s.install, waiting)
-			cell := workCell{system: s, label: " W19 " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true}
-			others.Variants = append(others.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) { return e.workUnarchived(ctx, cell) }})
+			cell := workCell{system: s, label: " W19 " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true, archiveLast: true}
+			others.Variants = append(others.Variants, e.workVariant(name, cell))
 		}
 		return []group{steps, others}
 	}}
-}
-
-// workUnarchived is like env.work, but keeps archiving (moving finished tasks to task_history) out of the measurement. It archives existing
-// finished tasks first, and postpones further archiving by an hour. Archiving starts at a random time, so it would otherwise slow some
-// measurements more than others.
-func (e *env) workUnarchived(ctx context.Context, c workCell) (sample, error) {
-	i, err := e.instance(ctx, c.system, c.label)
-	if err != nil {
-		return sample{}, err
-	}
-	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, `select pgqueue._archive_step('default', 'infinity', 1000000);
-			update pgqueue.chore set due_at = now() + interval '1 hour' where name = 'archive'`)
-		return err
-	})
-	if err != nil {
-		return sample{}, err
-	}
-	return e.work(ctx, c)
 }
 
 func withSuspended(install func(context.Context, *pgx.Conn) error, tasks int) func(context.Context, *pgx.Conn) error {

@@ -13,9 +13,13 @@ const newSingles = "new keys, "
 func workload1() workload {
 	return workload{"W1", "unique enqueue, new keys", func(e *env) []group {
 		var groups []group
-		for _, p := range []producers{{1, 1}, {manyCallers, 1}, {8, 8}, {manyCallers, 8}} {
+		for _, p := range []producers{{1, 1}, {manyCallers, 1}, {8, 8}, {someCallers, 8}, {manyCallers, 8}} {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
-			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
+			compared := p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())
+			if p.callers == someCallers { // its target needs both peers
+				compared = append(compared, graphileSystem())
+			}
+			for _, s := range e.available(compared) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
 					continue // save time: this system's results are close to those of bareSystem
 				}
@@ -60,6 +64,9 @@ type producers struct{ callers, connections int }
 
 // manyCallers is a number of callers far above the number of connections, like the request handlers of a busy service.
 const manyCallers = 64
+
+// someCallers is a number of callers that exceeds the number of connections, but is too small to fill large batches.
+const someCallers = 16
 
 func (p producers) String() string {
 	switch {

@@ -22,7 +22,7 @@ const (
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
 		// Archiving (moving finished tasks to task_history) starts only after a second, so both variants need enough tasks to run longer
-		// than that and include its cost. e.snapshotTasks is used only because it is large enough. This workload holds no snapshot.
+		// than that and not just wait for it. e.snapshotTasks is used only because it is large enough. This workload holds no snapshot.
 		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshotTasks), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
 			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshotTasks, mark: 1000}))
@@ -37,7 +37,7 @@ func workload27() workload {
 				if err := e.fill(ctx, h); err != nil {
 					return sample{}, err
 				}
-				return e.workUnarchived(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, keep: true, vacuum: true})
+				return e.work(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, keep: true, vacuum: true, archiveLast: true})
 			}})
 		}
 		one := group{Name: fmt.Sprintf("%s: %d tasks with %d behind them, or none", oneSequence, e.serialTasks, e.pending), rounds: e.rounds}

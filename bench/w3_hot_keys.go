@@ -59,27 +59,11 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 		return s, err
 	}
 	defer pool.Close()
-	if err := q.load(ctx, warmTasks, false); err != nil {
-		return s, err
-	}
-	w, err := startWorker(ctx, workerSpec{
-		System: system.name, URL: i.url, Concurrency: workerConcurrency, Warm: warmTasks, Mark: math.MaxInt, Hold: hold,
-	})
+	w, err := i.startLiveWorker(ctx, q, math.MaxInt, hold)
 	if err != nil {
 		return s, err
 	}
-	// Vacuum and analyze while the tables still contain the warm-up tasks, because planner statistics from empty tables are unrealistic.
-	if err := i.vacuum(ctx); err != nil {
-		return s, w.killWithError(err)
-	}
 	f := calls(q)
-	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
-		return s, w.killWithError(err)
-	}
-	// Wait until the worker has started its first task. Otherwise the measurement could end while the worker is still starting up.
-	if _, err := w.await(eventMark, 1); err != nil {
-		return s, err
-	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)
 	if err != nil {
 		return s, w.killWithError(err)
@@ -108,10 +92,32 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.cleanUp(ctx, false)
 }
 
+// startLiveWorker starts a worker process on empty tables, and returns once it has run warmTasks tasks as a warm-up and has then started
+// one more. mark and hold are as in workerSpec.
+func (i *instance) startLiveWorker(ctx context.Context, q queue, mark int, hold time.Duration) (*workerProcess, error) {
+	if err := q.load(ctx, warmTasks, false); err != nil {
+		return nil, err
+	}
+	w, err := startWorker(ctx, workerSpec{System: i.name, URL: i.url, Concurrency: workerConcurrency, Warm: warmTasks, Mark: mark, Hold: hold})
+	if err != nil {
+		return nil, err
+	}
+	// Vacuum and analyze while the tables still contain the warm-up tasks, because planner statistics from empty tables are unrealistic.
+	if err := i.vacuum(ctx); err != nil {
+		return nil, w.killWithError(err)
+	}
+	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
+		return nil, w.killWithError(err)
+	}
+	// Wait until the worker has started its first task. Otherwise the measurement could end while the worker is still starting up.
+	_, err = w.await(eventMark, 1)
+	return w, err
+}
+
 // checkHandled returns an error unless the task counts in the database agree with created and handled: the numbers of tasks that were
 // created and run after the worker's warm-up.
-// It also returns an error if handled is 1, because the worker then ran only the task that withWorker enqueues to detect that the worker
-// has started.
+// It also returns an error if handled is 1, because the worker then ran only the task that startLiveWorker enqueues to detect that the
+// worker has started.
 func checkHandled(ctx context.Context, q queue, name string, created, handled int) error {
 	found, err := q.count(ctx)
 	if err != nil {

@@ -15,6 +15,9 @@ const (
 	idlePickUp  = "from the call of enqueue to the handler's start, tasks 30 to 60 ms apart"
 	trickle     = "the same, a task every 20 ms"
 	alternating = "the same, alternating task by task with tuned River, 10 to 30 ms apart"
+
+	pairedTrickle = "alternating with tuned River, each system's tasks 20 ms apart"
+	pairedQuiet   = "alternating with tuned River, each system's tasks 2 s apart"
 )
 
 // W6: the latency from the enqueue call to the handler, for an idle worker and for a slow, steady stream of tasks.
@@ -30,25 +33,40 @@ func workload6() workload {
 				return e.latency(ctx, s, func(took time.Duration) time.Duration { return 20*time.Millisecond - took })
 			}})
 		}
-		// Commit latency drifts between rounds by more than pgqueue and River differ. This variant therefore alternates between the two
-		// systems after every task, so that the drift affects both equally.
-		paired := variant{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) {
-			random := rand.New(rand.NewPCG(6, uint64(round)))
-			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())
-		}}
-		return []group{idle, steady, {Name: alternating, rounds: e.latencyRounds, Variants: []variant{paired}}}
+		// The two systems take turns, so each pause is half of the time between one system's tasks.
+		return []group{
+			idle, steady,
+			e.pairedLatency(alternating, e.latencies, func(random *rand.Rand, _ time.Duration) time.Duration {
+				return time.Duration(10+random.IntN(20)) * time.Millisecond
+			}),
+			e.pairedLatency(pairedTrickle, e.latencies, func(_ *rand.Rand, took time.Duration) time.Duration { return 10*time.Millisecond - took }),
+			// The jitter keeps the tasks from arriving in step with a worker's polls.
+			e.pairedLatency(pairedQuiet, e.quietLatencies, func(random *rand.Rand, _ time.Duration) time.Duration {
+				return time.Duration(900+random.IntN(200)) * time.Millisecond
+			}),
+		}
 	}}
+}
+
+// pairedLatency returns a group that alternates between pgqueue and tuned River after every task. Commit latency drifts between rounds by
+// more than the two systems differ, and this way the drift affects both equally.
+func (e *env) pairedLatency(name string, tasks int, gap func(random *rand.Rand, took time.Duration) time.Duration) group {
+	run := func(ctx context.Context, round int) (sample, error) {
+		random := rand.New(rand.NewPCG(6, uint64(round)))
+		return e.latencyOf(ctx, tasks, func(took time.Duration) time.Duration { return gap(random, took) }, pgqueueSystem(), riverTunedSystem())
+	}
+	return group{Name: name, rounds: e.latencyRounds, Variants: []variant{{Name: pgqueueName, run: run}}}
 }
 
 // latency is latencyOf for one system.
 func (e *env) latency(ctx context.Context, system system, gap func(took time.Duration) time.Duration) (sample, error) {
-	return e.latencyOf(ctx, gap, system)
+	return e.latencyOf(ctx, e.latencies, gap, system)
 }
 
 // latencyOf enqueues tasks one at a time, and measures the time from each enqueue to the start of its handler. gap returns the pause before
 // a task, given the latency of the previous one. If two systems are given, they take turns, and the second system's percentiles are stored
 // in the sample's Extra with the prefix "peer_".
-func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
+func (e *env) latencyOf(ctx context.Context, tasks int, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	workers := make([]*idleWorker, len(systems))
@@ -57,17 +75,21 @@ func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.D
 			return s, err
 		}
 	}
-	const warm = 10
+	const warm, warmGap = 10, 60 * time.Millisecond
 	var start meter
 	var took time.Duration
-	for n := range warm + e.latencies {
+	for n := range warm + tasks {
 		if n == warm {
 			if start, err = e.read(ctx); err != nil {
 				return s, err
 			}
 		}
 		for _, w := range workers {
-			if err := pause(ctx, gap(took)); err != nil {
+			wait := gap(took)
+			if n < warm {
+				wait = min(wait, warmGap)
+			}
+			if err := pause(ctx, wait); err != nil {
 				return s, err
 			}
 			if took, err = pickUp(ctx, w.producer, n, w.started, w.ended); err != nil {
@@ -76,7 +98,7 @@ func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.D
 			w.latencies = append(w.latencies, took.Seconds()*1000)
 		}
 	}
-	if s, err = e.since(ctx, start, e.latencies*len(workers), time.Since(start.at)); err != nil {
+	if s, err = e.since(ctx, start, tasks*len(workers), time.Since(start.at)); err != nil {
 		return s, err
 	}
 	s.Extra = make(map[string]float64)

@@ -27,8 +27,12 @@ type workCell struct {
 	keep bool
 	// vacuum makes env.work vacuum the tables before it measures, which it otherwise skips if keep is set.
 	vacuum bool
-	// snapshot makes another session take a snapshot just before the measurement, and hold it throughout.
+	// snapshot makes another session take a snapshot just before the measurement, and hold it throughout. pgqueue postpones
+	// archiving while the snapshot is open, so such a measurement ends with the last completion.
 	snapshot bool
+	// archiveLast keeps the worker from archiving, so that env.work does all of it afterwards. It needs keep. A worker starts to archive at
+	// a random time, and so slows some short measurements more than others.
+	archiveLast bool
 }
 
 func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
@@ -62,33 +66,43 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	// Normally the measurement ends when untilFinished sees that no task is pending. With c.backlog, tasks always remain pending, and with
-	// c.keep, the old rows can make untilFinished's query slow. In those two cases (byHandlers), the duration is computed from the
-	// handlers' start times instead.
+	// Normally the measurement ends when no task is pending and the worker has archived all of them. With c.backlog, tasks always remain
+	// pending, and with c.keep, the old rows can make untilFinished's query slow. In those two cases (byHandlers), the duration is computed
+	// from the handlers' start times instead, plus the time that it takes to archive what the worker has left.
 	byHandlers := c.backlog > 0 || c.keep
 	if !byHandlers {
 		if err := untilFinished(ctx, q); err != nil {
 			return s, w.killWithError(err)
 		}
 	}
-	settled := time.Now().UnixNano()
+	settled := time.Now()
+	if !byHandlers && !c.snapshot {
+		if err := untilArchived(ctx, q); err != nil {
+			return s, w.killWithError(err)
+		}
+	}
+	archiving := time.Since(settled)
 	last, err := w.end()
 	if err != nil {
 		return s, err
 	}
-	took := time.Duration(settled - w.marks[0].At)
+	working := settled.Sub(time.Unix(0, w.marks[0].At))
 	handlers, err := w.between(c.tasks)
 	if err != nil {
 		return s, err
 	}
 	if byHandlers {
-		took = handlers * time.Duration(last.Tasks) / time.Duration(c.tasks)
+		working = handlers * time.Duration(last.Tasks) / time.Duration(c.tasks)
+		if archiving, err = archiveRest(ctx, q); err != nil {
+			return s, err
+		}
 	}
-	if s, err = e.since(ctx, start, last.Tasks, took); err != nil {
+	if s, err = e.since(ctx, start, last.Tasks, working+archiving); err != nil {
 		return s, err
 	}
 	s.ClientMicros = micros(last.CPU) / float64(last.Tasks)
 	s.Extra = map[string]float64{"handlers_per_second": float64(c.tasks) / handlers.Seconds(), "worker_peak_bytes": float64(last.Peak), "worker_bytes": float64(last.Memory)}
+	s.Extra["settled_per_second"] = float64(last.Tasks) / working.Seconds()
 	if s.Windows, err = w.windows(c.mark, c.tasks); err != nil {
 		return s, err
 	}
@@ -152,6 +166,14 @@ func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (b
 			return before, err
 		}
 	}
+	if _, err := archiveRest(ctx, q); err != nil { // the warm-up's tasks are not part of the measurement
+		return before, err
+	}
+	if c.archiveLast {
+		if err := i.admin(ctx, postponeArchiving); err != nil {
+			return before, err
+		}
+	}
 	if !c.keep || c.vacuum {
 		if err := i.vacuum(ctx); err != nil {
 			return before, err
@@ -162,15 +184,23 @@ func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (b
 
 // untilFinished waits until no task is pending in the database.
 func untilFinished(ctx context.Context, q queue) error {
+	if err := waitWhile(ctx, q.busy); err != nil {
+		return fmt.Errorf("tasks were handled but are not settled: %w", err)
+	}
+	return nil
+}
+
+// waitWhile polls condition until it is false, for up to a minute.
+func waitWhile(ctx context.Context, condition func(context.Context) (bool, error)) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		busy, err := q.busy(waiting)
-		if err != nil || !busy {
+		holds, err := condition(waiting)
+		if err != nil || !holds {
 			return err
 		}
 		if err := pause(waiting, time.Millisecond); err != nil {
-			return fmt.Errorf("tasks were handled but are not settled: %w", err)
+			return err
 		}
 	}
 }

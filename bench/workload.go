@@ -20,6 +20,8 @@ type group struct {
 	Variants []variant `json:"variants"`
 	rounds   int
 	payload  int // size of each task's payload in bytes; 0 for the default
+	// together, if set, measures all rounds of all variants at the same time, and stores their samples. The variants then have no run.
+	together func(ctx context.Context, g *group) error
 }
 
 // variant is one row of a group's table: a system, or a system in a certain state, such as with a long backlog. It is also called a cell.
@@ -30,7 +32,7 @@ type variant struct {
 }
 
 func workloads() []workload {
-	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29()}
+	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29(), workload30(), workload31()}
 }
 
 // run measures the selected groups of a workload, and returns them with their samples.
@@ -44,6 +46,12 @@ func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]grou
 		group := &groups[g]
 		group.Workload = w.id
 		orderNote = noteFor(group.payload)
+		if group.together != nil {
+			if err := group.together(ctx, group); err != nil {
+				return nil, fmt.Errorf("%s: %w", group.Name, err)
+			}
+			continue
+		}
 		share := time.Now().Add(time.Until(end) / time.Duration(len(groups)-g))
 		var last time.Duration
 		for round := range group.rounds {
