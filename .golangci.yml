@@ -141,7 +141,7 @@ linters:
       - path: ^integration/
         linters:
           - errcheck
-        source: want(Error|Race)\(
+        source: Want(Error|Race)\(
       # Helpers of tests take what reads well at the call.
       - path: (_test\.go$|^integration/)
         linters:

@@ -92,7 +92,7 @@ tasks:
 
   docs:
     desc: Regenerate the generated pages from the functions' comments and the tests' tables
-    cmd: go test -count=1 -run Documents ./cmd/pgqueue ./integration ./integration/documents -update
+    cmd: go test -count=1 -run Documents ./cmd/pgqueue ./integration ./integration/enqueue ./integration/documents -update
 
   docs:test:
     desc: Run every command that the pages show, and follow their links (task docs:test -- -run TestPages/docs/start.md)

@@ -12,6 +12,17 @@ pg_versions=(14 15 16 17 18 19)
 # shellcheck disable=SC2034
 parallel=$((2 * $(nproc)))
 
+# The test packages that share integration/internal/fixture. Package integration/internal/suite has the same list.
+suite=(./integration/{enqueue,lifecycle,feature,worker,operate} ./integration)
+
+# suite_with PATTERN: prints those of them that have a test whose name matches, so that go test -run does not link the others.
+suite_with() {
+	local package
+	for package in "${suite[@]}"; do
+		if sed -nE 's/^func ((Test|Fuzz)\w+)\(.*/\1/p' "$root/$package"/*_test.go | grep -E "$1" >/dev/null; then echo "$package"; fi
+	done
+}
+
 # For go test -timeout. Its default of ten minutes is too short for a slow, busy machine, and the tests have their own timeouts.
 # shellcheck disable=SC2034
 test_timeout=30m

@@ -11,13 +11,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
 // bystanderCalls maps each public SQL function to the argument lists with which the test calls it. The method bystander.calls adds a
 // namespace argument if the function takes one and the list has none. Placeholders in braces stand for the caller's own objects (see
-// newBystander). For example, {lock} is its active key and {window} is its window key.
+// NewBystander). For example, {lock} is its active key and {window} is its window key.
 var bystanderCalls = map[string][]string{
 	"enqueue": {
 		`'{type}'`, `'{type} active', '{"id": 1}'`, `'{type} window', '{"id": 1}'`, `'{type}', wait => false`,
@@ -112,73 +113,8 @@ func changesPrivileges(function string) bool {
 	return strings.HasPrefix(function, "grant_") || slices.Contains([]string{"revoke_grants", "renew_grants", "distribute"}, function)
 }
 
-// bystander is a caller that uses only its own tasks, keys and leases, in the namespace ns. The map placeholders holds the values of the
-// placeholders in bystanderCalls.
-type bystander struct {
-	ns           string
-	placeholders map[string]string
-}
-
-func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
-	t.Helper()
-	p := &bystander{ns, map[string]string{"type": name, "lock": name + " lock", "window": name + " window", "held": name + " held", "old window": name + " old", "role": role}}
-	define := func(what, query string) {
-		t.Helper()
-		p.placeholders[what] = value[string](t, e.pool, p.fill(query))
-	}
-	for _, query := range []string{
-		`select pgqueue.declare_task('{type} active', queue => '{type}', active_key_selector => '$.id', namespace => '{ns}')`,
-		`select pgqueue.declare_task('{type} window', queue => '{type}', window_key_selector => '$.id', window_length => '1 hour', namespace => '{ns}')`,
-		`select pgqueue.pause_queue('{type} paused', '{ns}')`,
-		`select pgqueue.set_retention('1 day', namespace => '{ns}')`,
-		// The first run of a maintenance job in a namespace inserts the job's row into pgqueue.chore, and a concurrent run waits briefly
-		// for that insert. Create the rows now, so that the test sees no such wait.
-		`select pgqueue.prune_step('{ns}')`,
-		`select pgqueue.wake_step('{ns}')`,
-		`select pgqueue._lock_job('{ns}', 'resource keys', 'epoch')`,
-		`select pgqueue.declare_scope('{type} run 1', 1, 1000, '1 day', '{ns}')`,
-		`select pgqueue.declare_schedule('{type}', '{"task_name": "{type}"}', '@daily', namespace => '{ns}')`,
-		`select pgqueue.declare_schedule('{type} due', '{"task_name": "{type}"}', '@daily', namespace => '{ns}')`,
-		`update pgqueue.schedule set due_at = 'epoch', next_at = 'epoch' where namespace = '{ns}' and name = '{type} due'`,
-		`select pgqueue.enqueue('{type}', active_key => '{held}', queue => '{type}', namespace => '{ns}')`,
-		`select pgqueue.enqueue('{type}', window_key => '{old window}', window_length => '1 hour', namespace => '{ns}')`,
-		`select pgqueue.enqueue('{type}', active_key => '{lock}', namespace => '{type} gone')`,
-		// Give maintenance three things to clean up: a stale active key (its task does not exist), a discarded task, and a running task
-		// whose lease has expired.
-		`insert into pgqueue.unique_lock (namespace, key, task_id) values ('{ns}', md5('{type} stale key')::uuid, md5('{type}')::uuid)`,
-		`select pgqueue.discard((pgqueue.enqueue('{type}', active_key => '{type} discarded', namespace => '{ns}')).task_id, '{ns}')`,
-		`select pgqueue.enqueue('{type}', queue => '{type} lost', namespace => '{ns}')`,
-		`select pgqueue.claim(pgqueue.open_lease('{type}', namespace => '{ns}'), array['{type} lost'], namespace => '{ns}')`,
-		`update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = '{ns}' and worker = '{type}'`,
-	} {
-		exec(t, e.pool, p.fill(query))
-	}
-	define("ready", `select ((pgqueue.enqueue('{type}', queue => '{type} ready', namespace => '{ns}')).task_id)::text`)
-	define("group", `select ((pgqueue.open_group('{"task_name": "{type}", "queue": "{type} group"}', '{ns}')).task_id)::text`)
-	define("lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
-	define("idle lease", `select pgqueue.open_lease('{type}', '1 day', namespace => '{ns}')::text`)
-	for _, what := range []string{"run 1", "run 2", "failed"} {
-		exec(t, e.pool, p.fill(`select pgqueue.enqueue('{type}', queue => '{type} run', max_attempts => 1, resource_keys => '{{type} `+what+`}', namespace => '{ns}')`))
-		define(what, `select id::text from pgqueue.claim('{lease}', array['{type} run'], namespace => '{ns}')`)
-	}
-	exec(t, e.pool, p.fill(`select pgqueue.spawn_children('{run 1}', 1, 'children', '[{"task_name": "{type}"}]', namespace => '{ns}')`))
-	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
-	// Archive the failed task now. Otherwise the test's open transaction could archive it and keep it locked, and this bystander's call to
-	// retry that task would have to wait.
-	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`))
-	return p
-}
-
-func (p *bystander) fill(text string) string {
-	text = strings.ReplaceAll(text, "{ns}", p.ns)
-	for name, value := range p.placeholders {
-		text = strings.ReplaceAll(text, "{"+name+"}", value)
-	}
-	return text
-}
-
 // calls returns one SQL statement for each of f's argument lists in bystanderCalls, with p's values in place of the placeholders.
-func (p *bystander) calls(f callable) (all []string) {
+func calls(p *Bystander, f callable) (all []string) {
 	for _, arguments := range bystanderCalls[f.Name] {
 		if f.has("namespace") && !strings.Contains(arguments, "namespace =>") {
 			arguments = strings.TrimPrefix(arguments+", namespace => '{ns}'", ", ")
@@ -187,7 +123,7 @@ func (p *bystander) calls(f callable) (all []string) {
 		if f.Procedure {
 			verb = "call"
 		}
-		all = append(all, p.fill(fmt.Sprintf("%s pgqueue.%s(%s)", verb, f.Name, arguments)))
+		all = append(all, p.Fill(fmt.Sprintf("%s pgqueue.%s(%s)", verb, f.Name, arguments)))
 	}
 	return all
 }
@@ -198,41 +134,41 @@ func (p *bystander) calls(f callable) (all []string) {
 func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t)
-	functions := callables(t, e.pool)
-	writers := value[[]string](t, e.pool, functionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
-	first := e.newBystander(t, "a", "first", e.role(t, "first"))
-	others := []*bystander{e.newBystander(t, "a", "second", e.role(t, "second")), e.newBystander(t, "b", "third", e.role(t, "third"))}
-	lockHolder := e.session(t, readCommitted)
-	sessions := []*pgx.Conn{e.session(t, readCommitted), e.session(t, readCommitted)}
+	e := NewEnv(t)
+	functions := callables(t, e.Pool)
+	writers := Value[[]string](t, e.Pool, FunctionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
+	first := e.NewBystander(t, "a", "first", e.Role(t, "first"))
+	others := []*Bystander{e.NewBystander(t, "a", "second", e.Role(t, "second")), e.NewBystander(t, "b", "third", e.Role(t, "third"))}
+	lockHolder := e.Session(t, ReadCommitted)
+	sessions := []*pgx.Conn{e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)}
 
 	// held lists the calls to make in the open transaction. held[true] has those that change privileges or simulate a migration, and
 	// held[false] has all others.
 	held := map[bool][]string{true: {recreateFunctionsSQL}}
 	for _, f := range functions {
 		if slices.Contains(writers, f.Name) {
-			held[changesPrivileges(f.Name)] = append(held[changesPrivileges(f.Name)], first.calls(f)...)
+			held[changesPrivileges(f.Name)] = append(held[changesPrivileges(f.Name)], calls(first, f)...)
 		}
 	}
 	for privileges, calls := range held {
 		for len(calls) > 0 {
 			var together []string
-			exec(t, lockHolder, "begin")
+			Exec(t, lockHolder, "begin")
 			together, calls = callAndHoldLocks(t, lockHolder, calls)
-			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { e.callDuringTransaction(t, lockHolder, privileges, others, sessions, functions) }) {
-				exec(t, lockHolder, "rollback")
+			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { callDuringTransaction(t, e, lockHolder, privileges, others, sessions, functions) }) {
+				Exec(t, lockHolder, "rollback")
 				continue
 			}
-			exec(t, lockHolder, "rollback")
+			Exec(t, lockHolder, "rollback")
 			for _, call := range together { // Repeat the calls one at a time to find which caused the failure.
-				exec(t, lockHolder, "begin")
-				exec(t, lockHolder, call)
-				t.Run(call, func(t *testing.T) { e.callDuringTransaction(t, lockHolder, privileges, others, sessions, functions) })
-				exec(t, lockHolder, "rollback")
+				Exec(t, lockHolder, "begin")
+				Exec(t, lockHolder, call)
+				t.Run(call, func(t *testing.T) { callDuringTransaction(t, e, lockHolder, privileges, others, sessions, functions) })
+				Exec(t, lockHolder, "rollback")
 			}
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // callAndHoldLocks runs calls in holder's open transaction, which keeps their locks. It returns the calls that succeeded in "held". If a
@@ -240,12 +176,12 @@ func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
 	t.Helper()
 	for _, call := range calls {
-		exec(t, holder, "savepoint one")
+		Exec(t, holder, "savepoint one")
 		if _, err := holder.Exec(t.Context(), call); err != nil {
 			if len(held) == 0 {
 				t.Fatalf("%s: %v", call, err)
 			}
-			exec(t, holder, "rollback to savepoint one")
+			Exec(t, holder, "rollback to savepoint one")
 			left = append(left, call)
 			continue
 		}
@@ -268,7 +204,7 @@ $do$`
 // callDuringTransaction makes each bystander in others call the functions and run Migrate while holder's transaction is open. It fails the
 // test if a call waits for that transaction. If privileges is true, the transaction changes privileges or simulates a migration, so the
 // functions that change privileges are skipped.
-func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges bool, others []*bystander, sessions []*pgx.Conn, functions []callable) {
+func callDuringTransaction(t *testing.T, e *Env, holder *pgx.Conn, privileges bool, others []*Bystander, sessions []*pgx.Conn, functions []callable) {
 	var all sync.WaitGroup
 	defer all.Wait() // The calls must end before the caller rolls back holder's transaction.
 	for i, p := range others {
@@ -277,7 +213,7 @@ func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges b
 				// Calls that change privileges wait for each other, even across namespaces. So only the first bystander makes these calls,
 				// and only if the parameter "privileges" is false. If it is true, holder's transaction is expected to block them.
 				if !changesPrivileges(f.Name) || !privileges && i == 0 {
-					callAndRollBack(t, sessions[i], f, p.calls(f))
+					callAndRollBack(t, sessions[i], f, calls(p, f))
 				}
 			}
 			if err := sql.Migrate(t.Context(), sessions[i]); err != nil {
@@ -287,7 +223,7 @@ func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges b
 	}
 	done := make(chan struct{})
 	go func() { all.Wait(); close(done) }()
-	e.freeBystanders(t, holder, done)
+	freeBystanders(t, e, holder, done)
 }
 
 // callAndRollBack runs each call of f in its own transaction and rolls it back. Procedures are called outside a transaction block and are
@@ -303,7 +239,7 @@ func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 		}
 		// 57014 (query_canceled) means that the call was blocked and freeBystanders cancelled it. freeBystanders reports that failure, so
 		// do not report it again.
-		if codeOf(err) != "57014" {
+		if CodeOf(err) != "57014" {
 			t.Errorf("%s: %v", call, err)
 		}
 		if _, err := conn.PgConn().Exec(t.Context(), "rollback").ReadAll(); err != nil {
@@ -315,7 +251,7 @@ func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 
 // freeBystanders polls for calls that are blocked by holder, cancels them, and reports each as a test failure. It returns when done is
 // closed.
-func (e *env) freeBystanders(t *testing.T, holder *pgx.Conn, done <-chan struct{}) {
+func freeBystanders(t *testing.T, e *Env, holder *pgx.Conn, done <-chan struct{}) {
 	t.Helper()
 	reported := map[string]bool{} // A cancelled call can still be waiting at the next poll; report it only once.
 	for {
@@ -324,7 +260,7 @@ func (e *env) freeBystanders(t *testing.T, holder *pgx.Conn, done <-chan struct{
 			return
 		case <-time.After(10 * time.Millisecond):
 		}
-		rows, err := e.pool.Query(t.Context(), `
+		rows, err := e.Pool.Query(t.Context(), `
 			select pg_cancel_backend(a.pid), a.query, format(E'%s\nwaits for\n%s\non %s', a.query, h.query, (
 				select string_agg(concat_ws(' ', l.locktype, l.mode, 'on ' || l.relation::regclass::text), ', ')
 				from pg_catalog.pg_locks l where l.pid = a.pid and (not l.granted or l.locktype = 'tuple')))
@@ -352,7 +288,7 @@ func (e *env) freeBystanders(t *testing.T, holder *pgx.Conn, done <-chan struct{
 func TestBystanderCallsAreComplete(t *testing.T) {
 	t.Parallel()
 	var names []string
-	for _, f := range callables(t, newEnv(t).pool) {
+	for _, f := range callables(t, NewEnv(t).Pool) {
 		names = append(names, f.Name)
 	}
 	if known := slices.Sorted(maps.Keys(bystanderCalls)); !slices.Equal(names, known) {

@@ -13,14 +13,15 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // nodesOf returns the Citus worker node that stores namespace ns, and one that does not.
-func (e *env) nodesOf(t *testing.T, ns string) (owner, other gen.NodeAddress) {
+func nodesOf(t *testing.T, e *Env, ns string) (owner, other gen.NodeAddress) {
 	t.Helper()
-	if err := e.pool.QueryRow(t.Context(), `select o.host, o.port, n.nodename, n.nodeport from pgqueue.namespace_node($1) o
+	if err := e.Pool.QueryRow(t.Context(), `select o.host, o.port, n.nodename, n.nodeport from pgqueue.namespace_node($1) o
 		join pg_dist_node n on n.groupid <> 0 and (n.nodename, n.nodeport) <> (o.host, o.port)`, ns).Scan(&owner.Host, &owner.Port, &other.Host, &other.Port); err != nil {
 		t.Fatal(err)
 	}
@@ -28,9 +29,9 @@ func (e *env) nodesOf(t *testing.T, ns string) (owner, other gen.NodeAddress) {
 }
 
 // moveStatement returns a SQL statement that moves the shards of namespace ns to another node.
-func (e *env) moveStatement(t *testing.T, ns string) string {
+func moveStatement(t *testing.T, e *Env, ns string) string {
 	t.Helper()
-	from, to := e.nodesOf(t, ns)
+	from, to := nodesOf(t, e, ns)
 	return fmt.Sprintf("select citus_move_shard_placement(get_shard_id_for_distribution_column('pgqueue.task', '%s'), '%s', %d, '%s', %d, 'block_writes')",
 		ns, from.Host, from.Port, to.Host, to.Port)
 }
@@ -40,20 +41,20 @@ func (e *env) moveStatement(t *testing.T, ns string) string {
 func TestN3_EveryNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := newEnv(t)
-	producer := e.role(t, "producer")
-	e.grant(t, gen.RoleKindProducer, producer)
-	p := e.newBystander(t, "a", "first", producer)
-	owner, other := e.nodesOf(t, p.ns)
+	e := NewEnv(t)
+	producer := e.Role(t, "producer")
+	e.Grant(t, gen.RoleKindProducer, producer)
+	p := e.NewBystander(t, "a", "first", producer)
+	owner, other := nodesOf(t, e, p.NS)
 	for _, node := range []gen.NodeAddress{owner, other} {
-		conn, limited := e.session(t, readCommitted, pgtest.OnNode(node)), e.session(t, readCommitted, pgtest.OnNode(node))
-		exec(t, limited, "set role "+quoted(producer))
-		for _, f := range callables(t, e.pool) {
+		conn, limited := e.Session(t, ReadCommitted, pgtest.OnNode(node)), e.Session(t, ReadCommitted, pgtest.OnNode(node))
+		Exec(t, limited, "set role "+Quoted(producer))
+		for _, f := range callables(t, e.Pool) {
 			if got, want := mayCall(t, limited, f, nil), strings.Contains(rolesMatrix[f.Name], "P"); got != want {
 				t.Errorf("on %v a producer may call %s: %t, want %t", node, f.Name, got, want)
 			}
 			if !changesPrivileges(f.Name) {
-				callAndRollBack(t, conn, f, p.calls(f))
+				callAndRollBack(t, conn, f, calls(p, f))
 			}
 		}
 	}
@@ -63,13 +64,13 @@ func TestN3_EveryNode(t *testing.T) {
 // drop its row locks.
 func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 	onlyOnCitus(t)
-	e := newEnv(t)
-	p := e.newBystander(t, "a", "first", "")
-	holder, mover := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, holder, "begin")
-	exec(t, holder, p.fill("select pgqueue.guard('{run 1}', 1, namespace => '{ns}')"))
-	exec(t, mover, "set lock_timeout = '200ms'")
-	if _, err := mover.Exec(t.Context(), e.moveStatement(t, p.ns)); err == nil || !strings.Contains(err.Error(), "55P03") {
+	e := NewEnv(t)
+	p := e.NewBystander(t, "a", "first", "")
+	holder, mover := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, holder, "begin")
+	Exec(t, holder, p.Fill("select pgqueue.guard('{run 1}', 1, namespace => '{ns}')"))
+	Exec(t, mover, "set lock_timeout = '200ms'")
+	if _, err := mover.Exec(t.Context(), moveStatement(t, e, p.NS)); err == nil || !strings.Contains(err.Error(), "55P03") {
 		t.Errorf("the move ended with %v, want a lock timeout", err)
 	}
 }
@@ -78,13 +79,13 @@ func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 func TestN2_RoundTrips(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	commands := 0
-	conn := e.session(t, readCommitted, pgtest.Configure(func(c *pgxpool.Config) {
+	conn := e.Session(t, ReadCommitted, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { commands++ }
 	}))
-	exec(t, conn, "select pgqueue.declare_task('typed', active_key_selector => '$.id', queue => 'typed')")
-	exec(t, conn, "set citus.log_remote_commands = on; set client_min_messages = notice")
+	Exec(t, conn, "select pgqueue.declare_task('typed', active_key_selector => '$.id', queue => 'typed')")
+	Exec(t, conn, "set citus.log_remote_commands = on; set client_min_messages = notice")
 	const keys = "select pgqueue.enqueue_arrays(array_agg('t'::text), queues => array_agg('keys'::text), active_keys => array_agg(i::text)) from generate_series(1, 100) i"
 	const typed = "select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'typed', 'payload', jsonb_build_object('id', i)))) from generate_series(1, 100) i"
 	batch := func(fields string) string {
@@ -104,7 +105,7 @@ func TestN2_RoundTrips(t *testing.T) {
 		"select pgqueue.archive_step()", "select pgqueue.wake_step()",
 	} {
 		commands = 0
-		if exec(t, conn, call); commands == 0 || commands > 50 {
+		if Exec(t, conn, call); commands == 0 || commands > 50 {
 			t.Errorf("%d commands for %s", commands, call)
 		}
 	}
@@ -114,9 +115,9 @@ func TestN2_RoundTrips(t *testing.T) {
 // they switch to the new node.
 func TestN3_RouterFollowsMove(t *testing.T) {
 	onlyOnCitus(t)
-	e := newEnv(t)
+	e := NewEnv(t)
 	var used atomic.Pointer[gen.NodeAddress]
-	client, _ := e.routed(t, pgqueue.RouterConfig{RefreshInterval: 50 * time.Millisecond, ConfigureNode: func(c *pgxpool.Config) {
+	client, _ := e.Routed(t, pgqueue.RouterConfig{RefreshInterval: 50 * time.Millisecond, ConfigureNode: func(c *pgxpool.Config) {
 		c.PrepareConn = func(context.Context, *pgx.Conn) (bool, error) {
 			used.Store(&gen.NodeAddress{Host: c.ConnConfig.Host, Port: int(c.ConnConfig.Port)})
 			return true, nil
@@ -124,23 +125,23 @@ func TestN3_RouterFollowsMove(t *testing.T) {
 	}})
 	ran := make(chan int, 1)
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 		ran <- 1
 		return nil
 	})
-	startWorker(t, w)
+	StartWorker(t, w)
 	runOn := func(node gen.NodeAddress) {
 		t.Helper()
 		used.Store(&gen.NodeAddress{})
-		for deadline := time.Now().Add(waitTimeout); *used.Load() != node; wait(t, ran) {
-			if _, err := plainJob.Enqueue(t.Context(), client, job{1}); err != nil || time.Now().After(deadline) {
+		for deadline := time.Now().Add(WaitTimeout); *used.Load() != node; Wait(t, ran) {
+			if _, err := PlainJob.Enqueue(t.Context(), client, Job{N: 1}); err != nil || time.Now().After(deadline) {
 				t.Fatalf("calls go to %v, want %v: %v", used.Load(), node, err)
 			}
 		}
 	}
-	before, after := e.nodesOf(t, "default")
+	before, after := nodesOf(t, e, "default")
 	runOn(before)
-	exec(t, e.pool, e.moveStatement(t, "default"))
+	Exec(t, e.Pool, moveStatement(t, e, "default"))
 	runOn(after)
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
@@ -33,48 +34,31 @@ func onlyOnCitus(t *testing.T) {
 	}
 }
 
-// notOnCitus skips the test on a Citus cluster, with the reason why it cannot pass there.
-func notOnCitus(t testing.TB, reason string) {
-	t.Helper()
-	if os.Getenv(pgtest.CitusURLEnv) != "" {
-		t.Skip("not on Citus: " + reason)
-	}
-}
-
-// orOnCitus returns citus if the tests run on a Citus cluster, and plain otherwise. Tests use it to allow for slower calls, or to query
-// Citus's cluster-wide views.
-func orOnCitus[T any](plain, citus T) T {
-	if os.Getenv(pgtest.CitusURLEnv) != "" {
-		return citus
-	}
-	return plain
-}
-
 // N1: distribute does nothing without Citus. On a cluster that is already distributed, calling it again does nothing, and running Migrate
 // again keeps the existing rows.
 func TestN1_Distribute(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	if os.Getenv(pgtest.CitusURLEnv) == "" {
-		if got := value[string](t, e.pool, "select pgqueue.distribute()"); !strings.Contains(got, "nothing to do: this database has no Citus") {
+		if got := Value[string](t, e.Pool, "select pgqueue.distribute()"); !strings.Contains(got, "nothing to do: this database has no Citus") {
 			t.Error(got)
 		}
 		return
 	}
-	id := e.create(t, e.active("k"))
-	if got := value[string](t, e.pool, "select pgqueue.distribute()"); !strings.Contains(got, "nothing to do") {
+	id := e.Create(t, e.Active("k"))
+	if got := Value[string](t, e.Pool, "select pgqueue.distribute()"); !strings.Contains(got, "nothing to do") {
 		t.Error(got)
 	}
-	if err := sql.Migrate(t.Context(), e.session(t, readCommitted)); err != nil {
+	if err := sql.Migrate(t.Context(), e.Session(t, ReadCommitted)); err != nil {
 		t.Fatal(err)
 	}
-	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
+	WantReused(t, e.Enqueue(t, e.Active("k")), id, gen.DuplicateMatchActive)
 	// A migration may create tables, so every migration ends by calling _distribute_tables. Check that this call distributes a new table.
-	exec(t, e.pool, `create table pgqueue.note (namespace text collate "C" primary key)`)
-	if spread := value[int](t, e.pool, "select pgqueue._distribute_tables()"); spread != 1 {
+	Exec(t, e.Pool, `create table pgqueue.note (namespace text collate "C" primary key)`)
+	if spread := Value[int](t, e.Pool, "select pgqueue._distribute_tables()"); spread != 1 {
 		t.Errorf("of one new table %d are distributed", spread)
 	}
-	if open := value[int](t, e.pool, `
+	if open := Value[int](t, e.Pool, `
 		select count(*) from run_command_on_workers($$select count(*) from pg_proc p cross join lateral aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
 			where p.pronamespace = 'pgqueue'::regnamespace and a.grantee = 0$$) r where r.result <> '0'`); open > 0 {
 		t.Error("PUBLIC may call functions on other nodes")
@@ -88,11 +72,11 @@ var shardInCommand = regexp.MustCompile(`\bpgqueue\.([a-z_]+)_(\d{5,})\b`)
 func TestN2_OneNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := newEnv(t)
-	p := e.newBystander(t, "a", "first", e.role(t, "first"))
+	e := NewEnv(t)
+	p := e.NewBystander(t, "a", "first", e.Role(t, "first"))
 	var mu sync.Mutex
 	shards := map[string][]string{} // maps each table's name to the IDs of the shards that the call touched
-	conn := e.session(t, readCommitted, pgtest.Configure(func(c *pgxpool.Config) {
+	conn := e.Session(t, ReadCommitted, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -103,11 +87,11 @@ func TestN2_OneNode(t *testing.T) {
 			}
 		}
 	}))
-	exec(t, conn, "set citus.log_remote_commands = on")
-	exec(t, conn, "set client_min_messages = notice")
+	Exec(t, conn, "set citus.log_remote_commands = on")
+	Exec(t, conn, "set client_min_messages = notice")
 	touched := 0
-	for _, f := range callables(t, e.pool) {
-		for _, call := range p.calls(f) {
+	for _, f := range callables(t, e.Pool) {
+		for _, call := range calls(p, f) {
 			if changesPrivileges(f.Name) || strings.Contains(call, "namespace => null") || !strings.Contains(call, "'a'") {
 				continue
 			}
@@ -136,7 +120,7 @@ type namespaceWorkload struct {
 // produce repeatedly enqueues a task with the same active key until ctx ends, and records the tasks that were created. It ignores errors.
 func (n *namespaceWorkload) produce(ctx context.Context) {
 	for ctx.Err() == nil {
-		receipt, err := plainJob.Enqueue(ctx, n.client, job{1}, pgqueue.WithActiveKey("k"))
+		receipt, err := PlainJob.Enqueue(ctx, n.client, Job{N: 1}, pgqueue.WithActiveKey("k"))
 		if err == nil && receipt.Created() {
 			n.created = append(n.created, receipt.TaskID)
 		}
@@ -151,22 +135,22 @@ func (n *namespaceWorkload) produce(ctx context.Context) {
 // flag. The other node's namespaces keep working, no task is lost, and no active key is held by two tasks.
 func TestN2_NodeUnavailable(t *testing.T) {
 	onlyOnCitus(t)
-	e := newEnv(t)
+	e := NewEnv(t)
 	workloads := make([]*namespaceWorkload, 8)
 	nodes := map[int]int{}
 	for i := range workloads {
-		client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: fmt.Sprint("tenant", i), Logger: testLog(t)})
+		client, err := pgqueue.NewClient(t.Context(), e.Pool, pgqueue.Config{Namespace: fmt.Sprint("tenant", i), Logger: NewLogger(t)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &namespaceWorkload{client: client, node: value[int](t, e.pool,
+		n := &namespaceWorkload{client: client, node: Value[int](t, e.Pool,
 			"select nodeport::int from citus_shards where shardid = get_shard_id_for_distribution_column('pgqueue.task', $1::text)", client.Namespace())}
 		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 2})
-		pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+		pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 			n.done.Add(1)
 			return nil
 		})
-		startWorker(t, w)
+		StartWorker(t, w)
 		nodes[n.node]++
 		workloads[i] = n
 	}
@@ -184,7 +168,7 @@ func TestN2_NodeUnavailable(t *testing.T) {
 			before := n.done.Load()
 			// The deadline is long because a call that the outage interrupts can leave a prepared transaction behind. That transaction
 			// keeps its row locks until Citus runs its two-phase commit recovery, by default once a minute.
-			for deadline := time.Now().Add(3 * waitTimeout); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
+			for deadline := time.Now().Add(3 * WaitTimeout); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: namespace %s on node %d stands still after %d tasks", when, n.client.Namespace(), n.node, n.done.Load())
 				}
@@ -193,33 +177,33 @@ func TestN2_NodeUnavailable(t *testing.T) {
 	}
 	awaitProgress("before", func(*namespaceWorkload) bool { return true })
 	away := workloads[0].node
-	back := time.Now().Add(5 * time.Second * time.Duration(*long))
-	e.blockConnections(t, away, true)
+	back := time.Now().Add(5 * time.Second * time.Duration(*Long))
+	blockConnections(t, e, away, true)
 	for time.Now().Before(back) {
 		awaitProgress("while a node is away", func(n *namespaceWorkload) bool { return n.node != away })
 	}
-	e.blockConnections(t, away, false)
+	blockConnections(t, e, away, false)
 	awaitProgress("when it is back", func(*namespaceWorkload) bool { return true })
 	end()
 	all.Wait()
 	for _, n := range workloads {
 		done := 0
-		for deadline := time.Now().Add(waitTimeout); done < len(n.created) && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-			done = value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text and status = 'SUCCESSFUL' and id = any ($2::uuid[])",
+		for deadline := time.Now().Add(WaitTimeout); done < len(n.created) && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+			done = Value[int](t, e.Pool, "select count(*) from pgqueue.task where namespace = $1::text and status = 'SUCCESSFUL' and id = any ($2::uuid[])",
 				n.client.Namespace(), n.created)
 		}
 		if done < len(n.created) {
 			t.Errorf("of %d tasks of %s only %d are done", len(n.created), n.client.Namespace(), done)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // blockConnections makes the test's database reject new connections on the node with the given port, and terminates its sessions there. If
 // refuse is false, it allows connections again instead.
-func (e *env) blockConnections(t *testing.T, port int, refuse bool) {
+func blockConnections(t *testing.T, e *Env, port int, refuse bool) {
 	t.Helper()
-	address, err := url.Parse(e.db.URL())
+	address, err := url.Parse(e.DB.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,8 +213,8 @@ func (e *env) blockConnections(t *testing.T, port int, refuse bool) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
-	exec(t, conn, fmt.Sprintf("alter database %s allow_connections %t", quoted(e.db.Name), !refuse))
+	Exec(t, conn, fmt.Sprintf("alter database %s allow_connections %t", Quoted(e.DB.Name), !refuse))
 	if refuse {
-		exec(t, conn, "select pg_terminate_backend(pid) from pg_stat_activity where datname = $1::text", e.db.Name)
+		Exec(t, conn, "select pg_terminate_backend(pid) from pg_stat_activity where datname = $1::text", e.DB.Name)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -14,7 +15,7 @@ import (
 // violation.
 func TestContractsDetectViolations(t *testing.T) {
 	slow.Long(t)
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	const head = "create function pgqueue.careless(task_name text, namespace text default null) returns int language plpgsql volatile parallel unsafe " +
 		"security definer set search_path = pg_catalog, pg_temp as $$ "
@@ -95,13 +96,13 @@ func TestContractsDetectViolations(t *testing.T) {
 			t.Errorf("nothing shows that this rule finds a breach: %s", rule)
 		}
 	}
-	conn := newEnv(t).session(t, readCommitted)
+	conn := NewEnv(t).Session(t, ReadCommitted)
 	for _, rule := range slices.Sorted(maps.Keys(broken)) {
 		tx, err := conn.Begin(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		exec(t, tx, broken[rule])
+		Exec(t, tx, broken[rule])
 		rows, err := tx.Query(t.Context(), rules[rule])
 		if err != nil {
 			t.Fatalf("%s: %v", rule, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -53,66 +54,66 @@ $$`
 func TestR2_HostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, "create schema trap")
-	exec(t, e.pool, hostileSchemaSQL)
-	if n := value[int](t, e.pool, "select count(*) from pg_proc where pronamespace = 'trap'::regnamespace"); n < 60 {
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "create schema trap")
+	Exec(t, e.Pool, hostileSchemaSQL)
+	if n := Value[int](t, e.Pool, "select count(*) from pg_proc where pronamespace = 'trap'::regnamespace"); n < 60 {
 		t.Fatalf("%d traps", n)
 	}
-	hostile := e.session(t, readCommitted, pgtest.RuntimeParam("search_path", "pg_temp, trap, pg_catalog"))
+	hostile := e.Session(t, ReadCommitted, pgtest.RuntimeParam("search_path", "pg_temp, trap, pg_catalog"))
 	for _, table := range []string{"task", "unique_lock", "unique_window", "task_type", "queue", "lease", "attempt", "task_view", "schema_migration"} {
-		exec(t, hostile, fmt.Sprintf("create temporary table %s (like pgqueue.%s)", table, table))
+		Exec(t, hostile, fmt.Sprintf("create temporary table %s (like pgqueue.%s)", table, table))
 	}
 	// Confirm that the traps do catch the session's own queries.
 	if _, err := hostile.Exec(t.Context(), "select 1 where pg_catalog.clock_timestamp() = pg_catalog.clock_timestamp()"); err == nil || !strings.Contains(err.Error(), "trapped") {
 		t.Fatalf("the session is not trapped: %v", err)
 	}
 
-	r := e.active("k")
-	window := e.window("w", time.Hour)
-	id := wantCreated(t, enqueue(t, hostile, r))
-	wantReused(t, enqueue(t, hostile, r), id, gen.DuplicateMatchActive)
-	linked := wantCreated(t, enqueue(t, hostile, window))
-	wantReused(t, tryEnqueue(t, hostile, window), linked, gen.DuplicateMatchWindow)
-	derived := request{TaskName: "derived", Payload: []byte(`{"a": [1, 1.0, "x"]}`), Namespace: &e.ns}
-	first := wantCreated(t, enqueue(t, hostile, derived))
-	wantReused(t, enqueue(t, e.pool, derived), first, gen.DuplicateMatchActive)
-	many, err := gen.EnqueueMany(t.Context(), hostile, gen.EnqueueManyParams{Namespace: &e.ns,
+	r := e.Active("k")
+	window := e.Window("w", time.Hour)
+	id := WantCreated(t, Enqueue(t, hostile, r))
+	WantReused(t, Enqueue(t, hostile, r), id, gen.DuplicateMatchActive)
+	linked := WantCreated(t, Enqueue(t, hostile, window))
+	WantReused(t, TryEnqueue(t, hostile, window), linked, gen.DuplicateMatchWindow)
+	derived := Request{TaskName: "derived", Payload: []byte(`{"a": [1, 1.0, "x"]}`), Namespace: &e.NS}
+	first := WantCreated(t, Enqueue(t, hostile, derived))
+	WantReused(t, Enqueue(t, e.Pool, derived), first, gen.DuplicateMatchActive)
+	many, err := gen.EnqueueMany(t.Context(), hostile, gen.EnqueueManyParams{Namespace: &e.NS,
 		Items: []byte(`[{"task_name": "send", "active_key": "k"}, {"task_name": "send", "active_key": "m"}, {"task_name": "send", "active_key": "m"}]`)})
 	if err != nil || len(many) != 3 {
-		t.Fatalf("enqueue_many: %s, %v", show(many), err)
+		t.Fatalf("enqueue_many: %s, %v", Show(many), err)
 	}
-	wantReused(t, many[0], id, gen.DuplicateMatchActive)
-	wantReused(t, many[2], wantCreated(t, many[1]), gen.DuplicateMatchActive)
+	WantReused(t, many[0], id, gen.DuplicateMatchActive)
+	WantReused(t, many[2], WantCreated(t, many[1]), gen.DuplicateMatchActive)
 
-	lease, err := gen.OpenLease(t.Context(), hostile, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &e.ns})
+	lease, err := gen.OpenLease(t.Context(), hostile, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	claimed, err := gen.Claim(t.Context(), hostile, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(10), Namespace: &e.ns, WaitFor: ptr(time.Second)})
+	claimed, err := gen.Claim(t.Context(), hostile, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(10), Namespace: &e.NS, WaitFor: Ptr(time.Second)})
 	if err != nil || len(claimed) != 4 {
-		t.Fatalf("claim: %s, %v", show(claimed), err)
+		t.Fatalf("claim: %s, %v", Show(claimed), err)
 	}
-	if renewal, err := gen.RenewLease(t.Context(), hostile, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil || !renewal.Renewed {
-		t.Errorf("renew_lease: %s, %v", show(renewal), err)
+	if renewal, err := gen.RenewLease(t.Context(), hostile, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.NS}); err != nil || !renewal.Renewed {
+		t.Errorf("renew_lease: %s, %v", Show(renewal), err)
 	}
-	e.complete(t, hostile, claimed[0])
-	e.fail(t, hostile, claimed[1], gen.TaskStatusReady)
-	if n, err := gen.CloseLease(t.Context(), hostile, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil || n != 2 {
+	e.Complete(t, hostile, claimed[0])
+	e.Fail(t, hostile, claimed[1], gen.TaskStatusReady)
+	if n, err := gen.CloseLease(t.Context(), hostile, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS}); err != nil || n != 2 {
 		t.Errorf("close_lease: %d, %v", n, err)
 	}
-	e.discard(t, hostile, claimed[1].ID)
-	e.retry(t, hostile, claimed[1].ID)
-	e.reap(t, hostile)
-	e.prune(t, hostile)
-	exec(t, hostile, "call pgqueue.maintain_all()")
+	e.Discard(t, hostile, claimed[1].ID)
+	e.Retry(t, hostile, claimed[1].ID)
+	e.Reap(t, hostile)
+	e.Prune(t, hostile)
+	Exec(t, hostile, "call pgqueue.maintain_all()")
 	if found, err := gen.CheckInvariants(t.Context(), hostile, gen.CheckInvariantsParams{}); err != nil || len(found) > 0 {
-		t.Errorf("check_invariants: %s, %v", show(found), err)
+		t.Errorf("check_invariants: %s, %v", Show(found), err)
 	}
 	for _, schema := range []string{"trap", "pg_temp"} {
-		if n := value[int](t, hostile, fmt.Sprintf("select pg_catalog.count(*) from %s.task", schema)); n != 0 {
+		if n := Value[int](t, hostile, fmt.Sprintf("select pg_catalog.count(*) from %s.task", schema)); n != 0 {
 			t.Errorf("%d rows in %s.task", n, schema)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }

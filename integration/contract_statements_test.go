@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -33,7 +34,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables := value[string](t, db, `
+	tables := Value[string](t, db, `
 		select string_agg(c.relname, '|') from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`)
 	table := regexp.MustCompile(`\b(?:from|join|into|update|using)\s+pgqueue\.(?:` + tables + `)\b`)
@@ -74,13 +75,13 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 func TestN2_StatementContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	for _, found := range mixedStatements(t, e.pool) {
+	e := NewEnv(t, pgtest.Private())
+	for _, found := range mixedStatements(t, e.Pool) {
 		t.Error(found)
 	}
-	exec(t, e.pool, `create function pgqueue._careless() returns bigint language sql
+	Exec(t, e.Pool, `create function pgqueue._careless() returns bigint language sql
 		as 'select count(*) from pgqueue.task t cross join lateral pgqueue._retention(t.namespace, t.status, t.name, t.queue)'`)
-	if found := mixedStatements(t, e.pool); len(found) != 1 {
+	if found := mixedStatements(t, e.Pool); len(found) != 1 {
 		t.Errorf("a breach is not found: %q", found)
 	}
 }

@@ -1,6 +1,10 @@
 package integration_test
 
-import "testing"
+import (
+	"testing"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+)
 
 // relationsSQL defines the CTEs "relation" and "index", which list the tables, views and indexes in the schema pgqueue. The column
 // administrative is true for the schema_* relations, whose rows belong to the whole database rather than to a namespace.
@@ -18,11 +22,11 @@ with relation as (
 
 // R1: checks the system catalog against this guarantee and against the project's rules for tables, types and indexes (tableRules).
 func TestR1_TableContract(t *testing.T) {
-	notOnCitus(t, "functions and tables are fitted to the cluster there")
+	NotOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for rule, query := range tableRules {
-		breaches(t, e.pool, rule, query)
+		Breaches(t, e.Pool, rule, query)
 	}
 }
 

@@ -2,30 +2,29 @@ package integration_test
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-)
 
-var updateDocuments = flag.Bool("update", false, "regenerate the tables of docs/isolation.md and docs/roles.md, and the links of docs/guarantees.md and docs/cases.md")
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/internal/suite"
+)
 
 // docs/guarantees.md and docs/cases.md list numbered items, and tests cite those numbers. Each item must end with links to the test files
 // that cite it (at most four), and each cited number must have an item. To regenerate the links, run
 //
-//	go test ./integration -run Documents -update
+//	task docs
 func TestDocumentsNumbers(t *testing.T) {
 	t.Parallel()
 	named := testsByNumber(t, func(_, source string) string { return source })
 	seen := map[string]bool{}
-	for _, page := range []string{guaranteesPage, casesPage} {
-		linked := numberedLine.ReplaceAllStringFunc(readFile(t, page), func(line string) string {
-			m := numberedLine.FindStringSubmatch(line)
+	for _, page := range []string{GuaranteesPage, CasesPage} {
+		linked := NumberedLine.ReplaceAllStringFunc(ReadFile(t, RepoPath(page)), func(line string) string {
+			m := NumberedLine.FindStringSubmatch(line)
 			number, words := m[1], m[2]
 			if seen[number] {
 				t.Errorf("%s stands there twice", number)
@@ -36,15 +35,15 @@ func TestDocumentsNumbers(t *testing.T) {
 			}
 			var links []string
 			for _, file := range named[number][:min(4, len(named[number]))] {
-				links = append(links, fmt.Sprintf("[%s](%s)", filepath.Base(file), file))
+				links = append(links, fmt.Sprintf("[%s](%s)", strings.TrimPrefix(strings.TrimPrefix(file, "../"), "integration/"), file))
 			}
 			return fmt.Sprintf("- **%s** %s %s", number, words, strings.Join(links, ", "))
 		})
-		compareOrUpdate(t, page, linked)
+		CompareOrUpdate(t, RepoPath(page), linked)
 	}
 	for number, files := range named {
 		if !seen[number] {
-			t.Errorf("%s has no line in %s or %s, and is named in %s", number, guaranteesPage, casesPage, strings.Join(files, ", "))
+			t.Errorf("%s has no line in %s or %s, and is named in %s", number, GuaranteesPage, CasesPage, strings.Join(files, ", "))
 		}
 	}
 }
@@ -61,7 +60,7 @@ func TestDefaultRunCitesEveryGuarantee(t *testing.T) {
 		}
 		return longTest.ReplaceAllString(source, "")
 	})
-	for _, line := range numberedLine.FindAllStringSubmatch(readFile(t, guaranteesPage), -1) {
+	for _, line := range NumberedLine.FindAllStringSubmatch(ReadFile(t, RepoPath(GuaranteesPage)), -1) {
 		if len(named[line[1]]) == 0 {
 			t.Errorf("no test of the default run names %s", line[1])
 		}
@@ -73,7 +72,7 @@ func TestDefaultRunCitesEveryGuarantee(t *testing.T) {
 func testsByNumber(t *testing.T, filter func(folder, source string) string) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
-	for _, folder := range []string{"gen", "integration", "integration/chaos", "pgqueue", "sql"} {
+	for _, folder := range slices.Concat([]string{"gen"}, suite.Packages, []string{"integration/chaos", "pgqueue", "sql"}) {
 		paths, err := filepath.Glob("../" + folder + "/*_test.go")
 		if err != nil {
 			t.Fatal(err)
@@ -82,7 +81,7 @@ func testsByNumber(t *testing.T, filter func(folder, source string) string) map[
 			if base := filepath.Base(path); base == "documents_test.go" || base == "promises_test.go" {
 				continue
 			}
-			text := strings.NewReplacer("func Test", "", "_", " ").Replace(filter(folder, readFile(t, path)))
+			text := strings.NewReplacer("func Test", "", "_", " ").Replace(filter(folder, ReadFile(t, path)))
 			found := regexp.MustCompile(`\b([A-Z]|Case)\d{1,2}\b`).FindAllString(text, -1)
 			slices.Sort(found)
 			for _, number := range slices.Compact(found) {
@@ -91,33 +90,6 @@ func testsByNumber(t *testing.T, filter func(folder, source string) string) map[
 		}
 	}
 	return files
-}
-
-// The table in docs/isolation.md must match isolationTable, which TestIsolation verifies.
-func TestDocumentsIsolation(t *testing.T) {
-	t.Parallel()
-	results := map[[2]string]string{}
-	for _, c := range isolationTable {
-		result := c.result
-		if c.cause != "" {
-			result += " (`" + c.cause + "`)"
-		}
-		results[[2]string{c.state, c.level}] = result
-	}
-	var b strings.Builder
-	b.WriteString("| State of the key | READ COMMITTED | REPEATABLE READ | SERIALIZABLE |\n| --- | --- | --- | --- |\n")
-	for _, s := range isolationStates {
-		fmt.Fprintf(&b, "| %s |", s.meaning)
-		for _, level := range levels {
-			result := results[[2]string{s.state, level}]
-			if result == "" {
-				t.Errorf("the table has no cell %s, %s", s.state, level)
-			}
-			fmt.Fprintf(&b, " %s |", result)
-		}
-		b.WriteString("\n")
-	}
-	compareOrUpdateTable(t, "../docs/isolation.md", b.String())
 }
 
 // The table in docs/roles.md must match rolesMatrix, which TestR1_FunctionsByRole verifies.
@@ -139,41 +111,5 @@ func TestDocumentsRoles(t *testing.T) {
 	for _, callers := range slices.Sorted(maps.Keys(functions)) {
 		fmt.Fprintf(&b, "| %s | %s |\n", callers, strings.Join(functions[callers], ", "))
 	}
-	compareOrUpdateTable(t, "../docs/roles.md", b.String())
-}
-
-// compareOrUpdateTable checks that the generated part of the Markdown file page, between its marker comments, equals table. With the flag
-// -update, it writes table there instead.
-func compareOrUpdateTable(t *testing.T, page, table string) {
-	t.Helper()
-	const begin, end = "<!-- written by go test ./integration -run Documents -update -->\n", "<!-- end -->"
-	text := readFile(t, page)
-	before, rest, found := strings.Cut(text, begin)
-	_, after, closed := strings.Cut(rest, end)
-	if !found || !closed {
-		t.Fatalf("%s has no markers for its table", page)
-	}
-	compareOrUpdate(t, page, before+begin+table+end+after)
-}
-
-func compareOrUpdate(t *testing.T, path, want string) {
-	t.Helper()
-	if *updateDocuments {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if have := readFile(t, path); have != want {
-		t.Errorf("%s is not up to date: go test ./integration -run Documents -update", path)
-	}
-}
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil && (!*updateDocuments || !os.IsNotExist(err)) {
-		t.Fatal(err)
-	}
-	return string(text)
+	CompareOrUpdateTable(t, "../docs/roles.md", b.String())
 }

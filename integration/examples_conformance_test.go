@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -84,22 +85,22 @@ type conformanceEnv struct {
 
 	command, role, gates string
 	proxy                *faultProxy
-	p                    *process
+	p                    *Process
 }
 
 func newConformanceEnv(t *testing.T, programs, command string, settings []string) *conformanceEnv {
 	t.Helper()
-	c := &conformanceEnv{exampleEnv: newExampleEnv(t, programs, pgtest.WithIsolation(serializable)), command: command, gates: t.TempDir()}
-	c.role = (&env{pool: c.pool}).role(t, "worker")
-	exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
-	exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+quoted(c.role))
+	c := &conformanceEnv{exampleEnv: newExampleEnv(t, programs, pgtest.WithIsolation(Serializable)), command: command, gates: t.TempDir()}
+	c.role = (&Env{Pool: c.pool}).Role(t, "worker")
+	Exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
+	Exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+Quoted(c.role))
 	server := &c.pool.Config().ConnConfig.Config
 	c.proxy = newFaultProxy(t, server)
-	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, rolePassword), Host: c.proxy.address, Path: server.Database}
+	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: c.proxy.address, Path: server.Database}
 	// The worker polls only every 600 seconds, so a missed notification makes the test time out.
-	c.env = append(c.env, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
+	c.Environ = append(c.Environ, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
 		"CONCURRENCY=2", "LEASE_SECONDS=30", "POLL_SECONDS=600", "SHUTDOWN_SECONDS=600", "GRACE_SECONDS=600")
-	c.env = append(c.env, settings...)
+	c.Environ = append(c.Environ, settings...)
 	return c
 }
 
@@ -109,11 +110,11 @@ func (c *conformanceEnv) launch(t *testing.T) {
 	p := c.example(t, c.command)
 	c.p = p
 	t.Cleanup(func() {
-		if p.cmd.ProcessState == nil {
-			p.wait(t) // The process has already been killed, because t.Context is cancelled before cleanup functions run.
+		if p.Cmd.ProcessState == nil {
+			p.Wait(t) // The process has already been killed, because t.Context is cancelled before cleanup functions run.
 		}
 		if t.Failed() {
-			t.Logf("worker output:\n%s%s", &p.stdout, &p.stderr)
+			t.Logf("worker output:\n%s%s", &p.Stdout, &p.Stderr)
 		}
 	})
 	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiting_until > now()")
@@ -123,14 +124,14 @@ func (c *conformanceEnv) launch(t *testing.T) {
 func (c *conformanceEnv) add(t *testing.T, name, payload string, options ...string) {
 	t.Helper()
 	args := append([]string{"$1", "to_jsonb($2::text)"}, options...)
-	exec(t, c.pool, "select pgqueue.enqueue("+strings.Join(args, ", ")+")", name, payload)
+	Exec(t, c.pool, "select pgqueue.enqueue("+strings.Join(args, ", ")+")", name, payload)
 }
 
 // begin enqueues a task and waits for its handler to start.
 func (c *conformanceEnv) begin(t *testing.T, name, payload string, options ...string) {
 	t.Helper()
 	c.add(t, name, payload, options...)
-	c.p.stdout.await(t, "started "+payload, 1)
+	c.p.Stdout.Await(t, "started "+payload, 1)
 }
 
 func (c *conformanceEnv) release(t *testing.T, payload string) {
@@ -146,8 +147,8 @@ func (c *conformanceEnv) reaches(t *testing.T, payload, pattern string) {
 	t.Helper()
 	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
 		from pgqueue.task t where payload = to_jsonb($1::text))`
-	eventually(t, func() bool { return value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
-		return fmt.Sprintf("task %q is %q, want %q", payload, value[string](t, c.pool, "select "+state, payload), pattern)
+	Eventually(t, func() bool { return Value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
+		return fmt.Sprintf("task %q is %q, want %q", payload, Value[string](t, c.pool, "select "+state, payload), pattern)
 	})
 }
 
@@ -192,7 +193,7 @@ func (c *conformanceEnv) fields(t *testing.T) {
 	if err != nil || got != want {
 		t.Errorf("the handler got\n%s, want\n%s, error %v", got, want, err)
 	}
-	unread := value[[]string](t, c.pool, `select array(select attname::text from pg_attribute
+	unread := Value[[]string](t, c.pool, `select array(select attname::text from pg_attribute
 		where attrelid = 'pgqueue.claimed_task'::regclass and not attisdropped and not $1::text::jsonb ? attname order by attnum)`, got)
 	if !slices.Equal(unread, missing) {
 		t.Errorf("the handler does not get the fields %v", unread)
@@ -216,16 +217,16 @@ func (c *conformanceEnv) timer(t *testing.T) {
 func (c *conformanceEnv) concurrency(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
-	c.p.stdout.await(t, "started b", 1)
+	Exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
+	c.p.Stdout.Await(t, "started b", 1)
 	// Tasks a and b fill both slots. A worker may claim further tasks in advance, but not a task on its last attempt. Task c has
 	// max_attempts 1, so it must not be claimed yet.
 	if n := c.rows(t, "pgqueue.task where status = 'RUNNING'"); n != 2 {
 		t.Errorf("%d tasks are claimed for two slots", n)
 	}
 	c.release(t, "a")
-	c.p.stdout.await(t, "started c", 1)
-	if before, _, _ := strings.Cut(c.p.stdout.String(), "started c"); !strings.Contains(before, "ended a") {
+	c.p.Stdout.Await(t, "started c", 1)
+	if before, _, _ := strings.Cut(c.p.Stdout.String(), "started c"); !strings.Contains(before, "ended a") {
 		t.Error("three tasks ran in two slots")
 	}
 }
@@ -244,7 +245,7 @@ func (c *conformanceEnv) timeout(t *testing.T) {
 	if c.rows(t, "(select from pgqueue.task where status = 'RUNNING' for update skip locked) t") != 0 {
 		t.Error("the transaction is not guarded")
 	}
-	exec(t, locked, "rollback")
+	Exec(t, locked, "rollback")
 	// Every "write" task inserts the same invoice, so task "next" can succeed only if the insert of task "blocked" was not committed.
 	c.reaches(t, "next", "SUCCESSFUL 1")
 	if c.rows(t, "public.shop_invoice") != 1 {
@@ -256,7 +257,7 @@ func (c *conformanceEnv) cancellation(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "wait", "b")
-	exec(t, c.pool, `select pgqueue.cancel(id) from pgqueue.task where payload = '"a"'`)
+	Exec(t, c.pool, `select pgqueue.cancel(id) from pgqueue.task where payload = '"a"'`)
 	c.reaches(t, "a", "DISCARDED 1%")
 	c.release(t, "b")
 	c.reaches(t, "b", "SUCCESSFUL 1")
@@ -266,15 +267,15 @@ func (c *conformanceEnv) cancellation(t *testing.T) {
 func (c *conformanceEnv) reconnect(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	exec(t, c.pool, "select pg_terminate_backend(pid) from pg_stat_activity where usename = $1", c.role)
+	Exec(t, c.pool, "select pg_terminate_backend(pid) from pg_stat_activity where usename = $1", c.role)
 	c.add(t, "echo", "b")
 	c.reaches(t, "b", "SUCCESSFUL 1 b")
-	c.proxy.dropRequest.Store(ptr("marker"))
+	c.proxy.dropRequest.Store(Ptr("marker"))
 	c.add(t, "echo", "marker")
 	c.reaches(t, "marker", "SUCCESSFUL 1 marker")
 	c.release(t, "a")
 	c.reaches(t, "a", "SUCCESSFUL 1")
-	if c.proxy.dropRequest.Load() != nil || strings.Count(c.p.stdout.String(), "started a") != 1 {
+	if c.proxy.dropRequest.Load() != nil || strings.Count(c.p.Stdout.String(), "started a") != 1 {
 		t.Error("want one dropped outcome and one run of task a")
 	}
 }
@@ -294,7 +295,7 @@ func (c *conformanceEnv) lostClaimReply(t *testing.T) {
 	lose("while busy")
 	c.release(t, "a")
 	c.reaches(t, "a", "SUCCESSFUL 1")
-	if n := strings.Count(c.p.stdout.String(), "started a"); n != 1 {
+	if n := strings.Count(c.p.Stdout.String(), "started a"); n != 1 {
 		t.Errorf("the running task started %d times", n)
 	}
 }
@@ -302,9 +303,9 @@ func (c *conformanceEnv) lostClaimReply(t *testing.T) {
 func (c *conformanceEnv) lostLease(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	exec(t, c.pool, "select pgqueue.close_lease(id) from pgqueue.lease")
-	c.p.stdout.await(t, "ended a", 1)
-	c.p.stdout.await(t, "started a", 2)
+	Exec(t, c.pool, "select pgqueue.close_lease(id) from pgqueue.lease")
+	c.p.Stdout.Await(t, "ended a", 1)
+	c.p.Stdout.Await(t, "started a", 2)
 	c.release(t, "a")
 	c.reaches(t, "a", "SUCCESSFUL 1")
 }
@@ -315,7 +316,7 @@ func (c *conformanceEnv) silentServer(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.proxy.silent.Store(true)
-	c.p.stdout.await(t, "ended a", 1)
+	c.p.Stdout.Await(t, "ended a", 1)
 	c.reports(t, pgqueue.Health{Problem: "the worker has no valid lease", Running: true})
 	c.release(t, "a")
 	c.proxy.silent.Store(false)
@@ -326,8 +327,8 @@ func (c *conformanceEnv) shutdown(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "wait", "b")
-	c.p.signal(t, syscall.SIGTERM)
-	c.p.stdout.await(t, "stopping", 1)
+	c.p.Signal(t, syscall.SIGTERM)
+	c.p.Stdout.Await(t, "stopping", 1)
 	c.reports(t, pgqueue.Health{Healthy: true, Running: true, Draining: true, LeaseValid: true})
 	c.add(t, "echo", "late")
 	c.release(t, "a")
@@ -343,9 +344,9 @@ func (c *conformanceEnv) shutdownDeadline(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b")
-	c.p.signal(t, syscall.SIGTERM)
+	c.p.Signal(t, syscall.SIGTERM)
 	c.stopped(t, c.p, language{}, syscall.SIGTERM)
-	c.p.stdout.await(t, "ended a", 1)
+	c.p.Stdout.Await(t, "ended a", 1)
 	c.reaches(t, "a", "READY 0")
 	c.reaches(t, "b", "READY 0")
 }
@@ -356,10 +357,10 @@ func (c *conformanceEnv) stuck(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b", "timeout => '1 s'")
-	c.p.stderr.await(t, "is stuck", 1)
+	c.p.Stderr.Await(t, "is stuck", 1)
 	c.reports(t, pgqueue.Health{Healthy: true, Running: true, Draining: true, LeaseValid: true, StuckHandlers: 1})
 	c.release(t, "a")
-	if code := c.p.wait(t); code != 1 {
+	if code := c.p.Wait(t); code != 1 {
 		t.Errorf("exit code %d, want 1", code)
 	}
 	c.reaches(t, "a", "SUCCESSFUL 1")
@@ -369,12 +370,12 @@ func (c *conformanceEnv) stuck(t *testing.T) {
 // reports waits until the worker's health endpoint returns want. LastHeartbeat is not compared, but must be set.
 func (c *conformanceEnv) reports(t *testing.T, want pgqueue.Health) {
 	t.Helper()
-	c.p.stdout.await(t, "health ", 1)
-	_, printed, _ := strings.Cut(c.p.stdout.String(), "health ")
+	c.p.Stdout.Await(t, "health ", 1)
+	_, printed, _ := strings.Cut(c.p.Stdout.String(), "health ")
 	var status int
 	var body string
-	eventually(t, func() bool {
-		status, body = fetch(t, "http://"+strings.Fields(printed)[0]+"/healthz", "")
+	Eventually(t, func() bool {
+		status, body = Fetch(t, "http://"+strings.Fields(printed)[0]+"/healthz", "")
 		var got pgqueue.Health
 		if err := json.Unmarshal([]byte(body), &got); err != nil {
 			t.Fatalf("health is %q: %v", body, err)
@@ -391,21 +392,21 @@ func (c *conformanceEnv) health(t *testing.T) {
 	c.launch(t)
 	healthy := pgqueue.Health{Healthy: true, Running: true, LeaseValid: true}
 	c.reports(t, healthy)
-	exec(t, c.pool, "revoke execute on function pgqueue.claim from "+quoted(c.role))
+	Exec(t, c.pool, "revoke execute on function pgqueue.claim from "+Quoted(c.role))
 	c.reports(t, pgqueue.Health{Problem: "the worker cannot claim tasks (SQLSTATE 42501)", Running: true, LeaseValid: true})
-	exec(t, c.pool, "grant execute on function pgqueue.claim to "+quoted(c.role))
+	Exec(t, c.pool, "grant execute on function pgqueue.claim to "+Quoted(c.role))
 	c.reports(t, healthy)
 }
 
 func (c *conformanceEnv) maintenance(t *testing.T) {
 	c.add(t, "expired", "old")
-	exec(t, c.pool, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('dead'))")
-	exec(t, c.pool, "select pgqueue.set_retention('1 ms', task_name => 'expired')")
+	Exec(t, c.pool, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('dead'))")
+	Exec(t, c.pool, "select pgqueue.set_retention('1 ms', task_name => 'expired')")
 	c.add(t, "unknown", "orphan")
-	exec(t, c.pool, "select from pgqueue.claim(pgqueue.open_lease('dead'))")
-	exec(t, c.pool, "update pgqueue.lease set expires_at = now()")
+	Exec(t, c.pool, "select from pgqueue.claim(pgqueue.open_lease('dead'))")
+	Exec(t, c.pool, "update pgqueue.lease set expires_at = now()")
 	c.launch(t)
-	exec(t, c.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "echo", "payload": "tick"}', every => '1 s')`)
+	Exec(t, c.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "echo", "payload": "tick"}', every => '1 s')`)
 	c.reaches(t, "orphan", "READY%")
 	c.await(t, c.p, "run schedules", "pgqueue.task where name = 'echo' and status = 'SUCCESSFUL'")
 	c.await(t, c.p, "wake blocked tasks", "pgqueue.chore where name = 'wake'")

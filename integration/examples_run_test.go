@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -33,7 +34,7 @@ func TestExamples(t *testing.T) {
 		t.Fatalf("%s is %q, it must be all or not set", languagesEnv, wanted)
 	}
 	programs := buildExamples(t)
-	produced := newExampleEnv(t, programs, pgtest.WithIsolation(serializable))
+	produced := newExampleEnv(t, programs, pgtest.WithIsolation(Serializable))
 	exampleRequest(t, produced, spoken)
 	exampleImport(t, produced)
 	exampleService(t, produced)
@@ -50,7 +51,7 @@ func TestExamples(t *testing.T) {
 			t.Run("keys", func(t *testing.T) { exampleKeys(t, produced, l) })
 			t.Run("refusal", func(t *testing.T) { exampleRejection(t, produced, l, 100+i) })
 			t.Run("race", func(t *testing.T) { exampleRace(t, produced, l, 200+i) })
-			s := newExampleEnv(t, programs, pgtest.WithIsolation(serializable))
+			s := newExampleEnv(t, programs, pgtest.WithIsolation(Serializable))
 			t.Run("drain", func(t *testing.T) { exampleDrain(t, s, l, spoken) })
 			if l.conforms {
 				t.Run("signals", func(t *testing.T) { exampleSignals(t, s, l) })
@@ -60,14 +61,14 @@ func TestExamples(t *testing.T) {
 				t.Run("lost lease", func(t *testing.T) { exampleLostLease(t, s, l) })
 				t.Run("killed", func(t *testing.T) { exampleKilled(t, s, l) })
 			}
-			checkInvariants(t, s.pool)
+			CheckInvariants(t, s.pool)
 		})
 	}
 }
 
 // exampleKeys, A8: the language's keys program prints the expected unique key for each test vector in testdata/unique_key_vectors.json.
 func exampleKeys(t *testing.T, s exampleEnv, l language) {
-	vectors := readVectors(t)
+	vectors := ReadVectors(t)
 	printed := strings.Split(strings.TrimSuffix(s.succeeds(t, l.keys, "testdata/unique_key_vectors.json"), "\n"), "\n")
 	if len(printed) != len(vectors) {
 		t.Fatalf("%d keys of %d vectors", len(printed), len(vectors))
@@ -88,14 +89,14 @@ func exampleRequest(t *testing.T, s exampleEnv, spoken []language) {
 	t.Helper()
 	first := ""
 	for _, l := range spoken {
-		answers := lines(s.succeeds(t, l.produce, "1", "request-1"))
+		answers := Lines(s.succeeds(t, l.produce, "1", "request-1"))
 		if first == "" {
 			if len(answers) != 2 || answers[0][0] != "CREATED" {
 				t.Fatalf("%s prints %q", l.name, answers)
 			}
 			first, answers[0][0] = answers[0][1], "REUSED"
 		}
-		if want := [][]string{{"REUSED", first}, {"REUSED", first}}; show(answers) != show(want) {
+		if want := [][]string{{"REUSED", first}, {"REUSED", first}}; Show(answers) != Show(want) {
 			t.Errorf("%s prints %q, want %q", l.name, answers, want)
 		}
 	}
@@ -104,8 +105,8 @@ func exampleRequest(t *testing.T, s exampleEnv, spoken []language) {
 // exampleRejection, W4: the producer fails if it reuses a window key for a different order, and its insert of that order is rolled back.
 func exampleRejection(t *testing.T, s exampleEnv, l language, order int) {
 	p := s.example(t, l.produce, strconv.Itoa(order), "request-1")
-	if code := p.wait(t); code != 1 || !strings.Contains(p.stderr.String(), "uniqueness_conflict") || p.stdout.String() != "" {
-		t.Errorf("exit code %d\n%s%s", code, &p.stdout, &p.stderr)
+	if code := p.Wait(t); code != 1 || !strings.Contains(p.Stderr.String(), "uniqueness_conflict") || p.Stdout.String() != "" {
+		t.Errorf("exit code %d\n%s%s", code, &p.Stdout, &p.Stderr)
 	}
 	if s.rows(t, "public.shop_order where id = $1", order) != 0 {
 		t.Error("the order is placed without its invoice")
@@ -115,15 +116,15 @@ func exampleRejection(t *testing.T, s exampleEnv, l language, order int) {
 // exampleRace, I3, I5: at SERIALIZABLE, the producer retries its transaction if a concurrent transaction commits a task with the same
 // active key first.
 func exampleRace(t *testing.T, s exampleEnv, l language, order int) {
-	conn := s.db.Conn(t, atLevel(readCommitted), withStatementTimeout())
-	exec(t, conn, "begin")
-	holder := wantCreated(t, enqueue(t, conn, invoiceOf(order)))
+	conn := s.db.Conn(t, AtLevel(ReadCommitted), WithStatementTimeout())
+	Exec(t, conn, "begin")
+	holder := WantCreated(t, Enqueue(t, conn, invoiceOf(order)))
 	p := s.example(t, l.produce, strconv.Itoa(order), fmt.Sprint("race of ", l.name))
 	s.awaitBlocked(t, conn.PgConn().PID(), p)
-	exec(t, conn, "commit")
-	code, want := p.wait(t), strings.Repeat(fmt.Sprintf("REUSED %s\n", holder), 2)
-	if code != 0 || p.stdout.String() != want {
-		t.Errorf("exit code %d, want\n%s\n%s%s", code, want, &p.stdout, &p.stderr)
+	Exec(t, conn, "commit")
+	code, want := p.Wait(t), strings.Repeat(fmt.Sprintf("REUSED %s\n", holder), 2)
+	if code != 0 || p.Stdout.String() != want {
+		t.Errorf("exit code %d, want\n%s\n%s%s", code, want, &p.Stdout, &p.Stderr)
 	}
 	if s.rows(t, "public.shop_order where id = $1", order) != 1 {
 		t.Error("the order is not placed")
@@ -142,27 +143,27 @@ func exampleDrain(t *testing.T, s exampleEnv, l language, spoken []language) {
 		t.Error("a language gives its tasks no resource key")
 	}
 	unplaced := invoiceOf(99)
-	unplaced.MaxAttempts = ptr(1)
-	failing := wantCreated(t, enqueue(t, s.pool, unplaced))
-	exec(t, s.pool, "alter table public.shop_invoice add isolation text default current_setting('transaction_isolation')")
-	exec(t, s.pool, "select pgqueue.enqueue('abandoned', queue => 'elsewhere')")
-	exec(t, s.pool, "select pgqueue.claim(pgqueue.open_lease('crashed'), '{elsewhere}')")
-	exec(t, s.pool, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'crashed'")
+	unplaced.MaxAttempts = Ptr(1)
+	failing := WantCreated(t, Enqueue(t, s.pool, unplaced))
+	Exec(t, s.pool, "alter table public.shop_invoice add isolation text default current_setting('transaction_isolation')")
+	Exec(t, s.pool, "select pgqueue.enqueue('abandoned', queue => 'elsewhere')")
+	Exec(t, s.pool, "select pgqueue.claim(pgqueue.open_lease('crashed'), '{elsewhere}')")
+	Exec(t, s.pool, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'crashed'")
 	s.succeeds(t, l.consume, "--drain")
 	if s.rows(t, "pgqueue.task where name = 'abandoned' and status = 'READY'") != 1 {
 		t.Error("the drain did not reclaim a dead worker's task")
 	}
-	exec(t, s.pool, "delete from pgqueue.attempt where worker = 'crashed'")
-	exec(t, s.pool, "delete from pgqueue.task where name = 'abandoned'")
+	Exec(t, s.pool, "delete from pgqueue.attempt where worker = 'crashed'")
+	Exec(t, s.pool, "delete from pgqueue.task where name = 'abandoned'")
 	done := s.rows(t, "pgqueue.task where status = 'SUCCESSFUL' and attempt = 1")
 	invoices := s.rows(t, "public.shop_invoice")
 	if done != len(spoken) || invoices != len(spoken) {
 		t.Errorf("%d tasks are done and %d invoices written, want %d", done, invoices, len(spoken))
 	}
-	if s.rows(t, "public.shop_invoice where isolation = $1", readCommitted) != invoices {
+	if s.rows(t, "public.shop_invoice where isolation = $1", ReadCommitted) != invoices {
 		t.Error("the worker is not at READ COMMITTED")
 	}
-	text := value[string](t, s.pool, "select string_agg(concat_ws(' ', outcome, error_type, error), '; ') from pgqueue.attempt where task_id = $1", failing)
+	text := Value[string](t, s.pool, "select string_agg(concat_ws(' ', outcome, error_type, error), '; ') from pgqueue.attempt where task_id = $1", failing)
 	if !strings.HasPrefix(text, strings.TrimSpace("FAILED "+l.failure)+" ") || !strings.Contains(text, "shop_invoice_order_id_fkey") {
 		t.Errorf("the failed attempt is %q", text)
 	}
@@ -173,10 +174,10 @@ func exampleSignals(t *testing.T, s exampleEnv, l language) {
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		w := s.example(t, l.consume)
 		order := 300 + int(signal)
-		exec(t, s.pool, "insert into public.shop_order (id) values ($1)", order)
-		wantCreated(t, enqueue(t, s.pool, invoiceOf(order)))
+		Exec(t, s.pool, "insert into public.shop_order (id) values ($1)", order)
+		WantCreated(t, Enqueue(t, s.pool, invoiceOf(order)))
 		s.await(t, w, "write the invoice", "public.shop_invoice where order_id = $1", order)
-		w.signal(t, signal)
+		w.Signal(t, signal)
 		s.stopped(t, w, l, signal)
 	}
 }
@@ -187,8 +188,8 @@ func exampleSignals(t *testing.T, s exampleEnv, l language) {
 func exampleStop(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 101)
-	exec(t, s.pool, "insert into public.shop_order (id) values (102), (103)")
-	exec(t, s.pool, `select pgqueue.enqueue('write_invoice', jsonb_build_object('order_id', n), queue => 'billing', priority => 110 - n)
+	Exec(t, s.pool, "insert into public.shop_order (id) values (102), (103)")
+	Exec(t, s.pool, `select pgqueue.enqueue('write_invoice', jsonb_build_object('order_id', n), queue => 'billing', priority => 110 - n)
 		from generate_series(101, 103) n`)
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
 	if s.rows(t, "(select from pgqueue.task where namespace = 'default' and status = 'RUNNING' and payload @> '{\"order_id\": 101}' for update skip locked) t") != 0 {
@@ -196,18 +197,18 @@ func exampleStop(t *testing.T, s exampleEnv, l language) {
 	}
 	s.await(t, w, "look for tasks that wait for resource keys", "pgqueue.chore where name = 'wake'")
 
-	dead := value[string](t, s.pool, "select pgqueue.open_lease('dead')::text")
-	exec(t, s.pool, "select pgqueue.enqueue('left behind', queue => 'dead')")
-	exec(t, s.pool, "select from pgqueue.claim($1::text::uuid, '{dead}')", dead)
-	exec(t, s.pool, "update pgqueue.lease set expires_at = now() where id = $1::text::uuid", dead)
+	dead := Value[string](t, s.pool, "select pgqueue.open_lease('dead')::text")
+	Exec(t, s.pool, "select pgqueue.enqueue('left behind', queue => 'dead')")
+	Exec(t, s.pool, "select from pgqueue.claim($1::text::uuid, '{dead}')", dead)
+	Exec(t, s.pool, "update pgqueue.lease set expires_at = now() where id = $1::text::uuid", dead)
 	s.await(t, w, "take back a task", "pgqueue.attempt where outcome = 'LOST' and worker = 'dead'")
 	s.await(t, w, "renew its lease", "pgqueue.lease where renewed_at > opened_at + length / 2 and expires_at > now()")
 
-	w.signal(t, syscall.SIGTERM)
+	w.Signal(t, syscall.SIGTERM)
 	if l.stopping != "" {
-		w.stdout.await(t, l.stopping, 1)
+		w.Stdout.Await(t, l.stopping, 1)
 	}
-	exec(t, locked, "rollback")
+	Exec(t, locked, "rollback")
 	s.stopped(t, w, l, syscall.SIGTERM)
 	for order, want := range map[int]string{101: "SUCCESSFUL 1", 102: "READY 0", 103: "READY 0"} {
 		if got := s.taskOf(t, order); got != want {
@@ -220,18 +221,18 @@ func exampleStop(t *testing.T, s exampleEnv, l language) {
 // exampleCtrlC sends SIGINT to the worker's whole process group, as Ctrl-C does. The running task must either finish or return to the queue
 // as if it had not started.
 func exampleCtrlC(t *testing.T, s exampleEnv, l language) {
-	s.group = true
+	s.Group = true
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 151)
-	wantCreated(t, enqueue(t, s.pool, invoiceOf(151)))
+	WantCreated(t, Enqueue(t, s.pool, invoiceOf(151)))
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
-	if err := signalPID(-w.cmd.Process.Pid, syscall.SIGINT); err != nil {
+	if err := SignalPID(-w.Cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
 	if l.stopping != "" {
-		w.stdout.await(t, l.stopping, 1)
+		w.Stdout.Await(t, l.stopping, 1)
 	}
-	exec(t, locked, "rollback")
+	Exec(t, locked, "rollback")
 	s.stopped(t, w, l, syscall.SIGINT)
 	invoices := s.rows(t, "public.shop_invoice where order_id = 151")
 	want := []string{"READY 0", "SUCCESSFUL 1"}[invoices]
@@ -242,14 +243,14 @@ func exampleCtrlC(t *testing.T, s exampleEnv, l language) {
 }
 
 // stopped waits for a worker to shut down gracefully after a signal.
-func (s exampleEnv) stopped(t *testing.T, w *process, l language, signal syscall.Signal) {
+func (s exampleEnv) stopped(t *testing.T, w *Process, l language, signal syscall.Signal) {
 	t.Helper()
 	want := 0
 	if l.signaled {
 		want = 128 + int(signal)
 	}
-	if code := w.wait(t); code != want {
-		t.Errorf("exit code %d, want %d\n%s%s", code, want, &w.stdout, &w.stderr)
+	if code := w.Wait(t); code != want {
+		t.Errorf("exit code %d, want %d\n%s%s", code, want, &w.Stdout, &w.Stderr)
 	}
 	if s.rows(t, "pgqueue.lease where closed_at is null") != 0 {
 		t.Error("a lease is left")
@@ -259,7 +260,7 @@ func (s exampleEnv) stopped(t *testing.T, w *process, l language, signal syscall
 // taskOf returns the status and the attempt of an order's task.
 func (s exampleEnv) taskOf(t *testing.T, order int) string {
 	t.Helper()
-	return value[string](t, s.pool, "select status || ' ' || attempt from pgqueue.task where payload = jsonb_build_object('order_id', $1::int)", order)
+	return Value[string](t, s.pool, "select status || ' ' || attempt from pgqueue.task where payload = jsonb_build_object('order_id', $1::int)", order)
 }
 
 // exampleLostLease checks that a worker that loses its lease exits immediately (L2). Its work is rolled back, and another worker repeats
@@ -267,22 +268,22 @@ func (s exampleEnv) taskOf(t *testing.T, order int) string {
 func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 201)
-	wantCreated(t, enqueue(t, s.pool, invoiceOf(201)))
+	WantCreated(t, Enqueue(t, s.pool, invoiceOf(201)))
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
 	// Update the row directly, because close_lease would wait for the handler's lock on the task.
-	exec(t, s.pool, "update pgqueue.lease set closed_at = now(), expires_at = null")
-	awaitEnd(t, strconv.Itoa(w.cmd.Process.Pid)) // The worker must exit while its handler is still blocked by the lock on the order.
-	exec(t, locked, "rollback")
-	if code := w.wait(t); code != l.lost || !strings.Contains(w.stderr.String(), "the lease is lost") {
-		t.Errorf("exit code %d, want %d\n%s%s", code, l.lost, &w.stdout, &w.stderr)
+	Exec(t, s.pool, "update pgqueue.lease set closed_at = now(), expires_at = null")
+	AwaitEnd(t, strconv.Itoa(w.Cmd.Process.Pid)) // The worker must exit while its handler is still blocked by the lock on the order.
+	Exec(t, locked, "rollback")
+	if code := w.Wait(t); code != l.lost || !strings.Contains(w.Stderr.String(), "the lease is lost") {
+		t.Errorf("exit code %d, want %d\n%s%s", code, l.lost, &w.Stdout, &w.Stderr)
 	}
-	eventually(t, func() bool { return s.rows(t, "pg_stat_activity where application_name = 'example'") == 0 },
+	Eventually(t, func() bool { return s.rows(t, "pg_stat_activity where application_name = 'example'") == 0 },
 		func() string { return "sessions of the worker are left\n" + pgtest.Activity(t.Context(), s.pool) })
 	if s.rows(t, "public.shop_invoice where order_id = 201") != 0 {
 		t.Error("what was broken off is not undone")
 	}
-	exec(t, s.pool, "update pgqueue.lease set closed_at = null")
-	exec(t, s.pool, "select pgqueue.close_lease(id) from unnest($1::text::uuid[]) id", value[string](t, s.pool, "select array_agg(id)::text from pgqueue.lease"))
+	Exec(t, s.pool, "update pgqueue.lease set closed_at = null")
+	Exec(t, s.pool, "select pgqueue.close_lease(id) from unnest($1::text::uuid[]) id", Value[string](t, s.pool, "select array_agg(id)::text from pgqueue.lease"))
 	s.succeeds(t, l.consume, "--drain")
 	if s.rows(t, "public.shop_invoice where order_id = 201") != 1 {
 		t.Error("no other worker has done the task")
@@ -294,30 +295,30 @@ func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 func exampleKilled(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	s.await(t, w, "open a lease", "pgqueue.lease")
-	w.signal(t, syscall.SIGKILL)
-	w.wait(t)
+	w.Signal(t, syscall.SIGKILL)
+	w.Wait(t)
 	// Make the lease expire sooner, to shorten the test. Three seconds still leave a surviving child process enough time to renew it.
-	exec(t, s.pool, "update pgqueue.lease set expires_at = now() + interval '3 seconds'")
+	Exec(t, s.pool, "update pgqueue.lease set expires_at = now() + interval '3 seconds'")
 	s.await(t, w, "lose its lease", "pgqueue.lease where expires_at < now()")
 }
 
-func invoiceOf(order int) request {
-	return request{
-		TaskName: "write_invoice", Payload: fmt.Appendf(nil, `{"order_id": %d}`, order), Queue: ptr("billing"),
-		ActiveKey: ptr(fmt.Sprintf("order:%d", order)), ResourceKeys: []string{"invoices"},
+func invoiceOf(order int) Request {
+	return Request{
+		TaskName: "write_invoice", Payload: fmt.Appendf(nil, `{"order_id": %d}`, order), Queue: Ptr("billing"),
+		ActiveKey: Ptr(fmt.Sprintf("order:%d", order)), ResourceKeys: []string{"invoices"},
 	}
 }
 
 // worker starts a language's worker and returns once it is idle. The lease is short enough for the test to observe a renewal, but long
 // enough not to expire on a busy machine. A worker that uses LISTEN polls only every 600 seconds, so a missed notification makes the test
 // time out.
-func (s exampleEnv) worker(t *testing.T, l language) *process {
+func (s exampleEnv) worker(t *testing.T, l language) *Process {
 	t.Helper()
 	poll, waiting := "600", "pgqueue.queue where name = 'billing' and waiting_until > now() + interval '10 minutes'"
 	if l.polls {
 		poll, waiting = "1", "pgqueue.lease"
 	}
-	s.env = append(slices.Clone(s.env), "LEASE_SECONDS=6", "POLL_SECONDS="+poll)
+	s.Environ = append(slices.Clone(s.Environ), "LEASE_SECONDS=6", "POLL_SECONDS="+poll)
 	w := s.example(t, l.consume)
 	s.await(t, w, "wait for tasks", waiting)
 	return w
@@ -327,10 +328,10 @@ func (s exampleEnv) worker(t *testing.T, l language) *process {
 // inserting an invoice for the order blocks on the foreign key check.
 func (s exampleEnv) lockedOrder(t *testing.T, id int) *pgx.Conn {
 	t.Helper()
-	exec(t, s.pool, "insert into public.shop_order (id) values ($1)", id)
-	conn := s.db.Conn(t, atLevel(readCommitted), withStatementTimeout())
-	exec(t, conn, "begin")
-	exec(t, conn, "select from public.shop_order where id = $1 for update", id)
+	Exec(t, s.pool, "insert into public.shop_order (id) values ($1)", id)
+	conn := s.db.Conn(t, AtLevel(ReadCommitted), WithStatementTimeout())
+	Exec(t, conn, "begin")
+	Exec(t, conn, "select from public.shop_order where id = $1 for update", id)
 	return conn
 }
 
@@ -338,19 +339,19 @@ func (s exampleEnv) lockedOrder(t *testing.T, id int) *pgx.Conn {
 // clause.
 func (s exampleEnv) rows(t *testing.T, from string, args ...any) int {
 	t.Helper()
-	return value[int](t, s.pool, "select count(*) from "+from, args...)
+	return Value[int](t, s.pool, "select count(*) from "+from, args...)
 }
 
-func (s exampleEnv) await(t *testing.T, p *process, what, from string, args ...any) {
+func (s exampleEnv) await(t *testing.T, p *Process, what, from string, args ...any) {
 	t.Helper()
-	eventually(t, func() bool { return s.rows(t, from, args...) > 0 }, func() string {
-		return fmt.Sprintf("%v does not %s\n%s%s%s", p.cmd.Args, what, &p.stdout, &p.stderr, pgtest.Activity(t.Context(), s.pool))
+	Eventually(t, func() bool { return s.rows(t, from, args...) > 0 }, func() string {
+		return fmt.Sprintf("%v does not %s\n%s%s%s", p.Cmd.Args, what, &p.Stdout, &p.Stderr, pgtest.Activity(t.Context(), s.pool))
 	})
 }
 
-func (s exampleEnv) awaitBlocked(t *testing.T, by uint32, p *process) {
+func (s exampleEnv) awaitBlocked(t *testing.T, by uint32, p *Process) {
 	t.Helper()
-	s.await(t, p, "wait for the test's session", orOnCitus("pg_stat_activity where $1::int = any(pg_blocking_pids(pid))",
+	s.await(t, p, "wait for the test's session", OrOnCitus("pg_stat_activity where $1::int = any(pg_blocking_pids(pid))",
 		"citus_lock_waits where blocking_gpid % 10000000000 = $1::int"), int32(by))
 }
 
@@ -375,8 +376,8 @@ func exampleImport(t *testing.T, s exampleEnv) {
 	}
 	write("1,a\nx,b\n")
 	p := s.example(t, "go run ./examples/go/import", file)
-	if code := p.wait(t); code != 1 || !strings.HasPrefix(p.stderr.String(), "line 2: ") {
-		t.Errorf("a wrong line: exit code %d\n%s", code, &p.stderr)
+	if code := p.Wait(t); code != 1 || !strings.HasPrefix(p.Stderr.String(), "line 2: ") {
+		t.Errorf("a wrong line: exit code %d\n%s", code, &p.Stderr)
 	}
 }
 
@@ -390,7 +391,7 @@ func exampleService(t *testing.T, s exampleEnv) {
 	}
 	address := free.Addr().String()
 	free.Close()
-	s.env = append(slices.Clone(s.env), "ADDRESS="+address)
+	s.Environ = append(slices.Clone(s.Environ), "ADDRESS="+address)
 	p := s.example(t, "go run ./examples/go/service")
 	place := func(order string) int {
 		response, err := http.Post("http://"+address+"/orders", "application/json", strings.NewReader(order))
@@ -400,7 +401,7 @@ func exampleService(t *testing.T, s exampleEnv) {
 		defer response.Body.Close()
 		return response.StatusCode
 	}
-	eventually(t, func() bool { return place(`{"order_id": 777}`) == http.StatusOK }, func() string { return "no answer\n" + p.stderr.String() })
+	Eventually(t, func() bool { return place(`{"order_id": 777}`) == http.StatusOK }, func() string { return "no answer\n" + p.Stderr.String() })
 	if status := place("an order"); status != http.StatusBadRequest {
 		t.Errorf("a request that is no order: %d", status)
 	}
@@ -408,12 +409,12 @@ func exampleService(t *testing.T, s exampleEnv) {
 	if n := s.rows(t, "public.shop_order where id = 777"); n != 1 {
 		t.Errorf("%d orders", n)
 	}
-	if status, body := fetch(t, "http://"+address+"/queue/tasks", ""); status != http.StatusOK || !strings.Contains(body, "send_reminder") {
+	if status, body := Fetch(t, "http://"+address+"/queue/tasks", ""); status != http.StatusOK || !strings.Contains(body, "send_reminder") {
 		t.Errorf("the page: %d\n%s", status, body)
 	}
-	p.signal(t, os.Interrupt)
-	if code := p.wait(t); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &p.stderr)
+	p.Signal(t, os.Interrupt)
+	if code := p.Wait(t); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &p.Stderr)
 	}
 }
 
@@ -427,7 +428,35 @@ func exampleGORM(t *testing.T, s exampleEnv) {
 		t.Errorf("it prints %s", got)
 	}
 	p := s.example(t, "go run ./examples/go/gorm", "888") // This run must fail, because order 888 already exists.
-	if code := p.wait(t); code != 1 || s.rows(t, `pgqueue.task where payload = '{"order_id": 888}'`) != 1 {
-		t.Errorf("exit code %d\n%s%s", code, &p.stdout, &p.stderr)
+	if code := p.Wait(t); code != 1 || s.rows(t, `pgqueue.task where payload = '{"order_id": 888}'`) != 1 {
+		t.Errorf("exit code %d\n%s%s", code, &p.Stdout, &p.Stderr)
+	}
+}
+
+// TestExamplesInPSQL runs the scripts in examples/psql. Each runs twice on the same database, because the scripts are documented as
+// repeatable.
+func TestExamplesInPSQL(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	db := pgtest.New(t)
+	for script, want := range map[string]string{
+		"quickstart.sql": `first enqueue: CREATED
+second enqueue: REUSED ACTIVE READY same task: t
+claimed: send_invoice of order 42 attempt 1
+completed: OK
+state now: SUCCESSFUL with result {"sent": true}
+third enqueue: CREATED same task: f
+in the end: DISCARDED
+`,
+		"approval.sql": `before the approval: 0 tasks to do
+after the approval: pay 9000 euros
+completed: OK
+`,
+	} {
+		for range 2 {
+			if got := PSQL(t, db.URL(), "", "-f", filepath.Join("..", "examples", "psql", script)); got != want {
+				t.Errorf("%s prints\n%s\nwant\n%s", script, got, want)
+			}
+		}
 	}
 }

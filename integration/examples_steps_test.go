@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
 
 // This file has the scenarios of TestExampleConformance for steps, sleeps and signals.
 
 func (c *conformanceEnv) taskID(t *testing.T, payload string) string {
 	t.Helper()
-	return value[string](t, c.pool, "select id::text from pgqueue.task where payload = to_jsonb($1::text)", payload)
+	return Value[string](t, c.pool, "select id::text from pgqueue.task where payload = to_jsonb($1::text)", payload)
 }
 
 // suspendsAt waits until the task is suspended at a sleep or wait, without having used an attempt.
@@ -28,19 +30,19 @@ func (c *conformanceEnv) suspendsAt(t *testing.T, payload, step string) {
 func (c *conformanceEnv) skipWait(t *testing.T, payload, step string) {
 	t.Helper()
 	c.suspendsAt(t, payload, step)
-	exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, payload))
+	Exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, payload))
 }
 
 func (c *conformanceEnv) send(t *testing.T, payload, signal, text string) {
 	t.Helper()
-	exec(t, c.pool, "select pgqueue.send_signal($1, to_jsonb($2::text), $3)", signal, text, c.taskID(t, payload))
+	Exec(t, c.pool, "select pgqueue.send_signal($1, to_jsonb($2::text), $3)", signal, text, c.taskID(t, payload))
 }
 
 // wantSteps compares the task's stored steps, sorted by name, with want. Each step has the form "name KIND STATE value", where value is its
 // result or its error message.
 func (c *conformanceEnv) wantSteps(t *testing.T, payload string, want ...string) {
 	t.Helper()
-	got := value[string](t, c.pool, `select coalesce(string_agg(concat_ws(' ', name, kind, state, coalesce(result -> 'message', result) #>> '{}'),
+	got := Value[string](t, c.pool, `select coalesce(string_agg(concat_ws(' ', name, kind, state, coalesce(result -> 'message', result) #>> '{}'),
 		', ' order by name), '') from pgqueue.list_steps($1, errors => true)`, c.taskID(t, payload))
 	if got != strings.Join(want, ", ") {
 		t.Errorf("task %q has the steps %q, want %q", payload, got, want)
@@ -57,8 +59,8 @@ func (c *conformanceEnv) stepWithIdempotencyKey(t *testing.T, payload, step stri
 func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) {
 	t.Helper()
 	line := step + " " + payload + "\n"
-	c.p.stdout.await(t, line, want)
-	if got := strings.Count(c.p.stdout.String(), line); got != want {
+	c.p.Stdout.Await(t, line, want)
+	if got := strings.Count(c.p.Stdout.String(), line); got != want {
 		t.Errorf("step %q of task %q ran %d times, want %d", step, payload, got, want)
 	}
 }
@@ -82,7 +84,7 @@ func (c *conformanceEnv) orderWorkflow(t *testing.T) {
 	c.add(t, "order", id, "delay => '1 hour'")
 	key := uuid.NewSHA1(uuid.MustParse(c.taskID(t, id)), []byte("charge")).String()
 	c.proxy.dropReply.Store(&key)
-	exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, id))
+	Exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, id))
 	c.suspendsAt(t, id, "cool off")
 	if c.proxy.dropReply.Load() != nil || c.rows(t, "pgqueue.task where run_after > now() + interval '29 days'") != 1 {
 		t.Error("want one dropped reply and a sleep of 30 days")
@@ -203,7 +205,7 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 		}
 	}
 	c.begin(t, "careless", "interrupted") // This handler returns normally after the shutdown has interrupted its step.
-	c.p.signal(t, syscall.SIGTERM)
+	c.p.Signal(t, syscall.SIGTERM)
 	c.stopped(t, c.p, language{}, syscall.SIGTERM)
 	c.reaches(t, "interrupted", "READY 0")
 	c.wantSteps(t, "interrupted")
@@ -240,7 +242,41 @@ func (c *conformanceEnv) relay(t *testing.T) {
 		}
 		c.add(t, "pay", fmt.Sprint("payment ", leg))
 		c.suspendsAt(t, fmt.Sprint("payment ", leg), "due")
-		c.p.signal(t, syscall.SIGTERM)
+		c.p.Signal(t, syscall.SIGTERM)
 		c.stopped(t, c.p, language{}, syscall.SIGTERM)
+	}
+}
+
+// exampleOrder runs the example of order fulfillment with two orders. One is paid and must be shipped. The other times out while it waits
+// for the payment, and its reservation must be released.
+func exampleOrder(t *testing.T, s exampleEnv, command string) {
+	Exec(t, s.pool, "delete from public.shop_reservation")
+	const place = `select task_id::text from pgqueue.enqueue('fulfill_order', jsonb_build_object('order_id', $1::integer, 'items', array['a', 'b']),
+		queue => 'orders')`
+	paid, unpaid := Value[string](t, s.pool, place, 1), Value[string](t, s.pool, place, 2)
+	s.succeeds(t, command)
+	Exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', $1), pgqueue.reschedule($2, delay => '0')", paid, unpaid)
+	s.succeeds(t, command)
+	states := Value[string](t, s.pool, "select string_agg(state, ' ' order by order_id) from public.shop_reservation")
+	charge := Value[string](t, s.pool, "select result #>> '{}' from pgqueue.list_steps($1) where name = 'charge'", paid)
+	if states != "shipped released" || charge != "ch_"+uuid.NewSHA1(uuid.MustParse(paid), []byte("charge")).String() {
+		t.Errorf("%s: orders are %s, the charge is %s", command, states, charge)
+	}
+}
+
+// exampleRefund runs an order with an item that cannot be packed, and one that is cancelled while it waits for its payment.
+func exampleRefund(t *testing.T, s exampleEnv) {
+	const command = "go run ./examples/go/order"
+	Exec(t, s.pool, "delete from public.shop_reservation")
+	const place = "select task_id::text from pgqueue.enqueue('fulfill_order', $1::text::jsonb)"
+	unpackable := Value[string](t, s.pool, place, `{"order_id": 1, "items": ["book", "unicorn"]}`)
+	cancelled := Value[string](t, s.pool, place, `{"order_id": 2}`)
+	s.succeeds(t, command)
+	Exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', $1), pgqueue.cancel($2)", unpackable, cancelled)
+	s.succeeds(t, command)
+	states := Value[string](t, s.pool, "select string_agg(state, ' ' order by order_id) from public.shop_reservation")
+	children := Value[string](t, s.pool, "select string_agg(status::text, ' ') from pgqueue.list_children($1)", unpackable)
+	if states != "refunded refunded" || children != "SUCCESSFUL DISCARDED" {
+		t.Errorf("orders are %s, the children %s", states, children)
 	}
 }

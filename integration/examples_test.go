@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
@@ -111,7 +112,7 @@ func TestExampleFiles(t *testing.T) {
 
 // exampleEnv is a database with the tables of examples/shop.sql, on which the examples run.
 type exampleEnv struct {
-	cliEnv
+	CLIEnv
 	db       *pgtest.DB
 	pool     *pgxpool.Pool
 	programs string // directory of the compiled Go examples
@@ -129,11 +130,11 @@ func buildExamples(t *testing.T) (programs string) {
 func newExampleEnv(t *testing.T, programs string, options ...pgtest.Option) exampleEnv {
 	t.Helper()
 	db := pgtest.New(t, options...)
-	psql(t, db.URL(), "", "-f", "../examples/shop.sql")
-	path := filepath.Dir(findPSQL(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
+	PSQL(t, db.URL(), "", "-f", "../examples/shop.sql")
+	path := filepath.Dir(FindPSQL(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
 	return exampleEnv{
-		cliEnv: cliWithURL("", db.URL(), "JDBC_DATABASE_URL="+jdbcURL(t, db.URL()), "PGAPPNAME=example", "PATH="+path),
-		db:     db, pool: db.Pool(t, atLevel(readCommitted), withStatementTimeout()), programs: programs,
+		CLIEnv: CLIWithURL("", db.URL(), "JDBC_DATABASE_URL="+jdbcURL(t, db.URL()), "PGAPPNAME=example", "PATH="+path),
+		db:     db, pool: db.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout()), programs: programs,
 	}
 }
 
@@ -168,7 +169,7 @@ func jdbcURL(t *testing.T, libpq string) string {
 }
 
 // example starts one of a language's commands.
-func (s exampleEnv) example(t *testing.T, command string, args ...string) *process {
+func (s exampleEnv) example(t *testing.T, command string, args ...string) *Process {
 	t.Helper()
 	words := strings.Fields(strings.ReplaceAll(command, " examples/", " ../examples/"))
 	switch {
@@ -179,16 +180,16 @@ func (s exampleEnv) example(t *testing.T, command string, args ...string) *proce
 	case strings.HasPrefix(command, "examples/"):
 		words[0] = "../" + words[0]
 	}
-	s.bin = words[0]
-	return s.start(t, "", append(words[1:], args...)...)
+	s.Bin = words[0]
+	return s.Start(t, "", append(words[1:], args...)...)
 }
 
 // succeeds runs a command that must succeed, and returns its output.
 func (s exampleEnv) succeeds(t *testing.T, command string, args ...string) string {
 	t.Helper()
 	p := s.example(t, command, args...)
-	if code := p.wait(t); code != 0 {
-		t.Fatalf("%s %s: exit code %d\n%s%s", command, strings.Join(args, " "), code, &p.stdout, &p.stderr)
+	if code := p.Wait(t); code != 0 {
+		t.Fatalf("%s %s: exit code %d\n%s%s", command, strings.Join(args, " "), code, &p.Stdout, &p.Stderr)
 	}
-	return p.stdout.String()
+	return p.Stdout.String()
 }

@@ -12,25 +12,15 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// connectPlain opens a connection as a migrating application would: with the server's default search path and no test settings.
-func connectPlain(t testing.TB, url string) *pgx.Conn {
-	t.Helper()
-	conn, err := pgx.Connect(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-	return conn
-}
-
 func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 	t.Helper()
-	conn := connectPlain(t, db.URL())
+	conn := ConnectPlain(t, db.URL())
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +35,7 @@ func TestCase59_ManyMigrators(t *testing.T) {
 	db := pgtest.Empty(t)
 	conns := make([]*pgx.Conn, migrators)
 	for i := range conns {
-		conns[i] = connectPlain(t, db.URL())
+		conns[i] = ConnectPlain(t, db.URL())
 	}
 	own, err := sql.Version()
 	if err != nil {
@@ -68,13 +58,13 @@ func TestCase59_ManyMigrators(t *testing.T) {
 	}
 	close(start)
 	all.Wait()
-	if got, want := catalog(t, conns[0]), catalog(t, migrated(t, pgtest.Empty(t))); got != want {
-		t.Errorf("the schema is not what one migrator makes:\n%s", difference(got, want))
+	if got, want := Catalog(t, conns[0]), Catalog(t, migrated(t, pgtest.Empty(t))); got != want {
+		t.Errorf("the schema is not what one migrator makes:\n%s", Difference(got, want))
 	}
-	if rows := value[int](t, conns[0], "select count(*) from pgqueue.schema_migration"); rows != 1 {
+	if rows := Value[int](t, conns[0], "select count(*) from pgqueue.schema_migration"); rows != 1 {
 		t.Errorf("%d rows of versions, want 1", rows)
 	}
-	if locks := value[int](t, conns[0], "select count(*) from pg_locks where locktype = 'advisory' and database = (select oid from pg_database where datname = current_database())"); locks != 0 {
+	if locks := Value[int](t, conns[0], "select count(*) from pg_locks where locktype = 'advisory' and database = (select oid from pg_database where datname = current_database())"); locks != 0 {
 		t.Errorf("%d advisory locks are left", locks)
 	}
 }
@@ -83,15 +73,15 @@ func TestMigrateTwice(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	conn := migrated(t, pgtest.Empty(t))
-	before := catalog(t, conn)
-	exec(t, conn, "select pgqueue.enqueue('send')")
+	before := Catalog(t, conn)
+	Exec(t, conn, "select pgqueue.enqueue('send')")
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
-	if after := catalog(t, conn); after != before {
-		t.Errorf("the second time changed the schema:\n%s", difference(after, before))
+	if after := Catalog(t, conn); after != before {
+		t.Errorf("the second time changed the schema:\n%s", Difference(after, before))
 	}
-	if n := value[int](t, conn, "select count(*) from pgqueue.task"); n != 1 {
+	if n := Value[int](t, conn, "select count(*) from pgqueue.task"); n != 1 {
 		t.Errorf("%d tasks after the second time, want 1", n)
 	}
 }
@@ -99,8 +89,8 @@ func TestMigrateTwice(t *testing.T) {
 // Case59: no function is overloaded, so a call by name is never ambiguous.
 func TestCase59_EveryFunctionOnce(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	if twice := value[string](t, e.pool, `select coalesce(string_agg(n, ', '), '') from (
+	e := NewEnv(t)
+	if twice := Value[string](t, e.Pool, `select coalesce(string_agg(n, ', '), '') from (
 		select proname from pg_proc where pronamespace = 'pgqueue'::regnamespace group by 1 having count(*) > 1) d (n)`); twice != "" {
 		t.Errorf("overloaded: %s", twice)
 	}
@@ -109,7 +99,7 @@ func TestCase59_EveryFunctionOnce(t *testing.T) {
 		if name == "enqueue_many" {
 			argument = `'[{"task_name": "send"}]'`
 		}
-		if n := value[int](t, e.pool, fmt.Sprintf("select count(r.task_id) from pgqueue.%s(%s) r", name, argument)); n != 1 {
+		if n := Value[int](t, e.Pool, fmt.Sprintf("select count(r.task_id) from pgqueue.%s(%s) r", name, argument)); n != 1 {
 			t.Errorf("%s answers with %d receipts", name, n)
 		}
 	}
@@ -125,25 +115,25 @@ func TestMigrateNewerDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	exec(t, conn, "update pgqueue.schema_migration set version = $1", own+5)
-	exec(t, conn, "create function pgqueue.from_the_future() returns int language sql as 'select 1'")
-	exec(t, conn, "drop function pgqueue.enqueue_many")
-	exec(t, conn, "update pgqueue.schema_compatibility set breaking_version = $1", own)
-	before := catalog(t, conn)
+	Exec(t, conn, "update pgqueue.schema_migration set version = $1", own+5)
+	Exec(t, conn, "create function pgqueue.from_the_future() returns int language sql as 'select 1'")
+	Exec(t, conn, "drop function pgqueue.enqueue_many")
+	Exec(t, conn, "update pgqueue.schema_compatibility set breaking_version = $1", own)
+	before := Catalog(t, conn)
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Errorf("no breaking step lies between: %v", err)
 	}
-	if after := catalog(t, conn); after != before {
-		t.Errorf("the newer schema was changed:\n%s", difference(after, before))
+	if after := Catalog(t, conn); after != before {
+		t.Errorf("the newer schema was changed:\n%s", Difference(after, before))
 	}
-	exec(t, conn, "update pgqueue.schema_compatibility set breaking_version = $1", own+3)
-	before = catalog(t, conn)
+	Exec(t, conn, "update pgqueue.schema_compatibility set breaking_version = $1", own+3)
+	before = Catalog(t, conn)
 	err = sql.Migrate(t.Context(), conn)
 	if !errors.Is(err, sql.ErrSchemaTooNew) || !strings.Contains(err.Error(), fmt.Sprintf("version %d", own+5)) {
 		t.Errorf("the error is %v, want ErrSchemaTooNew with the database's version", err)
 	}
-	if after := catalog(t, conn); after != before {
-		t.Errorf("the newer schema was changed:\n%s", difference(after, before))
+	if after := Catalog(t, conn); after != before {
+		t.Errorf("the newer schema was changed:\n%s", Difference(after, before))
 	}
 }
 
@@ -151,16 +141,16 @@ func TestMigrateNeedsUTF8(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	admin := connectPlain(t, db.URL())
+	admin := ConnectPlain(t, db.URL())
 	for _, encoding := range []string{"SQL_ASCII", "LATIN1"} {
 		name := db.Name + "_" + strings.ToLower(encoding)
-		exec(t, admin, fmt.Sprintf("create database %s template template0 encoding '%s' lc_collate 'C' lc_ctype 'C'", name, encoding))
+		Exec(t, admin, fmt.Sprintf("create database %s template template0 encoding '%s' lc_collate 'C' lc_ctype 'C'", name, encoding))
 		t.Cleanup(func() {
 			if _, err := admin.Exec(context.WithoutCancel(t.Context()), "drop database "+name+" with (force)"); err != nil {
 				t.Error(err)
 			}
 		})
-		conn := connectPlain(t, otherDatabase(t, db.URL(), name))
+		conn := ConnectPlain(t, otherDatabase(t, db.URL(), name))
 		want := "the database's encoding is " + encoding
 		if err := sql.Migrate(t.Context(), conn); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
@@ -168,8 +158,8 @@ func TestMigrateNeedsUTF8(t *testing.T) {
 		if err := runScript(t, conn); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the script's error is %v, want %q", err, want)
 		}
-		exec(t, conn, "rollback")
-		if value[bool](t, conn, "select to_regnamespace('pgqueue') is not null") {
+		Exec(t, conn, "rollback")
+		if Value[bool](t, conn, "select to_regnamespace('pgqueue') is not null") {
 			t.Error("a refused database has the schema")
 		}
 	}
@@ -198,24 +188,24 @@ func runScript(t testing.TB, conn *pgx.Conn) error {
 func TestMigrateScript(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	conn := connectPlain(t, pgtest.Empty(t).URL())
+	conn := ConnectPlain(t, pgtest.Empty(t).URL())
 	if err := runScript(t, conn); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := catalog(t, conn), catalog(t, migrated(t, pgtest.Empty(t))); got != want {
-		t.Errorf("the script makes another schema than Migrate:\n%s", difference(got, want))
+	if got, want := Catalog(t, conn), Catalog(t, migrated(t, pgtest.Empty(t))); got != want {
+		t.Errorf("the script makes another schema than Migrate:\n%s", Difference(got, want))
 	}
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Errorf("migrate after the script: %v", err)
 	}
 
-	before := catalog(t, conn)
+	before := Catalog(t, conn)
 	if err := runScript(t, conn); err == nil || !strings.Contains(err.Error(), "already") {
 		t.Errorf("a second run answers %v", err)
 	}
-	exec(t, conn, "rollback")
-	if after := catalog(t, conn); after != before {
-		t.Errorf("the refused run changed the schema:\n%s", difference(after, before))
+	Exec(t, conn, "rollback")
+	if after := Catalog(t, conn); after != before {
+		t.Errorf("the refused run changed the schema:\n%s", Difference(after, before))
 	}
 }
 
@@ -224,22 +214,22 @@ func TestMigrateScript(t *testing.T) {
 func TestMigrateFails(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	conn := connectPlain(t, pgtest.Empty(t).URL())
-	exec(t, conn, "create schema pgqueue")
-	exec(t, conn, "create view pgqueue.schema_compatibility as select 1 as one")
+	conn := ConnectPlain(t, pgtest.Empty(t).URL())
+	Exec(t, conn, "create schema pgqueue")
+	Exec(t, conn, "create view pgqueue.schema_compatibility as select 1 as one")
 	err := sql.Migrate(t.Context(), conn)
 	var server *pgconn.PgError
 	if !errors.As(err, &server) || server.Code != "42P07" || !strings.Contains(err.Error(), "001_types.sql") {
 		t.Errorf("the error is %v, want 42P07 of 001_types.sql", err)
 	}
-	if relations := value[string](t, conn, "select string_agg(relname, ', ' order by relname) from pg_class where relnamespace = 'pgqueue'::regnamespace"); relations != "schema_compatibility, schema_migration" {
+	if relations := Value[string](t, conn, "select string_agg(relname, ', ' order by relname) from pg_class where relnamespace = 'pgqueue'::regnamespace"); relations != "schema_compatibility, schema_migration" {
 		t.Errorf("there are %s", relations)
 	}
-	if version := value[int](t, conn, "select version from pgqueue.schema_migration"); version != 0 {
+	if version := Value[int](t, conn, "select version from pgqueue.schema_migration"); version != 0 {
 		t.Errorf("version %d, want 0", version)
 	}
 	// Once the conflict is removed, the same connection can migrate.
-	exec(t, conn, "drop view pgqueue.schema_compatibility")
+	Exec(t, conn, "drop view pgqueue.schema_compatibility")
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Error(err)
 	}
@@ -250,9 +240,9 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	admin := connectPlain(t, db.URL())
+	admin := ConnectPlain(t, db.URL())
 	role := db.Name + "_owner"
-	exec(t, admin, fmt.Sprintf("create role %s", role))
+	Exec(t, admin, fmt.Sprintf("create role %s", role))
 	t.Cleanup(func() {
 		for _, statement := range []string{"drop owned by ", "drop role "} {
 			if _, err := admin.Exec(context.WithoutCancel(t.Context()), statement+role); err != nil {
@@ -260,14 +250,14 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 			}
 		}
 	})
-	exec(t, admin, fmt.Sprintf("create schema pgqueue authorization %s", role))
-	conn := connectPlain(t, db.URL("role", role))
+	Exec(t, admin, fmt.Sprintf("create schema pgqueue authorization %s", role))
+	conn := ConnectPlain(t, db.URL("role", role))
 	for range 2 {
 		if err := sql.Migrate(t.Context(), conn); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if disposition := value[string](t, conn, "select (pgqueue.enqueue('send')).disposition::text"); disposition != "CREATED" {
+	if disposition := Value[string](t, conn, "select (pgqueue.enqueue('send')).disposition::text"); disposition != "CREATED" {
 		t.Errorf("enqueue answers %s", disposition)
 	}
 }
@@ -278,15 +268,15 @@ func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	conn := connectPlain(t, db.URL("search_path", "public,pg_catalog"))
-	exec(t, conn, "create domain public.text as pg_catalog.text check (value <> 'send')")
-	exec(t, conn, "create domain public.uuid as pg_catalog.uuid")
-	exec(t, conn, "create function public.sha256(pg_catalog.bytea) returns pg_catalog.bytea language sql as $$ select '\\x00'::pg_catalog.bytea $$")
-	exec(t, conn, "create function public.convert_to(pg_catalog.text, pg_catalog.name) returns pg_catalog.bytea language sql as $$ select '\\x00'::pg_catalog.bytea $$")
+	conn := ConnectPlain(t, db.URL("search_path", "public,pg_catalog"))
+	Exec(t, conn, "create domain public.text as pg_catalog.text check (value <> 'send')")
+	Exec(t, conn, "create domain public.uuid as pg_catalog.uuid")
+	Exec(t, conn, "create function public.sha256(pg_catalog.bytea) returns pg_catalog.bytea language sql as $$ select '\\x00'::pg_catalog.bytea $$")
+	Exec(t, conn, "create function public.convert_to(pg_catalog.text, pg_catalog.name) returns pg_catalog.bytea language sql as $$ select '\\x00'::pg_catalog.bytea $$")
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := catalog(t, connectPlain(t, db.URL())), catalog(t, migrated(t, pgtest.Empty(t))); got != want {
-		t.Errorf("the schema depends on the path of who migrates:\n%s", difference(got, want))
+	if got, want := Catalog(t, ConnectPlain(t, db.URL())), Catalog(t, migrated(t, pgtest.Empty(t))); got != want {
+		t.Errorf("the schema depends on the path of who migrates:\n%s", Difference(got, want))
 	}
 }

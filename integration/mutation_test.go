@@ -1,25 +1,26 @@
 package integration_test
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/internal/suite"
 	"github.com/pgqueue/pgqueue/integration/mutation"
 )
 
 // This test checks that the text that each mutation replaces still occurs exactly once in its function. Running the mutations would also
 // detect an outdated one, but takes minutes.
 func TestMutationsMatchFunctionSource(t *testing.T) {
-	notOnCitus(t, "it rewrites the functions")
+	NotOnCitus(t, "it rewrites the functions")
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, m := range mutation.All {
 		for _, edit := range m.Edits {
 			var text string
-			err := e.pool.QueryRow(t.Context(), "select pg_get_functiondef(('pgqueue.' || $1::text)::regproc)", edit.Function).Scan(&text)
+			err := e.Pool.QueryRow(t.Context(), "select pg_get_functiondef(('pgqueue.' || $1::text)::regproc)", edit.Function).Scan(&text)
 			if err != nil || strings.Count(text, edit.Old) != 1 {
 				t.Errorf("%s: function %s must have %q once (%v)", m.Name, edit.Function, edit.Old, err)
 			}
@@ -30,18 +31,13 @@ func TestMutationsMatchFunctionSource(t *testing.T) {
 // Each alternative in a mutation's pattern of tests must match a test, so that renaming a test cannot leave a mutation unchecked.
 func TestMutationsNameExistingTests(t *testing.T) {
 	t.Parallel()
-	files, err := os.ReadDir(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	declaration := regexp.MustCompile(`(?m)^func (Test\w+)`)
 	var tests []string
-	for _, file := range files {
-		if strings.HasSuffix(file.Name(), "_test.go") {
-			for _, match := range declaration.FindAllStringSubmatch(readText(t, file.Name()), -1) {
-				tests = append(tests, match[1])
-			}
+	for _, dir := range suite.Packages {
+		names, err := suite.Tests(RepoPath(dir))
+		if err != nil {
+			t.Fatal(err)
 		}
+		tests = append(tests, names...)
 	}
 	for _, m := range mutation.All {
 		for pattern := range strings.SplitSeq(m.Tests, "|") {

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -226,13 +227,13 @@ func runOrderExample(t *testing.T, page, interpreter, language, app, extension s
 	s.succeeds(t, interpreter, writeText(t, app, "producer"+extension, blocks[1][1]))
 	s.await(t, worker, "ship the order", "pgqueue.task, public.shop_reservation where status = 'SUCCESSFUL' and state = 'shipped'")
 
-	exec(t, s.pool, `select pgqueue.enqueue('fulfill_order', '{"order_id": 2}', queue => 'orders', active_key => '2')`)
+	Exec(t, s.pool, `select pgqueue.enqueue('fulfill_order', '{"order_id": 2}', queue => 'orders', active_key => '2')`)
 	s.await(t, worker, "wait for the payment", "pgqueue.task t, pgqueue.list_steps(t.id) s where t.status = 'READY' and s.state = 'WAITING'")
-	exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', task_name => 'fulfill_order', active_key => '2')")
+	Exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', task_name => 'fulfill_order', active_key => '2')")
 	s.await(t, worker, "ship the second order", "public.shop_reservation where order_id = 2 and state = 'shipped'")
-	worker.signal(t, syscall.SIGTERM)
+	worker.Signal(t, syscall.SIGTERM)
 	s.stopped(t, worker, languages[0], syscall.SIGTERM)
-	if n := strings.Count(worker.stdout.String(), "charging"); n != 2 {
+	if n := strings.Count(worker.Stdout.String(), "charging"); n != 2 {
 		t.Errorf("%d charges for two orders", n)
 	}
 }
@@ -299,7 +300,7 @@ func appWithCopiedPackage(t *testing.T, language string) string {
 // succeeds and runs at least one test.
 func libraryTests(t *testing.T, language, name string, args ...string) {
 	cmd := osexec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Env = "../clients/"+language, newExampleEnv(t, "").env
+	cmd.Dir, cmd.Env = "../clients/"+language, newExampleEnv(t, "").Environ
 	out, err := cmd.CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?m)^(Ran|\S+ pass) [1-9]`).Match(out) {
 		t.Errorf("%s: %v\n%s", cmd, err, out)

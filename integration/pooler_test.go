@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
@@ -39,10 +40,10 @@ func TestPoolerGetsNoCancelRequests(t *testing.T) {
 		_, err := conn.Exec(ctx, "select pg_catalog.pg_sleep(240)")
 		ended <- err
 	}()
-	eventually(t, func() bool { return sleeping() == 1 }, func() string { return "the query does not start" })
+	Eventually(t, func() bool { return sleeping() == 1 }, func() string { return "the query does not start" })
 	interrupt()
 	if err := <-ended; err == nil {
 		t.Fatal("the interrupted query succeeded")
 	}
-	eventually(t, func() bool { return sleeping() == 0 }, func() string { return "the interrupted query still runs" })
+	Eventually(t, func() bool { return sleeping() == 0 }, func() string { return "the interrupted query still runs" })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -47,29 +48,29 @@ truncate escapee.note`
 // session runs those functions.
 func TestR3_FunctionsOfTheBound(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "its functions call each other on the nodes, which do not have them")
+	NotOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	bound, second := e.role(t, "bound"), e.role(t, "second")
-	exec(t, e.pool, strings.NewReplacer(`"bound"`, quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, quoted(second)).Replace(escapeAttemptsSQL))
-	superuser := e.session(t, readCommitted)
-	other := e.as(t, bound)
-	exec(t, other, "set role "+quoted(second))
+	e := NewEnv(t, pgtest.Private())
+	bound, second := e.Role(t, "bound"), e.Role(t, "second")
+	Exec(t, e.Pool, strings.NewReplacer(`"bound"`, Quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, Quoted(second)).Replace(escapeAttemptsSQL))
+	superuser := e.Session(t, ReadCommitted)
+	other := e.As(t, bound)
+	Exec(t, other, "set role "+Quoted(second))
 	for how, c := range map[string]struct {
 		conn *pgx.Conn
 		sql  string
 	}{
 		"in the role of somebody without grants":  {other, "select escapee.escape(1)"},
-		"by a second login":                       {e.as(t, second), "select escapee.escape(1)"},
+		"by a second login":                       {e.As(t, second), "select escapee.escape(1)"},
 		"an index that a superuser analyzes":      {superuser, "analyze escapee.indexed"},
 		"an index that a superuser rebuilds":      {superuser, "reindex table escapee.indexed"},
 		"a view that a superuser refreshes":       {superuser, "refresh materialized view escapee.view"},
 		"a table that a superuser writes anew":    {superuser, "vacuum full escapee.indexed"},
 		"an index expression in parallel workers": {superuser, "alter function escapee.immutable parallel safe; reindex table escapee.indexed"},
 	} {
-		exec(t, superuser, "truncate escapee.note")
-		exec(t, c.conn, c.sql)
-		if got := value[string](t, superuser, "select text from escapee.result"); got != "42501" {
+		Exec(t, superuser, "truncate escapee.note")
+		Exec(t, c.conn, c.sql)
+		if got := Value[string](t, superuser, "select text from escapee.result"); got != "42501" {
 			t.Errorf("%s: %q, want two refusals", how, got)
 		}
 	}
@@ -80,14 +81,14 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	_, conn := startOwnServer(t, map[string]string{"autovacuum_naptime": "1s"})
-	exec(t, conn, `create role "bound"; create role "second"`)
-	exec(t, conn, escapeAttemptsSQL)
-	exec(t, conn, "insert into escapee.indexed select 2")
-	exec(t, conn, "truncate escapee.note")
+	_, conn := StartOwnServer(t, map[string]string{"autovacuum_naptime": "1s"})
+	Exec(t, conn, `create role "bound"; create role "second"`)
+	Exec(t, conn, escapeAttemptsSQL)
+	Exec(t, conn, "insert into escapee.indexed select 2")
+	Exec(t, conn, "truncate escapee.note")
 	var got string
-	eventually(t, func() bool {
-		got = value[string](t, conn, "select text from escapee.result")
+	Eventually(t, func() bool {
+		got = Value[string](t, conn, "select text from escapee.result")
 		return got != ""
 	}, func() string { return "autovacuum has not come by" })
 	if got != "42501" {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,14 +18,14 @@ import (
 func TestR2_HostileText(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	admin := e.role(t, "admin")
-	e.grant(t, gen.RoleKindAdmin, admin)
-	before := catalog(t, e.session(t, readCommitted))
-	conn := e.as(t, admin)
-	owner := e.session(t, readCommitted)
+	e := NewEnv(t, pgtest.Private())
+	admin := e.Role(t, "admin")
+	e.Grant(t, gen.RoleKindAdmin, admin)
+	before := Catalog(t, e.Session(t, ReadCommitted))
+	conn := e.As(t, admin)
+	owner := e.Session(t, ReadCommitted)
 	called := 0
-	for _, f := range callables(t, e.pool) {
+	for _, f := range callables(t, e.Pool) {
 		db := conn
 		if rolesMatrix[f.Name] == "----" {
 			db = owner
@@ -60,10 +61,10 @@ func TestR2_HostileText(t *testing.T) {
 	if called < 400 {
 		t.Errorf("%d calls", called)
 	}
-	if after := catalog(t, e.session(t, readCommitted)); after != before {
-		t.Errorf("the catalog has changed:\n%s", difference(after, before))
+	if after := Catalog(t, e.Session(t, ReadCommitted)); after != before {
+		t.Errorf("the catalog has changed:\n%s", Difference(after, before))
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 func quoteText(text string) string {
@@ -75,23 +76,23 @@ func quoteText(text string) string {
 func TestR2_HostileProducer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, "create schema trap")
-	exec(t, e.pool, hostileSchemaSQL)
-	name := e.role(t, "producer")
-	e.grant(t, gen.RoleKindProducer, name, e.ns)
-	exec(t, e.pool, "grant usage on schema trap to "+quoted(name))
-	conn := e.as(t, name, pgtest.RuntimeParam("search_path", "pg_temp, trap, pg_catalog"))
-	exec(t, conn, "create temporary table role_grant (namespace text, role_name text, kind text)")
-	exec(t, conn, "create temporary table pg_roles (oid oid, rolname name)")
-	other := e.newNamespace()
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "create schema trap")
+	Exec(t, e.Pool, hostileSchemaSQL)
+	name := e.Role(t, "producer")
+	e.Grant(t, gen.RoleKindProducer, name, e.NS)
+	Exec(t, e.Pool, "grant usage on schema trap to "+Quoted(name))
+	conn := e.As(t, name, pgtest.RuntimeParam("search_path", "pg_temp, trap, pg_catalog"))
+	Exec(t, conn, "create temporary table role_grant (namespace text, role_name text, kind text)")
+	Exec(t, conn, "create temporary table pg_roles (oid oid, rolname name)")
+	other := e.NewNamespace()
 
-	id := wantCreated(t, enqueue(t, conn, e.active("k")))
-	wantReused(t, enqueue(t, conn, e.active("k")), id, gen.DuplicateMatchActive)
-	_, err := gen.EnqueueUnique(t.Context(), conn, other.active("k"))
-	wantError(t, err, "42501")
-	wantCreated(t, enqueue(t, conn, e.window("w", time.Hour)))
-	if n := other.tasks(t); n != 0 {
+	id := WantCreated(t, Enqueue(t, conn, e.Active("k")))
+	WantReused(t, Enqueue(t, conn, e.Active("k")), id, gen.DuplicateMatchActive)
+	_, err := gen.EnqueueUnique(t.Context(), conn, other.Active("k"))
+	WantError(t, err, "42501")
+	WantCreated(t, Enqueue(t, conn, e.Window("w", time.Hour)))
+	if n := other.Tasks(t); n != 0 {
 		t.Errorf("%d tasks elsewhere", n)
 	}
 }

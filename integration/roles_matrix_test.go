@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
-	"github.com/pgqueue/pgqueue/sql"
 )
 
 // rolesMatrix lists the kinds of role that may call each function: P for producer, W for worker, R for reader and A for admin. A dash marks
@@ -61,13 +61,6 @@ var rolesMatrix = map[string]string{
 	"grant_producer": "----", "grant_worker": "----", "grant_reader": "----", "grant_admin": "----", "revoke_grants": "----", "renew_grants": "----", "distribute": "----",
 }
 
-var roleKinds = []struct {
-	kind   gen.RoleKind
-	letter string
-}{
-	{gen.RoleKindProducer, "P"}, {gen.RoleKindWorker, "W"}, {gen.RoleKindReader, "R"}, {gen.RoleKindAdmin, "A"}, {"", "-"},
-}
-
 // R1: each kind of role can call exactly the functions that rolesMatrix allows, whether the session logged in as the role or used SET ROLE.
 // The test runs once with a superuser as the schema's owner, and once with an ordinary role.
 func TestR1_FunctionsByRole(t *testing.T) {
@@ -76,33 +69,16 @@ func TestR1_FunctionsByRole(t *testing.T) {
 	t.Run("superuser", func(t *testing.T) {
 		slow.Long(t)
 		t.Parallel()
-		checkRoles(t, newEnv(t))
+		checkRoles(t, NewEnv(t))
 	})
 	t.Run("ordinary owner", func(t *testing.T) {
 		t.Parallel()
-		checkRoles(t, ownedByRole(t))
+		checkRoles(t, OwnedByRole(t))
 	})
 }
 
-// ownedByRole returns an env whose pgqueue schema was installed, and is owned, by a role that is not a superuser.
-func ownedByRole(t *testing.T) *env {
-	t.Helper()
-	empty := pgtest.Empty(t)
-	e := &env{db: empty, pool: empty.Pool(t, atLevel(readCommitted))}
-	owner := e.role(t, "owner")
-	exec(t, e.pool, fmt.Sprintf("grant create on database %s to %s", quoted(empty.Name), quoted(owner)))
-	if err := sql.Migrate(t.Context(), e.as(t, owner)); err != nil {
-		t.Fatalf("migrate as an ordinary role: %v", err)
-	}
-	e.ns = "ns"
-	if got := value[string](t, e.pool, "select pg_catalog.pg_get_userbyid(nspowner) from pg_catalog.pg_namespace where nspname = 'pgqueue'"); got != owner {
-		t.Fatalf("the owner is %s, want %s", got, owner)
-	}
-	return e
-}
-
-func checkRoles(t *testing.T, e *env) {
-	functions := callables(t, e.pool)
+func checkRoles(t *testing.T, e *Env) {
+	functions := callables(t, e.Pool)
 	var names []string
 	for _, f := range functions {
 		names = append(names, f.Name)
@@ -110,22 +86,22 @@ func checkRoles(t *testing.T, e *env) {
 	if known := slices.Sorted(maps.Keys(rolesMatrix)); !slices.Equal(names, known) {
 		t.Fatalf("the matrix has\n%s\nthe catalog\n%s", known, names)
 	}
-	for _, k := range roleKinds {
-		name := e.role(t, "role"+strings.ToLower(string(k.kind)))
-		if k.kind != "" {
-			e.grant(t, k.kind, name)
+	for _, k := range RoleKinds {
+		name := e.Role(t, "role"+strings.ToLower(string(k.Kind)))
+		if k.Kind != "" {
+			e.Grant(t, k.Kind, name)
 		}
-		sessions := map[string]*pgx.Conn{"login": e.as(t, name), "set role": e.session(t, readCommitted)}
-		exec(t, sessions["set role"], "set role "+quoted(name))
+		sessions := map[string]*pgx.Conn{"login": e.As(t, name), "set role": e.Session(t, ReadCommitted)}
+		Exec(t, sessions["set role"], "set role "+Quoted(name))
 		for how, conn := range sessions {
 			for _, f := range functions {
-				want := strings.Contains(rolesMatrix[f.Name], k.letter) && k.letter != "-"
+				want := strings.Contains(rolesMatrix[f.Name], k.Letter) && k.Letter != "-"
 				if got := mayCall(t, conn, f, nil); got != want {
-					t.Errorf("a role of kind %q, %s: may call %s: %t, want %t", k.kind, how, f.Name, got, want)
+					t.Errorf("a role of kind %q, %s: may call %s: %t, want %t", k.Kind, how, f.Name, got, want)
 				}
 			}
 			if os.Getenv(pgtest.CitusURLEnv) == "" { // on Citus, reading the views also requires SELECT on the tables, which these roles lack
-				checkRelations(t, conn, k.kind)
+				checkRelations(t, conn, k.Kind)
 			}
 		}
 	}
@@ -136,8 +112,8 @@ func checkRoles(t *testing.T, e *env) {
 func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) bool {
 	t.Helper()
 	if !f.Procedure {
-		exec(t, conn, "begin")
-		defer exec(t, conn, "rollback")
+		Exec(t, conn, "begin")
+		defer Exec(t, conn, "rollback")
 	}
 	_, err := conn.Exec(t.Context(), f.call(given))
 	var failed *pgconn.PgError
@@ -151,7 +127,7 @@ func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) 
 // or an admin.
 func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	t.Helper()
-	relations := value[[]string](t, conn, `select pg_catalog.array_agg(c.relkind::text || c.relname::text order by c.relname)
+	relations := Value[[]string](t, conn, `select pg_catalog.array_agg(c.relkind::text || c.relname::text order by c.relname)
 		from pg_catalog.pg_class c where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'p', 'v')`)
 	if len(relations) < 10 {
 		t.Fatalf("relations: %s", relations)
@@ -171,7 +147,7 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 			}
 		}
 	}
-	breaches(t, conn, fmt.Sprintf("a role of kind %q may write nothing", kind), `
+	Breaches(t, conn, fmt.Sprintf("a role of kind %q may write nothing", kind), `
 		select format('%s: %s', c.relname, p) from pg_catalog.pg_class c,
 			pg_catalog.unnest(array['insert', 'update', 'delete', 'truncate', 'references', 'trigger']) p
 		where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'p', 'v')

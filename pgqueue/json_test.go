@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// P1, Case60: the client rejects what PostgreSQL's jsonb cannot store, and says why. integration/fuzz_payload_test.go checks that the
+// P1, Case60: the client rejects what PostgreSQL's jsonb cannot store, and says why. integration/enqueue/fuzz_payload_test.go checks that the
 // database agrees.
 func TestP1_Case60_CheckJSON(t *testing.T) {
 	for text, want := range map[string]string{

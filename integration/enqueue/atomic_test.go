@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,9 +18,9 @@ import (
 // A10: the primary keys of unique_lock and unique_window enforce uniqueness.
 func TestA10_PrimaryKey(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, table := range []string{"unique_lock", "unique_window"} {
-		got := value[string](t, e.pool, `select pg_catalog.pg_get_constraintdef(oid) from pg_catalog.pg_constraint
+		got := Value[string](t, e.Pool, `select pg_catalog.pg_get_constraintdef(oid) from pg_catalog.pg_constraint
 			where conrelid = ('pgqueue.' || $1::text)::regclass and contype = 'p'`, table)
 		if got != "PRIMARY KEY (namespace, key)" {
 			t.Errorf("%s: %s", table, got)
@@ -30,48 +31,48 @@ func TestA10_PrimaryKey(t *testing.T) {
 // A10: an enqueue writes its rows in unique_lock, unique_window and task atomically. None of them remains after an error, a rollback or a
 // disconnect.
 func TestA10_BothCommitOrNeither(t *testing.T) {
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, `create function public.refuse() returns trigger language plpgsql as $$
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, `create function public.refuse() returns trigger language plpgsql as $$
 		begin if new.name = 'refused' then raise exception 'refused' using errcode = 'PT001'; end if; return new; end $$`)
-	exec(t, e.pool, "create trigger refuse before insert on pgqueue.task for each row execute function public.refuse()")
-	both := e.window("w", time.Hour)
-	both.ActiveKey = ptr("k")
+	Exec(t, e.Pool, "create trigger refuse before insert on pgqueue.task for each row execute function public.refuse()")
+	both := e.Window("w", time.Hour)
+	both.ActiveKey = Ptr("k")
 	rejected := both
 	rejected.TaskName = "refused"
-	for _, level := range levels {
-		conn := e.session(t, level)
+	for _, level := range Levels {
+		conn := e.Session(t, level)
 		// The trigger makes the insert into pgqueue.task fail.
 		_, err := gen.EnqueueUnique(t.Context(), conn, rejected)
-		wantError(t, err, "PT001")
+		WantError(t, err, "PT001")
 		// One enqueue is rolled back, and another's session disconnects before it commits.
-		exec(t, conn, "begin")
-		wantCreated(t, enqueue(t, conn, both))
-		exec(t, conn, "rollback")
-		exec(t, conn, "begin")
-		wantCreated(t, enqueue(t, conn, both))
+		Exec(t, conn, "begin")
+		WantCreated(t, Enqueue(t, conn, both))
+		Exec(t, conn, "rollback")
+		Exec(t, conn, "begin")
+		WantCreated(t, Enqueue(t, conn, both))
 		pid := conn.PgConn().PID()
 		conn.Close(t.Context())
 		waitGone(t, e, pid)
-		if n := e.rows(t); n != 0 {
+		if n := e.Rows(t); n != 0 {
 			t.Fatalf("%s: %d rows are left", level, n)
 		}
 	}
-	id := e.create(t, both)
-	if holder := e.keyHolder(t); holder != id {
+	id := e.Create(t, both)
+	if holder := e.KeyHolder(t); holder != id {
 		t.Errorf("the key points to %s, want %s", holder, id)
 	}
-	if n := e.rows(t); n != 3 {
+	if n := e.Rows(t); n != 3 {
 		t.Errorf("%d rows, want task, lock and window", n)
 	}
 }
 
 // waitGone waits until the server has ended a session.
-func waitGone(t *testing.T, e *env, pid uint32) {
+func waitGone(t *testing.T, e *Env, pid uint32) {
 	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(2 * time.Millisecond) {
-		if n := value[int](t, e.pool, "select count(*) from pg_catalog.pg_stat_activity where pid = $1::int", int(pid)); n == 0 {
+	for deadline := time.Now().Add(WaitTimeout); ; time.Sleep(2 * time.Millisecond) {
+		if n := Value[int](t, e.Pool, "select count(*) from pg_catalog.pg_stat_activity where pid = $1::int", int(pid)); n == 0 {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -85,24 +86,24 @@ func waitGone(t *testing.T, e *env, pid uint32) {
 func TestCase05_ConcurrentEnqueuesOfOneKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
+	e := NewEnv(t)
+	for _, level := range Levels {
 		conns := make([]*pgx.Conn, slow.Size(8, 32))
 		for i := range conns {
-			conns[i] = e.session(t, level)
+			conns[i] = e.Session(t, level)
 		}
 		for _, racers := range []int{len(conns) / 4, len(conns)} {
 			for _, before := range []string{"free", "settled", "window"} {
 				t.Run(fmt.Sprintf("%s/%d/%s", level, racers, before), func(t *testing.T) {
-					e := e.newNamespace()
-					r := e.active("k")
+					e := e.NewNamespace()
+					r := e.Active("k")
 					switch before {
 					case "settled":
-						id := e.create(t, r)
-						e.leaveStale(t, func() { e.discard(t, e.pool, id) })
+						id := e.Create(t, r)
+						e.LeaveStale(t, func() { e.Discard(t, e.Pool, id) })
 					case "window":
-						r = e.window("k", time.Hour)
-						r.ActiveKey = ptr("k")
+						r = e.Window("k", time.Hour)
+						r.ActiveKey = Ptr("k")
 					}
 					raceForOneKey(t, e, level, conns[:racers], r)
 				})
@@ -116,23 +117,23 @@ func TestCase05_ConcurrentEnqueuesOfOneKey(t *testing.T) {
 	}
 }
 
-func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r request) {
+func raceForOneKey(t *testing.T, e *Env, level string, conns []*pgx.Conn, r Request) {
 	t.Helper()
 	begin := make(chan struct{})
-	results := make([]enqueueResult, len(conns))
+	results := make([]EnqueueResult, len(conns))
 	var all sync.WaitGroup
 	for i, conn := range conns {
 		all.Go(func() {
 			<-begin
-			results[i].receipt, results[i].err = gen.EnqueueUnique(t.Context(), conn, r)
+			results[i].Receipt, results[i].Err = gen.EnqueueUnique(t.Context(), conn, r)
 		})
 	}
 	close(begin)
 	all.Wait()
 	var created []uuid.UUID
 	for _, a := range results {
-		if a.err == nil && a.receipt.Disposition == gen.DispositionCreated {
-			created = append(created, wantCreated(t, a.receipt))
+		if a.Err == nil && a.Receipt.Disposition == gen.DispositionCreated {
+			created = append(created, WantCreated(t, a.Receipt))
 		}
 	}
 	if len(created) != 1 {
@@ -143,16 +144,16 @@ func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r requ
 		match = gen.DuplicateMatchBoth
 	}
 	for i, a := range results {
-		if a.err != nil {
-			if level == readCommitted {
-				t.Fatalf("an error at READ COMMITTED: %v", a.err)
+		if a.Err != nil {
+			if level == ReadCommitted {
+				t.Fatalf("an error at READ COMMITTED: %v", a.Err)
 			}
-			wantError(t, a.err, "40001")
-			a.receipt = enqueue(t, conns[i], r)
+			WantError(t, a.Err, "40001")
+			a.Receipt = Enqueue(t, conns[i], r)
 		}
-		if a.receipt.Disposition == gen.DispositionReused {
-			wantReused(t, a.receipt, created[0], match)
+		if a.Receipt.Disposition == gen.DispositionReused {
+			WantReused(t, a.Receipt, created[0], match)
 		}
 	}
-	e.checkNamespace(t)
+	e.CheckNamespace(t)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -36,7 +37,7 @@ const (
 	allItems      = "all"
 )
 
-func drawItem(t *rapid.T, ns *string, kind string) batchItem {
+func drawItem(t *rapid.T, ns *string, kind string) BatchItem {
 	// text, length and number each return either nil or one of the listed values. The result is non-nil with probability 1/often: if often
 	// is 4, it is nil in three of four cases.
 	text := func(what string, often int, texts ...string) *string {
@@ -57,7 +58,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		}
 		return nil
 	}
-	item := batchItem{Unique: rapid.Bool().Draw(t, "unique"), request: request{
+	item := BatchItem{Unique: rapid.Bool().Draw(t, "unique"), Request: Request{
 		TaskName: rapid.SampledFrom([]string{"send", "bill"}).Draw(t, "name"), Namespace: ns,
 		ActiveKey: text("active", 2, "a", "b", "c"), Queue: text("queue", 2, "q"), Priority: number("priority", 3, 4, 5),
 		Delay: length("delay", 3, time.Minute, 1500*time.Microsecond),
@@ -79,7 +80,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	case simpleItems:
 		return item
 	case windowItems: // mostly identical requests, so that a repeated window key is REUSED instead of rejected
-		item = batchItem{request: request{TaskName: "send", Namespace: ns, ActiveKey: item.ActiveKey, MaxAttempts: number("attempts", 4, 3)}}
+		item = BatchItem{Request: Request{TaskName: "send", Namespace: ns, ActiveKey: item.ActiveKey, MaxAttempts: number("attempts", 4, 3)}}
 		item.SequenceKey = text("window's sequence", 4, "s")
 		if item.WindowKey = text("window", 1, "a", "b", "c", "d", ""); *item.WindowKey == "" {
 			item.WindowKey = nil
@@ -105,24 +106,24 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		case 0:
 			item.ResourceKeys = []string{"r"}
 		case 1:
-			item.Backoff = ptr(time.Second)
+			item.Backoff = Ptr(time.Second)
 		case 2:
-			item.MaxBackoff = ptr(time.Hour)
+			item.MaxBackoff = Ptr(time.Hour)
 		case 3:
-			item.Lease = ptr(time.Hour)
+			item.Lease = Ptr(time.Hour)
 		case 4:
-			item.Timeout = ptr(time.Minute)
+			item.Timeout = Ptr(time.Minute)
 		case 5:
-			item.WindowLength = ptr(time.Hour)
+			item.WindowLength = Ptr(time.Hour)
 		case 6:
-			item.RunAfter = ptr(at)
+			item.RunAfter = Ptr(at)
 		case 7:
-			item.ScheduledAt = ptr(at)
+			item.ScheduledAt = Ptr(at)
 		}
 		return item
 	}
 	if item.WindowKey = text("window", 2, "w", "v"); item.WindowKey != nil {
-		item.WindowLength = ptr(time.Hour)
+		item.WindowLength = Ptr(time.Hour)
 	}
 	if l := length("length", 8, time.Hour, time.Minute, 0); l != nil {
 		item.WindowLength = l
@@ -137,7 +138,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		item.Priority = p
 	}
 	if rapid.IntRange(0, 5).Draw(t, "start") == 0 {
-		item.RunAfter = ptr(at)
+		item.RunAfter = Ptr(at)
 	}
 	item.OnDuplicate = text("on_duplicate", 3, "LATEST", "REUSE", "BY_PAYLOAD", "latest")
 	item.MaxAttempts = number("attempts", 4, 3, 1, 0)
@@ -152,7 +153,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 
 // differentialEnv is one of two twin databases, which receive the same requests through different enqueue functions.
 type differentialEnv struct {
-	*env
+	*Env
 	labels map[string]string // maps each UUID to its label, such as "task 1"
 	group  *uuid.UUID        // the group that all items join, or nil
 }
@@ -172,31 +173,23 @@ func (w *differentialEnv) label(text string) string {
 func (w *differentialEnv) formatReceipts(receipts []gen.Receipt) string {
 	var all []string
 	for _, r := range receipts {
-		all = append(all, w.label(show(r)))
+		all = append(all, w.label(Show(r)))
 	}
 	return strings.Join(all, "\n")
-}
-
-// single enqueues an item in its own call.
-func (w *differentialEnv) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt, error) {
-	if i.Unique {
-		return gen.TryEnqueueUnique(ctx, db, gen.TryEnqueueUniqueParams(i.request))
-	}
-	return gen.TryEnqueue(ctx, db, gen.TryEnqueueParams(i.request))
 }
 
 // stored returns the namespace's task, key, sequence and group member rows as sorted text. Before the rows of the two databases are
 // compared, the label method replaces every UUID in them. Key hashes are UUIDs too, but they are equal in both databases and should be
 // compared unchanged. So stored prints them without dashes, which keeps label from recognizing them.
 func (w *differentialEnv) stored(ctx context.Context) ([]string, error) {
-	rows, err := w.pool.Query(ctx, `
+	rows, err := w.Pool.Query(ctx, `
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
 			'generation', t.generation is not null))::text from pgqueue.task t where t.namespace = $1::text
 		union all select 'lock ' || (to_jsonb(l) || jsonb_build_object('key', encode(uuid_send(l.key), 'hex')))::text from pgqueue.unique_lock l where l.namespace = $1::text
 		union all select 'place ' || e.task_id::text || ' ' || rank() over (partition by e.key order by e.number)::text
 			from pgqueue.sequence_entry e where e.namespace = $1::text and e.task_id is not null
 		union all select 'member ' || (to_jsonb(m) - 'joined_at')::text from pgqueue.group_member m where m.namespace = $1::text
-		union all select 'window ' || to_jsonb(w)::text from pgqueue.unique_window w where w.namespace = $1::text`, w.ns)
+		union all select 'window ' || to_jsonb(w)::text from pgqueue.unique_window w where w.namespace = $1::text`, w.NS)
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +210,7 @@ func (w *differentialEnv) labelled(stored []string) string {
 
 // before sets up the initial state. It declares the task types and enqueues each item. If items[i] creates a task, before claims that task
 // if states[i] is RUNNING, and discards it if states[i] is DISCARDED. If grouped is true, before also opens a group.
-func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
+func (w *differentialEnv) before(t *rapid.T, items []BatchItem, states []gen.TaskStatus, grouped bool) {
 	ctx := t.Context()
 	check := func(_ any, err error) {
 		if err != nil {
@@ -225,27 +218,27 @@ func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.Tas
 		}
 	}
 	for statement := range strings.SplitSeq(differentialTypes, ";") {
-		check(w.pool.Exec(ctx, statement, w.ns))
+		check(w.Pool.Exec(ctx, statement, w.NS))
 	}
-	lease, err := gen.OpenLease(ctx, w.pool, gen.OpenLeaseParams{Worker: "w", Namespace: &w.ns})
+	lease, err := gen.OpenLease(ctx, w.Pool, gen.OpenLeaseParams{Worker: "w", Namespace: &w.NS})
 	check(w.label(lease.String()), err)
 	for i, item := range items {
 		if states[i] == gen.TaskStatusRunning { // use a separate queue, so that both databases claim the same task
-			item.Queue, item.Delay, item.DelayAtMost = ptr(fmt.Sprint("running", i)), nil, nil
+			item.Queue, item.Delay, item.DelayAtMost = Ptr(fmt.Sprint("running", i)), nil, nil
 		}
 		got, err := w.reference(ctx, item)
-		check(w.label(show(got)), err)
+		check(w.label(Show(got)), err)
 		switch {
 		case got.Disposition != gen.DispositionCreated:
 		case states[i] == gen.TaskStatusRunning:
-			check(gen.Claim(ctx, w.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{*item.Queue}, Namespace: &w.ns}))
+			check(gen.Claim(ctx, w.Pool, gen.ClaimParams{LeaseID: lease, Queues: []string{*item.Queue}, Namespace: &w.NS}))
 		case states[i] == gen.TaskStatusDiscarded:
-			check(nil, gen.Discard(ctx, w.pool, gen.DiscardParams{TaskID: *got.TaskID, Namespace: &w.ns}))
+			check(nil, gen.Discard(ctx, w.Pool, gen.DiscardParams{TaskID: *got.TaskID, Namespace: &w.NS}))
 		}
 	}
 	if grouped {
-		got, err := gen.OpenGroup(ctx, w.pool, gen.OpenGroupParams{Task: json.RawMessage(`{"task_name": "last"}`), Namespace: &w.ns})
-		check(w.label(show(got)), err)
+		got, err := gen.OpenGroup(ctx, w.Pool, gen.OpenGroupParams{Task: json.RawMessage(`{"task_name": "last"}`), Namespace: &w.NS})
+		check(w.label(Show(got)), err)
 		w.group = got.TaskID
 	}
 }
@@ -275,22 +268,22 @@ func TestB1_B3_SameReceiptsAsSingleCalls(t *testing.T) {
 
 func compareWithSingles(t *testing.T, path enqueuePath) {
 	t.Helper()
-	var twins [2]*env
-	var clocks [2]clock
+	var twins [2]*Env
+	var clocks [2]Clock
 	for i := range twins {
-		twins[i], clocks[i] = newClockEnv(t)
-		clocks[i].stop(t, noon)
+		twins[i], clocks[i] = NewClockEnv(t)
+		clocks[i].Stop(t, Noon)
 	}
 	ctx := t.Context()
 	rapid.Check(t, func(rt *rapid.T) {
 		var sides [2]*differentialEnv
 		for i := range sides {
-			sides[i] = &differentialEnv{env: twins[i].newNamespace(), labels: map[string]string{}}
+			sides[i] = &differentialEnv{Env: twins[i].NewNamespace(), labels: map[string]string{}}
 		}
 		batch, single := sides[0], sides[1]
-		ns := &batch.ns // both databases use the same namespace name
+		ns := &batch.NS // both databases use the same namespace name
 		kind := rapid.SampledFrom([]string{plainItems, windowItems, allItems, latestItems, windowItems, declaredItems, simpleItems, plainItems, allItems}).Draw(rt, "kind")
-		draw := rapid.Custom(func(t *rapid.T) batchItem { return drawItem(t, ns, kind) })
+		draw := rapid.Custom(func(t *rapid.T) BatchItem { return drawItem(t, ns, kind) })
 		early := rapid.SliceOfN(draw, 0, 4).Draw(rt, "before")
 		state := rapid.SampledFrom([]gen.TaskStatus{gen.TaskStatusReady, gen.TaskStatusRunning, gen.TaskStatusDiscarded})
 		states := rapid.SliceOfN(state, len(early), len(early)).Draw(rt, "states")
@@ -300,7 +293,7 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 
 		for i, side := range sides {
 			side.before(rt, early, states, grouped)
-			clocks[i].forward(t, time.Millisecond) // This makes the windows of 1 ms expire (see windowItems in drawItem).
+			clocks[i].Forward(t, time.Millisecond) // This makes the windows of 1 ms expire (see windowItems in drawItem).
 		}
 		storedBefore, err := batch.stored(ctx)
 		if err != nil {
@@ -326,7 +319,7 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 			var failed *pgconn.PgError
 			message := fmt.Sprintf("item %d: ", rejected+1)
 			if !errors.As(err, &failed) || failed.Code != *want[rejected].ErrorCode || !strings.HasPrefix(failed.Message, message) {
-				rt.Fatalf("the batch ends with %v, item by item %s", err, show(want[rejected]))
+				rt.Fatalf("the batch ends with %v, item by item %s", err, Show(want[rejected]))
 			}
 			if !slices.Equal(stored, storedBefore) {
 				rt.Fatalf("the refused batch has written: before\n%q\nafter\n%q", storedBefore, stored)
@@ -347,5 +340,5 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 			rt.Fatalf("the batch stores\n%s\nitem by item\n%s", b, s)
 		}
 	})
-	checkInvariants(t, twins[0].pool)
+	CheckInvariants(t, twins[0].Pool)
 }

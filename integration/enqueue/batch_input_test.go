@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -19,7 +20,7 @@ import (
 // continue_on_conflict, which applies only to the items of a well-formed batch.
 func TestB2_BadInput(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for items, want := range map[string]string{
 		`{}`:                              "items must be a JSON array of objects, it is object",
 		`"[]"`:                            "items must be a JSON array of objects, it is string",
@@ -43,8 +44,8 @@ func TestB2_BadInput(t *testing.T) {
 		`[{"unique": 1}]`:                 "item 1: unique is 1, it must be a JSON boolean",
 	} {
 		for _, onConflict := range []bool{false, true} {
-			_, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: json.RawMessage(items), ContinueOnConflict: &onConflict, Namespace: &e.ns})
-			if failed := wantError(t, err, "22023"); failed.Message != want {
+			_, err := gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Items: json.RawMessage(items), ContinueOnConflict: &onConflict, Namespace: &e.NS})
+			if failed := WantError(t, err, "22023"); failed.Message != want {
 				t.Errorf("%s: the message is %q, want %q", items, failed.Message, want)
 			}
 		}
@@ -52,33 +53,33 @@ func TestB2_BadInput(t *testing.T) {
 	// A value that does not parse is reported with its item's number.
 	for _, member := range []string{"delay", "run_after", "backoff"} {
 		items := json.RawMessage(fmt.Sprintf(`[{"task_name": "a"}, {"task_name": "a", "%s": "soonish"}]`, member))
-		_, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: items, Namespace: &e.ns})
-		if failed := wantError(t, err, "22023"); !strings.HasPrefix(failed.Message, "item 2: ") || !strings.Contains(failed.Message, `"soonish"`) {
+		_, err := gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Items: items, Namespace: &e.NS})
+		if failed := WantError(t, err, "22023"); !strings.HasPrefix(failed.Message, "item 2: ") || !strings.Contains(failed.Message, `"soonish"`) {
 			t.Errorf("%s: the message is %q", member, failed.Message)
 		}
 	}
-	_, err := e.pool.Exec(t.Context(), "select pgqueue.enqueue_many(null)")
-	if failed := wantError(t, err, "22023"); !strings.Contains(failed.Message, "it is NULL") {
+	_, err := e.Pool.Exec(t.Context(), "select pgqueue.enqueue_many(null)")
+	if failed := WantError(t, err, "22023"); !strings.Contains(failed.Message, "it is NULL") {
 		t.Errorf("the message is %q", failed.Message)
 	}
 	long := strings.Repeat("n", 49)
-	_, err = gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: json.RawMessage(`[]`), Namespace: &long})
-	wantError(t, err, "22023")
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.task"); n != 0 {
+	_, err = gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Items: json.RawMessage(`[]`), Namespace: &long})
+	WantError(t, err, "22023")
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task"); n != 0 {
 		t.Errorf("%d tasks were written", n)
 	}
 
 	// An empty batch is valid. So is an item that sets its optional fields to null instead of omitting them.
-	if got := e.enqueueMany(t, e.pool, []batchItem{}); len(got) != 0 {
-		t.Errorf("an empty batch answers %s", show(got))
+	if got := e.EnqueueMany(t, e.Pool, []BatchItem{}); len(got) != 0 {
+		t.Errorf("an empty batch answers %s", Show(got))
 	}
-	got, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Namespace: &e.ns, Items: json.RawMessage(`[{"task_name": "a", "payload": null,
+	got, err := gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Namespace: &e.NS, Items: json.RawMessage(`[{"task_name": "a", "payload": null,
 		"queue": null, "priority": null, "run_after": null, "delay": null, "active_key": null, "window_key": null, "window_length": null, "max_attempts": null,
 		"backoff": null, "max_backoff": null, "timeout": null, "lease": null, "resource_keys": null, "metadata": null, "unique": null}]`)})
 	if err != nil || len(got) != 1 {
-		t.Fatalf("%s, %v", show(got), err)
+		t.Fatalf("%s, %v", Show(got), err)
 	}
-	wantCreated(t, got[0])
+	WantCreated(t, got[0])
 }
 
 var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: dirtied=(\d+))?`)
@@ -87,10 +88,10 @@ var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: d
 // batch contains a window key. Work is measured in buffer pages accessed, which does not depend on the machine's speed.
 func TestB5_GrowsLinearly(t *testing.T) {
 	slow.Long(t)
-	notOnCitus(t, "it reads the plan of a statement with parameters")
+	NotOnCitus(t, "it reads the plan of a statement with parameters")
 	t.Parallel()
-	e := newEnv(t)
-	conn := e.session(t, readCommitted)
+	e := NewEnv(t)
+	conn := e.Session(t, ReadCommitted)
 	const call = `select count(*) from pgqueue.enqueue_many((
 		select jsonb_agg(jsonb_build_object('task_name', 'send', 'active_key', 'k' || g, 'payload', g) %s)
 		from generate_series(1, %d) g), namespace => '%s')`
@@ -121,7 +122,7 @@ func TestB5_GrowsLinearly(t *testing.T) {
 	for _, path := range []string{"set-based", "exact"} {
 		first := map[string]float64{}
 		for _, n := range []int{1000, 5000} {
-			ns := e.newNamespace().ns
+			ns := e.NewNamespace().NS
 			for _, keys := range []string{"new", "held"} {
 				perItem := pages(path, ns, n) / float64(n)
 				t.Logf("%s, %s keys, %d items: %.1f pages for each", path, keys, n, perItem)
@@ -134,28 +135,28 @@ func TestB5_GrowsLinearly(t *testing.T) {
 		}
 	}
 
-	e = e.newNamespace()
+	e = e.NewNamespace()
 	const n = 10000
-	all := make([]batchItem, n)
+	all := make([]BatchItem, n)
 	for i := range all {
-		all[i] = batchItem{request: e.active(fmt.Sprint(i % (n - 1)))}
+		all[i] = BatchItem{Request: e.Active(fmt.Sprint(i % (n - 1)))}
 		all[i].Payload = json.RawMessage(fmt.Sprintf(`{"n": %d}`, i))
 	}
-	got := e.enqueueMany(t, e.pool, all)
+	got := e.EnqueueMany(t, e.Pool, all)
 	for _, r := range got[:n-1] {
-		wantCreated(t, r)
+		WantCreated(t, r)
 	}
-	wantReused(t, got[n-1], *got[0].TaskID, gen.DuplicateMatchActive)
-	if stored := e.tasks(t); stored != n-1 {
+	WantReused(t, got[n-1], *got[0].TaskID, gen.DuplicateMatchActive)
+	if stored := e.Tasks(t); stored != n-1 {
 		t.Errorf("%d tasks are stored", stored)
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // B2: enqueue_arrays rejects inconsistent or invalid arguments before anything is written. The message names the argument or item at fault.
 func TestB2_BadArrays(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for arguments, want := range map[string]string{
 		`'{a,b}', active_keys => '{k}'`:               "active_keys has 1 elements, task_names has 2: they must agree",
 		`'{a}', payloads => '[1, 2]'`:                 "payloads has 2 elements, task_names has 1: they must agree",
@@ -173,16 +174,16 @@ func TestB2_BadArrays(t *testing.T) {
 		`'{a}', resource_keys => '[["r"], ["s"]]'`:    "resource_keys has 2 elements, task_names has 1: they must agree",
 		`'{a}', resource_keys => '[["r", "\u0001"]]'`: "item 1: invalid_key: resource key has control character U+0001",
 	} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue.enqueue_arrays("+arguments+")")
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue.enqueue_arrays("+arguments+")")
 		var failed *pgconn.PgError
 		if !errors.As(err, &failed) || failed.Message != want {
 			t.Errorf("%s: %v, want %q", arguments, err, want)
 		}
 	}
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.task"); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task"); n != 0 {
 		t.Errorf("%d tasks were written", n)
 	}
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.enqueue_arrays('{}', payloads => '[]')"); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.enqueue_arrays('{}', payloads => '[]')"); n != 0 {
 		t.Errorf("an empty batch answers %d receipts", n)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -11,52 +11,53 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // contendedItem returns a random item with an active key, a window key or both. There are only six keys of each kind, so items often
 // collide. Windows last at most 20 ms, so they keep expiring during the test.
-func (e *env) contendedItem(rng *rand.Rand) batchItem {
+func contendedItem(e *Env, rng *rand.Rand) BatchItem {
 	key, window := fmt.Sprint(rng.IntN(6)), fmt.Sprint(rng.IntN(6))
-	item := batchItem{request: e.window(window, time.Duration(1+rng.IntN(20))*time.Millisecond)}
+	item := BatchItem{Request: e.Window(window, time.Duration(1+rng.IntN(20))*time.Millisecond)}
 	switch rng.IntN(7) {
 	case 0:
-		item.request = e.active(key)
+		item.Request = e.Active(key)
 	case 1:
-		item.request = e.active(key)
-		item.OnDuplicate = ptr("LATEST")
+		item.Request = e.Active(key)
+		item.OnDuplicate = Ptr("LATEST")
 	case 2:
 		item.ActiveKey = &key
 	case 3:
-		item.ActiveKey, item.OnDuplicate = &window, ptr("LATEST")
+		item.ActiveKey, item.OnDuplicate = &window, Ptr("LATEST")
 	case 4:
-		item.request = e.typed("declared", fmt.Sprintf(`{"key": %s, "window": %s}`, key, window))
+		item.Request = e.Typed("declared", fmt.Sprintf(`{"key": %s, "window": %s}`, key, window))
 	}
 	return item
 }
 
 // enqueueContended enqueues random items in one call to try_enqueue, enqueue_arrays or enqueue_many, chosen at random.
-func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Rand) ([]gen.Receipt, error) {
-	items := make([]batchItem, 1+rng.IntN(8))
+func enqueueContended(ctx context.Context, e *Env, conn *pgx.Conn, rng *rand.Rand) ([]gen.Receipt, error) {
+	items := make([]BatchItem, 1+rng.IntN(8))
 	activeOnly := rng.IntN(4) == 0
 	for i := range items {
-		if items[i] = e.contendedItem(rng); activeOnly {
-			items[i].request = e.active(fmt.Sprint(rng.IntN(6)))
+		if items[i] = contendedItem(e, rng); activeOnly {
+			items[i].Request = e.Active(fmt.Sprint(rng.IntN(6)))
 		}
 	}
-	waits := ptr(rng.IntN(8) > 0)
+	waits := Ptr(rng.IntN(8) > 0)
 	switch rng.IntN(4) {
 	case 0:
 		items[0].Wait = waits
-		receipt, err := gen.TryEnqueue(ctx, conn, gen.TryEnqueueParams(items[0].request))
+		receipt, err := gen.TryEnqueue(ctx, conn, gen.TryEnqueueParams(items[0].Request))
 		return []gen.Receipt{receipt}, err
 	case 1:
-		p := e.asArrays(items)
-		p.ContinueOnConflict, p.Wait = ptr(true), waits
+		p := asArrays(e, items)
+		p.ContinueOnConflict, p.Wait = Ptr(true), waits
 		return gen.EnqueueArrays(ctx, conn, p)
 	}
-	p := e.batch(items, continueOnConflict)
+	p := e.Batch(items, ContinueOnConflict)
 	p.Wait = waits
 	return gen.EnqueueMany(ctx, conn, p)
 }
@@ -65,18 +66,18 @@ func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Ra
 func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: ptr("$.key"), WindowKeySelector: ptr("$.window"),
-		WindowLength: ptr(5 * time.Millisecond)})
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: Ptr("$.key"), WindowKeySelector: Ptr("$.window"),
+		WindowLength: Ptr(5 * time.Millisecond)})
 	over, stop := context.WithCancel(t.Context())
 	var background, producers sync.WaitGroup
-	worker, maintainer := e.session(t, readCommitted), e.session(t, readCommitted)
-	background.Go(func() { e.settleAll(t, over, worker, 0) })
+	worker, maintainer := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	background.Go(func() { settleAll(t, e, over, worker, 0) })
 	background.Go(func() {
 		for i := 0; over.Err() == nil; i++ {
-			_, err := gen.Prune(t.Context(), maintainer, gen.PruneParams{Namespace: &e.ns})
+			_, err := gen.Prune(t.Context(), maintainer, gen.PruneParams{Namespace: &e.NS})
 			if err == nil {
-				_, err = gen.ForgetWindow(t.Context(), maintainer, gen.ForgetWindowParams{TaskName: "send", WindowKey: fmt.Sprint(i % 6), Namespace: &e.ns})
+				_, err = gen.ForgetWindow(t.Context(), maintainer, gen.ForgetWindowParams{TaskName: "send", WindowKey: fmt.Sprint(i % 6), Namespace: &e.NS})
 			}
 			if err != nil {
 				t.Errorf("maintenance: %v", err)
@@ -86,15 +87,15 @@ func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 	})
 	var seen sync.Map
 	for seed, conn := range []*pgx.Conn{
-		e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted),
-		e.session(t, readCommitted), e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1min")),
+		e.Session(t, ReadCommitted), e.Session(t, ReadCommitted), e.Session(t, ReadCommitted), e.Session(t, ReadCommitted),
+		e.Session(t, ReadCommitted), e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "1min")),
 	} {
 		rng := rand.New(rand.NewPCG(uint64(seed), 0)) //nolint:gosec // a seeded test
 		producers.Go(func() {
-			for call := 0; call < 150**long && !t.Failed(); call++ {
-				receipts, err := e.enqueueContended(t.Context(), conn, rng)
+			for call := 0; call < 150**Long && !t.Failed(); call++ {
+				receipts, err := enqueueContended(t.Context(), e, conn, rng)
 				if err != nil {
-					t.Errorf("session %d, call %d: %s", seed, call, show(err))
+					t.Errorf("session %d, call %d: %s", seed, call, Show(err))
 				}
 				for _, r := range receipts {
 					seen.Store(r.Disposition, true)
@@ -110,5 +111,5 @@ func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 			t.Errorf("no request was %s", disposition)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -12,34 +12,35 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // enqueuePath is one way to enqueue items. If atomic is true, send enqueues all items in one call, so one rejected item can fail them all.
 type enqueuePath struct {
-	send   func(w *differentialEnv, ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error)
+	send   func(w *differentialEnv, ctx context.Context, items []BatchItem, onConflict bool) ([]gen.Receipt, error)
 	atomic bool
 }
 
 // reference enqueues an item directly through _enqueue. Its receipt is the expected result for every enqueuePath.
-func (w *differentialEnv) reference(ctx context.Context, i batchItem) (gen.Receipt, error) {
-	rows, err := w.pool.Query(ctx, `
+func (w *differentialEnv) reference(ctx context.Context, i BatchItem) (gen.Receipt, error) {
+	rows, err := w.Pool.Query(ctx, `
 		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
 			coalesce(g.status::text, ''), g.priority, g.run_after, g.attempt, g.created_at, g.error_code, g.error_message, g.error_detail,
 			g.conflicting_task_id, g.conflicting_holder_id
 		from pgqueue._enqueue($1::text, pgqueue._parse_item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1), true) g`,
-		w.ns, show(i), show(w.group))
+		w.NS, Show(i), Show(w.group))
 	if err != nil {
 		return gen.Receipt{}, err
 	}
 	return pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[gen.Receipt])
 }
 
-func (w *differentialEnv) singles(ctx context.Context, items []batchItem, _ bool) (receipts []gen.Receipt, err error) {
+func (w *differentialEnv) singles(ctx context.Context, items []BatchItem, _ bool) (receipts []gen.Receipt, err error) {
 	receipts = make([]gen.Receipt, len(items))
 	for n, i := range items {
 		i.GroupID = w.group
-		if receipts[n], err = w.single(ctx, w.pool, i); err != nil {
+		if receipts[n], err = EnqueueSingle(ctx, w.Pool, i); err != nil {
 			return nil, err
 		}
 		receipts[n].Ordinal = n + 1
@@ -47,50 +48,50 @@ func (w *differentialEnv) singles(ctx context.Context, items []batchItem, _ bool
 	return receipts, nil
 }
 
-func (w *differentialEnv) many(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
-	p := w.batch(items)
+func (w *differentialEnv) many(ctx context.Context, items []BatchItem, onConflict bool) ([]gen.Receipt, error) {
+	p := w.Batch(items)
 	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
-	return gen.EnqueueMany(ctx, w.pool, p)
+	return gen.EnqueueMany(ctx, w.Pool, p)
 }
 
-func (w *differentialEnv) arrays(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
-	p := w.asArrays(items)
+func (w *differentialEnv) arrays(ctx context.Context, items []BatchItem, onConflict bool) ([]gen.Receipt, error) {
+	p := asArrays(w.Env, items)
 	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
-	return gen.EnqueueArrays(ctx, w.pool, p)
+	return gen.EnqueueArrays(ctx, w.Pool, p)
 }
 
 // asArrays converts items to the arguments of enqueue_arrays. Like the Go client, it omits the arrays that no item uses.
-func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
+func asArrays(e *Env, items []BatchItem) gen.EnqueueArraysParams {
 	return gen.EnqueueArraysParams{
-		TaskNames:     itemColumn(items, func(i batchItem) string { return i.TaskName }),
-		Payloads:      itemJSON(items, func(i batchItem) any { return i.Payload }),
-		Metadata:      itemJSON(items, func(i batchItem) any { return i.Metadata }),
-		ResourceKeys:  itemJSON(items, func(i batchItem) any { return i.ResourceKeys }),
-		Queues:        itemColumn(items, func(i batchItem) *string { return i.Queue }),
-		Priorities:    itemColumn(items, func(i batchItem) *int { return i.Priority }),
-		RunAfters:     itemColumn(items, func(i batchItem) *time.Time { return i.RunAfter }),
-		Delays:        itemColumn(items, func(i batchItem) *time.Duration { return i.Delay }),
-		ActiveKeys:    itemColumn(items, func(i batchItem) *string { return i.ActiveKey }),
-		WindowKeys:    itemColumn(items, func(i batchItem) *string { return i.WindowKey }),
-		WindowLengths: itemColumn(items, func(i batchItem) *time.Duration { return i.WindowLength }),
-		MaxAttempts:   itemColumn(items, func(i batchItem) *int { return i.MaxAttempts }),
-		Backoffs:      itemColumn(items, func(i batchItem) *time.Duration { return i.Backoff }),
-		MaxBackoffs:   itemColumn(items, func(i batchItem) *time.Duration { return i.MaxBackoff }),
-		Timeouts:      itemColumn(items, func(i batchItem) *time.Duration { return i.Timeout }),
-		Leases:        itemColumn(items, func(i batchItem) *time.Duration { return i.Lease }),
-		ScheduledAts:  itemColumn(items, func(i batchItem) *time.Time { return i.ScheduledAt }),
-		OnDuplicates:  itemColumn(items, func(i batchItem) *string { return i.OnDuplicate }),
-		FairnessKeys:  itemColumn(items, func(i batchItem) *string { return i.FairnessKey }),
-		SequenceKeys:  itemColumn(items, func(i batchItem) *string { return i.SequenceKey }),
-		DelaysAtMost:  itemColumn(items, func(i batchItem) *time.Duration { return i.DelayAtMost }),
-		Uniques:       itemColumn(items, func(i batchItem) *bool { return map[bool]*bool{true: ptr(true)}[i.Unique] }),
-		Namespace:     &e.ns,
+		TaskNames:     itemColumn(items, func(i BatchItem) string { return i.TaskName }),
+		Payloads:      itemJSON(items, func(i BatchItem) any { return i.Payload }),
+		Metadata:      itemJSON(items, func(i BatchItem) any { return i.Metadata }),
+		ResourceKeys:  itemJSON(items, func(i BatchItem) any { return i.ResourceKeys }),
+		Queues:        itemColumn(items, func(i BatchItem) *string { return i.Queue }),
+		Priorities:    itemColumn(items, func(i BatchItem) *int { return i.Priority }),
+		RunAfters:     itemColumn(items, func(i BatchItem) *time.Time { return i.RunAfter }),
+		Delays:        itemColumn(items, func(i BatchItem) *time.Duration { return i.Delay }),
+		ActiveKeys:    itemColumn(items, func(i BatchItem) *string { return i.ActiveKey }),
+		WindowKeys:    itemColumn(items, func(i BatchItem) *string { return i.WindowKey }),
+		WindowLengths: itemColumn(items, func(i BatchItem) *time.Duration { return i.WindowLength }),
+		MaxAttempts:   itemColumn(items, func(i BatchItem) *int { return i.MaxAttempts }),
+		Backoffs:      itemColumn(items, func(i BatchItem) *time.Duration { return i.Backoff }),
+		MaxBackoffs:   itemColumn(items, func(i BatchItem) *time.Duration { return i.MaxBackoff }),
+		Timeouts:      itemColumn(items, func(i BatchItem) *time.Duration { return i.Timeout }),
+		Leases:        itemColumn(items, func(i BatchItem) *time.Duration { return i.Lease }),
+		ScheduledAts:  itemColumn(items, func(i BatchItem) *time.Time { return i.ScheduledAt }),
+		OnDuplicates:  itemColumn(items, func(i BatchItem) *string { return i.OnDuplicate }),
+		FairnessKeys:  itemColumn(items, func(i BatchItem) *string { return i.FairnessKey }),
+		SequenceKeys:  itemColumn(items, func(i BatchItem) *string { return i.SequenceKey }),
+		DelaysAtMost:  itemColumn(items, func(i BatchItem) *time.Duration { return i.DelayAtMost }),
+		Uniques:       itemColumn(items, func(i BatchItem) *bool { return map[bool]*bool{true: Ptr(true)}[i.Unique] }),
+		Namespace:     &e.NS,
 	}
 }
 
 // itemColumn returns field(item) for each item, or nil if all of those values encode as JSON null.
-func itemColumn[T any](items []batchItem, field func(batchItem) T) (values []T) {
-	if slices.ContainsFunc(items, func(i batchItem) bool { return show(field(i)) != "null" }) {
+func itemColumn[T any](items []BatchItem, field func(BatchItem) T) (values []T) {
+	if slices.ContainsFunc(items, func(i BatchItem) bool { return Show(field(i)) != "null" }) {
 		for _, i := range items {
 			values = append(values, field(i))
 		}
@@ -98,9 +99,9 @@ func itemColumn[T any](items []batchItem, field func(batchItem) T) (values []T) 
 	return values
 }
 
-func itemJSON(items []batchItem, field func(batchItem) any) json.RawMessage {
+func itemJSON(items []BatchItem, field func(BatchItem) any) json.RawMessage {
 	if values := itemColumn(items, field); values != nil {
-		return json.RawMessage(show(values))
+		return json.RawMessage(Show(values))
 	}
 	return nil
 }
@@ -109,21 +110,21 @@ func itemJSON(items []batchItem, field func(batchItem) any) json.RawMessage {
 // selects that branch by setting citus.version to a dummy value.
 func TestB1_PlainBatchDuplicatesOnCitus(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	e.create(t, e.active("held"))
-	other := e.session(t, readCommitted)
-	exec(t, other, "begin")
-	enqueue(t, other, e.active("uncommitted"))
-	conn := e.session(t, readCommitted)
+	e := NewEnv(t)
+	e.Create(t, e.Active("held"))
+	other := e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Enqueue(t, other, e.Active("uncommitted"))
+	conn := e.Session(t, ReadCommitted)
 	for keys, want := range map[string]string{
 		"a b": "CREATED CREATED", "a a": "CREATED REUSED", "a held": "CREATED REUSED", "held a": "REUSED CREATED", "a uncommitted": "CREATED 40001",
 	} {
-		exec(t, conn, "begin")
+		Exec(t, conn, "begin")
 		if os.Getenv(pgtest.CitusURLEnv) == "" {
-			exec(t, conn, "set local citus.version = 'test'")
+			Exec(t, conn, "set local citus.version = 'test'")
 		}
-		p := e.asArrays(e.actives(strings.Fields(keys)...))
-		p.ContinueOnConflict, p.Wait = ptr(true), ptr(keys != "a uncommitted")
+		p := asArrays(e, e.Actives(strings.Fields(keys)...))
+		p.ContinueOnConflict, p.Wait = Ptr(true), Ptr(keys != "a uncommitted")
 		receipts, err := gen.EnqueueArrays(t.Context(), conn, p)
 		var got []string
 		for _, r := range receipts {
@@ -136,6 +137,6 @@ func TestB1_PlainBatchDuplicatesOnCitus(t *testing.T) {
 		if err != nil || strings.Join(got, " ") != want {
 			t.Errorf("keys %s: %v, %v; want %s", keys, got, err, want)
 		}
-		exec(t, conn, "rollback")
+		Exec(t, conn, "rollback")
 	}
 }

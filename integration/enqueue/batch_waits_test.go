@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,31 +18,31 @@ import (
 func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, path := range []string{"set-based", "exact"} {
 		for _, end := range []string{"commit", "rollback"} {
 			t.Run(path+"/"+end, func(t *testing.T) {
-				e := e.newNamespace()
-				first := e.session(t, readCommitted)
-				exec(t, first, "begin")
-				id := wantCreated(t, enqueue(t, first, e.active("k")))
-				all := e.actives("a", "k", "b", "k")
+				e := e.NewNamespace()
+				first := e.Session(t, ReadCommitted)
+				Exec(t, first, "begin")
+				id := WantCreated(t, Enqueue(t, first, e.Active("k")))
+				all := e.Actives("a", "k", "b", "k")
 				if path == "exact" {
-					all = append(all, batchItem{request: e.window("w", time.Hour)})
+					all = append(all, BatchItem{Request: e.Window("w", time.Hour)})
 				}
-				done := e.sendBatch(t, e.session(t, readCommitted), all)
-				exec(t, first, end)
-				got := wait(t, done)
+				done := sendBatch(t, e, e.Session(t, ReadCommitted), all)
+				Exec(t, first, end)
+				got := Wait(t, done)
 				if got.err != nil {
 					t.Fatal(got.err)
 				}
 				if end == "rollback" {
-					id = wantCreated(t, got.receipts[1])
+					id = WantCreated(t, got.receipts[1])
 				} else {
-					wantReused(t, got.receipts[1], id, gen.DuplicateMatchActive)
+					WantReused(t, got.receipts[1], id, gen.DuplicateMatchActive)
 				}
-				wantReused(t, got.receipts[3], id, gen.DuplicateMatchActive)
-				e.checkNamespace(t)
+				WantReused(t, got.receipts[3], id, gen.DuplicateMatchActive)
+				e.CheckNamespace(t)
 			})
 		}
 	}
@@ -51,15 +52,15 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 // the same way.
 func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	held := e.create(t, e.active("k"))
-	handler := e.session(t, readCommitted)
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), held)
-	exec(t, handler, "begin")
-	e.complete(t, handler, task)
-	got := e.enqueueMany(t, e.pool, e.actives("new", "k"))
-	wantCreated(t, got[0])
-	wantReused(t, got[1], held, gen.DuplicateMatchActive)
+	e := NewEnv(t)
+	held := e.Create(t, e.Active("k"))
+	handler := e.Session(t, ReadCommitted)
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), held)
+	Exec(t, handler, "begin")
+	e.Complete(t, handler, task)
+	got := e.EnqueueMany(t, e.Pool, e.Actives("new", "k"))
+	WantCreated(t, got[0])
+	WantReused(t, got[1], held, gen.DuplicateMatchActive)
 }
 
 // B2, A16: lock_timeout and wait => false limit how long a batch waits for a key that an uncommitted enqueue or batch has locked. When the
@@ -67,56 +68,56 @@ func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
 // key fails.
 func TestB2_A16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
+	NotOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	// Each function takes the key "k" in a different way, in a transaction that the test leaves open.
-	holders := map[string]func(t *testing.T, e *env, conn *pgx.Conn){
-		"single":          func(t *testing.T, e *env, conn *pgx.Conn) { wantCreated(t, enqueue(t, conn, e.active("k"))) },
-		"set-based batch": func(t *testing.T, e *env, conn *pgx.Conn) { e.enqueueMany(t, conn, e.actives("k", "other")) },
-		"exact batch": func(t *testing.T, e *env, conn *pgx.Conn) {
-			e.enqueueMany(t, conn, append(e.actives("k"), batchItem{request: e.window("other", time.Hour)}))
+	holders := map[string]func(t *testing.T, e *Env, conn *pgx.Conn){
+		"single":          func(t *testing.T, e *Env, conn *pgx.Conn) { WantCreated(t, Enqueue(t, conn, e.Active("k"))) },
+		"set-based batch": func(t *testing.T, e *Env, conn *pgx.Conn) { e.EnqueueMany(t, conn, e.Actives("k", "other")) },
+		"exact batch": func(t *testing.T, e *Env, conn *pgx.Conn) {
+			e.EnqueueMany(t, conn, append(e.Actives("k"), BatchItem{Request: e.Window("other", time.Hour)}))
 		},
 	}
 	for name, hold := range holders {
-		for _, level := range levels {
+		for _, level := range Levels {
 			t.Run(name+"/"+level, func(t *testing.T) {
-				e := e.newNamespace()
-				first := e.session(t, readCommitted)
-				exec(t, first, "begin")
+				e := e.NewNamespace()
+				first := e.Session(t, ReadCommitted)
+				Exec(t, first, "begin")
 				hold(t, e, first)
-				rows := e.rows(t)
-				all := append(e.actives("a", "k"), batchItem{request: e.window("w", time.Hour)})
+				rows := e.Rows(t)
+				all := append(e.Actives("a", "k"), BatchItem{Request: e.Window("w", time.Hour)})
 
-				bounded := e.session(t, level, pgtest.RuntimeParam("lock_timeout", "50ms"))
-				_, err := gen.EnqueueMany(t.Context(), bounded, e.batch(all))
-				failed := wantRace(t, err, "lock_timeout")
+				bounded := e.Session(t, level, pgtest.RuntimeParam("lock_timeout", "50ms"))
+				_, err := gen.EnqueueMany(t.Context(), bounded, e.Batch(all))
+				failed := WantRace(t, err, "lock_timeout")
 				if !strings.Contains(failed.Message, "canceling statement due to lock timeout") {
 					t.Errorf("the message is %q", failed.Message)
 				}
-				exec(t, bounded, "begin")
-				got := e.enqueueMany(t, bounded, all, continueOnConflict)
-				wantRejection(t, got[1], "40001")
-				exec(t, bounded, "rollback")
+				Exec(t, bounded, "begin")
+				got := e.EnqueueMany(t, bounded, all, ContinueOnConflict)
+				WantRejection(t, got[1], "40001")
+				Exec(t, bounded, "rollback")
 
 				// This session has no lock_timeout, so only wait => false can end the wait.
-				nonBlocking := e.session(t, level)
-				_, err = gen.EnqueueMany(t.Context(), nonBlocking, e.batch(all, noWait))
-				wantRace(t, err, "busy")
-				if after := e.rows(t); after != rows {
+				nonBlocking := e.Session(t, level)
+				_, err = gen.EnqueueMany(t.Context(), nonBlocking, e.Batch(all, NoWait))
+				WantRace(t, err, "busy")
+				if after := e.Rows(t); after != rows {
 					t.Errorf("%d rows were written", after-rows)
 				}
-				exec(t, nonBlocking, "begin")
-				got = e.enqueueMany(t, nonBlocking, all, noWait, continueOnConflict)
-				wantCreated(t, got[0])
-				wantRejection(t, got[1], "40001")
-				wantCreated(t, got[2])
-				if bound := value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "0" {
+				Exec(t, nonBlocking, "begin")
+				got = e.EnqueueMany(t, nonBlocking, all, NoWait, ContinueOnConflict)
+				WantCreated(t, got[0])
+				WantRejection(t, got[1], "40001")
+				WantCreated(t, got[2])
+				if bound := Value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "0" {
 					t.Errorf("lock_timeout is %s afterwards", bound)
 				}
-				exec(t, nonBlocking, "commit")
-				exec(t, first, "commit")
-				e.checkNamespace(t)
+				Exec(t, nonBlocking, "commit")
+				Exec(t, first, "commit")
+				e.CheckNamespace(t)
 			})
 		}
 	}
@@ -128,32 +129,32 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 func TestB1_I3_StricterLevels(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels[1:] {
+	e := NewEnv(t)
+	for _, level := range Levels[1:] {
 		t.Run(level, func(t *testing.T) {
-			e := e.newNamespace()
-			held := e.create(t, e.active("held"))
-			ends := e.create(t, e.active("ends"))
-			conn := e.session(t, level)
-			exec(t, conn, "begin")
-			value[int](t, conn, "select 1 from (select count(*) from pgqueue.task) c")
-			e.create(t, e.active("taken"))
-			e.discard(t, e.pool, ends)
-			all := e.actives("held", "taken", "new", "ends", "new")
-			all = append(all, batchItem{request: request{TaskName: "plain"}})
+			e := e.NewNamespace()
+			held := e.Create(t, e.Active("held"))
+			ends := e.Create(t, e.Active("ends"))
+			conn := e.Session(t, level)
+			Exec(t, conn, "begin")
+			Value[int](t, conn, "select 1 from (select count(*) from pgqueue.task) c")
+			e.Create(t, e.Active("taken"))
+			e.Discard(t, e.Pool, ends)
+			all := e.Actives("held", "taken", "new", "ends", "new")
+			all = append(all, BatchItem{Request: Request{TaskName: "plain"}})
 
-			exec(t, conn, "savepoint s")
-			_, err := gen.EnqueueMany(t.Context(), conn, e.batch(all))
-			wantRace(t, err, "key_taken")
-			exec(t, conn, "rollback to savepoint s")
-			got := e.enqueueMany(t, conn, all, continueOnConflict)
-			wantReused(t, got[0], held, gen.DuplicateMatchActive)
-			wantRejection(t, got[1], "40001")
-			wantRejection(t, got[3], "40001")
-			wantReused(t, got[4], wantCreated(t, got[2]), gen.DuplicateMatchActive)
-			wantCreated(t, got[5])
-			exec(t, conn, "commit")
-			e.checkNamespace(t)
+			Exec(t, conn, "savepoint s")
+			_, err := gen.EnqueueMany(t.Context(), conn, e.Batch(all))
+			WantRace(t, err, "key_taken")
+			Exec(t, conn, "rollback to savepoint s")
+			got := e.EnqueueMany(t, conn, all, ContinueOnConflict)
+			WantReused(t, got[0], held, gen.DuplicateMatchActive)
+			WantRejection(t, got[1], "40001")
+			WantRejection(t, got[3], "40001")
+			WantReused(t, got[4], WantCreated(t, got[2]), gen.DuplicateMatchActive)
+			WantCreated(t, got[5])
+			Exec(t, conn, "commit")
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -162,11 +163,11 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 // such queue.
 func TestB1_A6_Notifications(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	listener := e.session(t, readCommitted)
-	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
-	inQueue := func(queue string, keys ...string) []batchItem {
-		all := e.actives(keys...)
+	e := NewEnv(t)
+	listener := e.Session(t, ReadCommitted)
+	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
+	inQueue := func(queue string, keys ...string) []BatchItem {
+		all := e.Actives(keys...)
 		for i := range all {
 			all[i].Queue = &queue
 		}
@@ -174,14 +175,14 @@ func TestB1_A6_Notifications(t *testing.T) {
 	}
 	// expect enqueues a batch and checks that exactly the queues in want are notified. It sends a sentinel notification after the batch,
 	// and reads until the sentinel arrives, so that it has seen all of the batch's notifications.
-	expect := func(what string, want []string, all ...[]batchItem) {
+	expect := func(what string, want []string, all ...[]BatchItem) {
 		t.Helper()
-		var flat []batchItem
+		var flat []BatchItem
 		for _, part := range all {
 			flat = append(flat, part...)
 		}
-		e.enqueueMany(t, e.pool, flat)
-		exec(t, e.pool, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.ns)
+		e.EnqueueMany(t, e.Pool, flat)
+		Exec(t, e.Pool, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.NS)
 		seen := map[string]int{}
 		for {
 			got, err := listener.WaitForNotification(t.Context())
@@ -205,7 +206,7 @@ func TestB1_A6_Notifications(t *testing.T) {
 	}
 	waits := func(queue, until string) {
 		t.Helper()
-		exec(t, e.pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, $2::text, now() + $3::text::interval)`, e.ns, queue, until)
+		Exec(t, e.Pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, $2::text, now() + $3::text::interval)`, e.NS, queue, until)
 	}
 	expect("nobody waits", nil, inQueue("q", "a", "b"), inQueue("r", "c"))
 	waits("q", "1 hour")
@@ -216,35 +217,35 @@ func TestB1_A6_Notifications(t *testing.T) {
 	expect("some of it", []string{"r"}, inQueue("q", "d"), inQueue("r", "h"))
 	// This duplicate names queue q, but its key's holder is in queue r. Neither queue is notified.
 	expect("elsewhere", nil, inQueue("q", "h"))
-	exact := batchItem{request: e.window("w", time.Hour)}
-	exact.Queue = ptr("q")
-	expect("exact", []string{"q"}, []batchItem{exact, exact})
-	expect("exact duplicates", nil, []batchItem{exact})
+	exact := BatchItem{Request: e.Window("w", time.Hour)}
+	exact.Queue = Ptr("q")
+	expect("exact", []string{"q"}, []BatchItem{exact, exact})
+	expect("exact duplicates", nil, []BatchItem{exact})
 }
 
 // A16, B4: wait => false returns the race error for a locked key even if another session is already waiting for that key. A batch that kept
 // trying instead could deadlock with the sessions that wait for its other keys.
 func TestA16_NoWaitBehindAnotherWaiter(t *testing.T) {
-	notOnCitus(t, "the locks are on another node")
+	NotOnCitus(t, "the locks are on another node")
 	t.Parallel()
-	e := newEnv(t)
-	r := e.active("held")
-	r.OnDuplicate = ptr("LATEST")
-	e.create(t, r)
-	first := e.session(t, readCommitted)
-	exec(t, first, "begin")
-	enqueue(t, first, r)
-	done := e.startBlockedEnqueue(t, e.session(t, readCommitted), r)
+	e := NewEnv(t)
+	r := e.Active("held")
+	r.OnDuplicate = Ptr("LATEST")
+	e.Create(t, r)
+	first := e.Session(t, ReadCommitted)
+	Exec(t, first, "begin")
+	Enqueue(t, first, r)
+	done := e.StartBlockedEnqueue(t, e.Session(t, ReadCommitted), r)
 
-	last := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "20s"))
-	got := e.enqueueMany(t, last, []batchItem{{request: r}, {request: e.active("k")}}, noWait, continueOnConflict)
-	wantRejection(t, got[0], "40001")
-	wantCreated(t, got[1])
-	r.Wait = ptr(false)
-	wantRejection(t, tryEnqueue(t, last, r), "40001")
+	last := e.Session(t, ReadCommitted, pgtest.RuntimeParam("statement_timeout", "20s"))
+	got := e.EnqueueMany(t, last, []BatchItem{{Request: r}, {Request: e.Active("k")}}, NoWait, ContinueOnConflict)
+	WantRejection(t, got[0], "40001")
+	WantCreated(t, got[1])
+	r.Wait = Ptr(false)
+	WantRejection(t, TryEnqueue(t, last, r), "40001")
 
-	exec(t, first, "commit")
-	if got := wait(t, done); got.err != nil || got.receipt.Disposition != gen.DispositionReplaced {
-		t.Errorf("the waiting enqueue returned %s, %v; want REPLACED", show(got.receipt), got.err)
+	Exec(t, first, "commit")
+	if got := Wait(t, done); got.Err != nil || got.Receipt.Disposition != gen.DispositionReplaced {
+		t.Errorf("the waiting enqueue returned %s, %v; want REPLACED", Show(got.Receipt), got.Err)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
 
 // B1: a batch item repeats an earlier request that had both a window key and an active key. That request's task has settled, but the window
@@ -14,16 +15,16 @@ import (
 // holder for the active key.
 func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
-		e := e.newNamespace()
-		both := e.window("w", time.Hour)
-		both.ActiveKey = ptr("k")
-		first := e.create(t, both)
-		e.discard(t, e.pool, first)
-		got := e.enqueueMany(t, e.session(t, level), []batchItem{{request: both}, {request: e.active("k")}})
-		wantReused(t, got[0], first, gen.DuplicateMatchWindow)
-		wantCreated(t, got[1])
+	e := NewEnv(t)
+	for _, level := range Levels {
+		e := e.NewNamespace()
+		both := e.Window("w", time.Hour)
+		both.ActiveKey = Ptr("k")
+		first := e.Create(t, both)
+		e.Discard(t, e.Pool, first)
+		got := e.EnqueueMany(t, e.Session(t, level), []BatchItem{{Request: both}, {Request: e.Active("k")}})
+		WantReused(t, got[0], first, gen.DuplicateMatchWindow)
+		WantCreated(t, got[1])
 	}
 }
 
@@ -31,19 +32,19 @@ func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 // after the snapshot. A single enqueue gets the same error.
 func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	both, latest := e.window("w", time.Minute), e.active("ends")
-	both.ActiveKey, latest.OnDuplicate = ptr("k"), ptr("LATEST")
-	e.create(t, both)
-	ends := e.create(t, latest)
-	clock.forward(t, time.Hour)
-	conn := e.session(t, levels[1])
-	exec(t, conn, "begin")
-	value[int](t, conn, "select count(*) from pgqueue.task")
-	exec(t, e.pool, "select pgqueue.prune(namespace => $1::text)", e.ns)
-	e.discard(t, e.pool, ends)
-	for _, r := range []request{both, latest} {
-		wantRejection(t, e.enqueueMany(t, conn, []batchItem{{request: r}}, continueOnConflict)[0], "40001")
+	e, clock := NewClockEnv(t)
+	both, latest := e.Window("w", time.Minute), e.Active("ends")
+	both.ActiveKey, latest.OnDuplicate = Ptr("k"), Ptr("LATEST")
+	e.Create(t, both)
+	ends := e.Create(t, latest)
+	clock.Forward(t, time.Hour)
+	conn := e.Session(t, Levels[1])
+	Exec(t, conn, "begin")
+	Value[int](t, conn, "select count(*) from pgqueue.task")
+	Exec(t, e.Pool, "select pgqueue.prune(namespace => $1::text)", e.NS)
+	e.Discard(t, e.Pool, ends)
+	for _, r := range []Request{both, latest} {
+		WantRejection(t, e.EnqueueMany(t, conn, []BatchItem{{Request: r}}, ContinueOnConflict)[0], "40001")
 	}
 }
 
@@ -51,16 +52,16 @@ func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 // the holder nor its active key, so a second such batch does not have to wait.
 func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
-		e := e.newNamespace()
-		held := e.create(t, e.active("k"))
+	e := NewEnv(t)
+	for _, level := range Levels {
+		e := e.NewNamespace()
+		held := e.Create(t, e.Active("k"))
 		for _, window := range []string{"first", "second"} {
-			both := e.window(window, time.Hour)
-			both.ActiveKey = ptr("k")
-			conn := e.session(t, level)
-			exec(t, conn, "begin")
-			wantReused(t, e.enqueueMany(t, conn, []batchItem{{request: both}}, noWait)[0], held, gen.DuplicateMatchActive)
+			both := e.Window(window, time.Hour)
+			both.ActiveKey = Ptr("k")
+			conn := e.Session(t, level)
+			Exec(t, conn, "begin")
+			WantReused(t, e.EnqueueMany(t, conn, []BatchItem{{Request: both}}, NoWait)[0], held, gen.DuplicateMatchActive)
 		}
 	}
 }
@@ -69,21 +70,21 @@ func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 // locks the key before the task, so the opposite order could deadlock with it.
 func TestB4_GroupBatchRacesRetry(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	replay, fresh := e.window("w", time.Hour), e.window("v", time.Hour)
-	replay.ActiveKey, fresh.ActiveKey = ptr("k"), ptr("k")
-	old := e.create(t, replay)
-	e.discard(t, e.pool, old)
-	exec(t, e.pool, "select pgqueue.prune(namespace => $1::text)", e.ns)
-	group := value[uuid.UUID](t, e.pool, `select task_id from pgqueue.open_group('{"task_name": "last"}', $1::text)`, e.ns)
-	other, conn := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, other, "begin")
-	enqueue(t, other, e.window("v", time.Hour))
-	done := e.sendBatch(t, conn, []batchItem{{request: replay}, {request: fresh}}, func(p *gen.EnqueueManyParams) { p.GroupID = &group })
-	exec(t, e.pool, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update nowait", e.ns, old)
-	exec(t, e.pool, "select pgqueue.retry($2::uuid, namespace => $1::text)", e.ns, old)
-	exec(t, other, "rollback")
-	if got := wait(t, done); got.err != nil {
+	e := NewEnv(t)
+	replay, fresh := e.Window("w", time.Hour), e.Window("v", time.Hour)
+	replay.ActiveKey, fresh.ActiveKey = Ptr("k"), Ptr("k")
+	old := e.Create(t, replay)
+	e.Discard(t, e.Pool, old)
+	Exec(t, e.Pool, "select pgqueue.prune(namespace => $1::text)", e.NS)
+	group := Value[uuid.UUID](t, e.Pool, `select task_id from pgqueue.open_group('{"task_name": "last"}', $1::text)`, e.NS)
+	other, conn := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Enqueue(t, other, e.Window("v", time.Hour))
+	done := sendBatch(t, e, conn, []BatchItem{{Request: replay}, {Request: fresh}}, func(p *gen.EnqueueManyParams) { p.GroupID = &group })
+	Exec(t, e.Pool, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update nowait", e.NS, old)
+	Exec(t, e.Pool, "select pgqueue.retry($2::uuid, namespace => $1::text)", e.NS, old)
+	Exec(t, other, "rollback")
+	if got := Wait(t, done); got.err != nil {
 		t.Fatal(got.err)
 	}
 }
@@ -92,29 +93,29 @@ func TestB4_GroupBatchRacesRetry(t *testing.T) {
 // item is rejected if a preceding item in the same batch has created a new holder for the active key.
 func TestB1_ReplayAfterNewHolder(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	both := e.window("w", time.Hour)
-	both.ActiveKey = ptr("k")
-	e.discard(t, e.pool, e.create(t, both))
-	got := e.enqueueMany(t, e.pool, []batchItem{{request: e.active("k")}, {request: both}}, continueOnConflict)
-	wantCreated(t, got[0])
-	wantRejection(t, got[1], "PQ002")
+	e := NewEnv(t)
+	both := e.Window("w", time.Hour)
+	both.ActiveKey = Ptr("k")
+	e.Discard(t, e.Pool, e.Create(t, both))
+	got := e.EnqueueMany(t, e.Pool, []BatchItem{{Request: e.Active("k")}, {Request: both}}, ContinueOnConflict)
+	WantCreated(t, got[0])
+	WantRejection(t, got[1], "PQ002")
 }
 
 // B1: a batch's tasks are claimed in input order, even if one is inserted after the others. Here the third item is inserted last, because
 // it can take the key "k" only after the second item has been rejected.
 func TestB1_DependentItemKeepsInputOrder(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	first, conflicting := e.window("w", time.Hour), e.window("w", time.Hour)
-	conflicting.ActiveKey = ptr("k")
-	items := append([]batchItem{{request: first}, {request: conflicting}}, e.actives("k", "last")...)
-	got := e.enqueueMany(t, e.pool, items, continueOnConflict)
-	wantRejection(t, got[1], "PQ001")
-	lease := e.lease(t, time.Hour)
+	e := NewEnv(t)
+	first, conflicting := e.Window("w", time.Hour), e.Window("w", time.Hour)
+	conflicting.ActiveKey = Ptr("k")
+	items := append([]BatchItem{{Request: first}, {Request: conflicting}}, e.Actives("k", "last")...)
+	got := e.EnqueueMany(t, e.Pool, items, ContinueOnConflict)
+	WantRejection(t, got[1], "PQ001")
+	lease := e.Lease(t, time.Hour)
 	for _, i := range []int{0, 2, 3} {
-		next := value[uuid.UUID](t, e.pool, "select id from pgqueue.claim($1::uuid, max_tasks => 1, namespace => $2::text)", lease, e.ns)
-		if next != wantCreated(t, got[i]) {
+		next := Value[uuid.UUID](t, e.Pool, "select id from pgqueue.claim($1::uuid, max_tasks => 1, namespace => $2::text)", lease, e.NS)
+		if next != WantCreated(t, got[i]) {
 			t.Errorf("task %s was claimed before item %d", next, i+1)
 		}
 	}
@@ -124,31 +125,31 @@ func TestB1_DependentItemKeepsInputOrder(t *testing.T) {
 // starts after that wait.
 func TestW2_BatchWindowBeginsAfterTheWait(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	other := e.session(t, readCommitted)
-	exec(t, other, "begin")
-	enqueue(t, other, e.active("k"))
-	r := e.window("w", time.Hour)
-	done := e.sendBatch(t, e.session(t, readCommitted), []batchItem{{request: r}, {request: e.active("k")}})
-	clock.forward(t, 2*time.Hour)
-	exec(t, other, "rollback")
-	got := wait(t, done)
+	e, clock := NewClockEnv(t)
+	other := e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Enqueue(t, other, e.Active("k"))
+	r := e.Window("w", time.Hour)
+	done := sendBatch(t, e, e.Session(t, ReadCommitted), []BatchItem{{Request: r}, {Request: e.Active("k")}})
+	clock.Forward(t, 2*time.Hour)
+	Exec(t, other, "rollback")
+	got := Wait(t, done)
 	if got.err != nil {
 		t.Fatal(got.err)
 	}
-	wantReused(t, e.enqueue(t, r), wantCreated(t, got.receipts[0]), gen.DuplicateMatchWindow)
+	WantReused(t, e.Enqueue(t, r), WantCreated(t, got.receipts[0]), gen.DuplicateMatchWindow)
 }
 
 // B1: if a window has expired, the first item with its key creates a task and opens a new window. Later requests with the key reuse that
 // task.
 func TestB1_ExpiredWindow(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	r := e.window("w", time.Hour)
-	e.create(t, r)
-	clock.forward(t, time.Hour)
-	got := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: r}})
-	id := wantCreated(t, got[0])
-	wantReused(t, got[1], id, gen.DuplicateMatchWindow)
-	wantReused(t, e.enqueue(t, r), id, gen.DuplicateMatchWindow)
+	e, clock := NewClockEnv(t)
+	r := e.Window("w", time.Hour)
+	e.Create(t, r)
+	clock.Forward(t, time.Hour)
+	got := e.EnqueueMany(t, e.Pool, []BatchItem{{Request: r}, {Request: r}})
+	id := WantCreated(t, got[0])
+	WantReused(t, got[1], id, gen.DuplicateMatchWindow)
+	WantReused(t, e.Enqueue(t, r), id, gen.DuplicateMatchWindow)
 }

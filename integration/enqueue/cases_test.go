@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,46 +18,46 @@ import (
 func TestReaperIsNotATask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	dead := e.lease(t, time.Hour)
-	ids := []uuid.UUID{e.create(t, e.active("a")), e.create(t, e.active("b"))}
-	e.claimMany(t, e.pool, dead, 2)
-	e.expire(t, dead)
-	dying := e.session(t, readCommitted)
-	exec(t, dying, "begin")
-	if reaped := e.reap(t, dying); reaped.Requeued != 2 {
-		t.Fatalf("reaped %s", show(reaped))
+	e := NewEnv(t)
+	dead := e.Lease(t, time.Hour)
+	ids := []uuid.UUID{e.Create(t, e.Active("a")), e.Create(t, e.Active("b"))}
+	e.ClaimMany(t, e.Pool, dead, 2)
+	e.Expire(t, dead)
+	dying := e.Session(t, ReadCommitted)
+	Exec(t, dying, "begin")
+	if reaped := e.Reap(t, dying); reaped.Requeued != 2 {
+		t.Fatalf("reaped %s", Show(reaped))
 	}
-	if reaped := e.reap(t, e.pool); reaped.Requeued != 0 {
-		t.Errorf("a second reaper took %s from the first", show(reaped))
+	if reaped := e.Reap(t, e.Pool); reaped.Requeued != 0 {
+		t.Errorf("a second reaper took %s from the first", Show(reaped))
 	}
-	exec(t, e.pool, "select pg_terminate_backend($1::integer)", int(dying.PgConn().PID()))
-	deadline := time.Now().Add(waitTimeout)
-	for reaped := e.reap(t, e.pool); reaped.Requeued != 2; reaped = e.reap(t, e.pool) {
+	Exec(t, e.Pool, "select pg_terminate_backend($1::integer)", int(dying.PgConn().PID()))
+	deadline := time.Now().Add(WaitTimeout)
+	for reaped := e.Reap(t, e.Pool); reaped.Requeued != 2; reaped = e.Reap(t, e.Pool) {
 		if time.Now().After(deadline) {
 			t.Fatal("the tasks are not reaped")
 		}
 	}
 	for _, id := range ids {
-		if task := e.task(t, id); task.Status != gen.TaskStatusReady {
-			t.Errorf("task is %s", show(task))
+		if task := e.Task(t, id); task.Status != gen.TaskStatusReady {
+			t.Errorf("task is %s", Show(task))
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // Case25: there is no global timeout. Tasks under a short lease are reclaimed soon, those under a long one are not, and a task that
 // requests a longer lease than its worker's gets it.
 func TestLeaseLengths(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	short, long := e.lease(t, 30*time.Second), e.lease(t, 8*time.Hour)
-	quick := e.add(t, gen.EnqueueParams{Queue: ptr("short")})
-	patient := e.add(t, gen.EnqueueParams{Queue: ptr("short"), Lease: ptr(time.Hour)})
-	slow := e.add(t, gen.EnqueueParams{Queue: ptr("long")})
-	e.claimMany(t, e.pool, short, 2, "short")
-	e.claimMany(t, e.pool, long, 1, "long")
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	short, long := e.Lease(t, 30*time.Second), e.Lease(t, 8*time.Hour)
+	quick := e.Add(t, gen.EnqueueParams{Queue: Ptr("short")})
+	patient := e.Add(t, gen.EnqueueParams{Queue: Ptr("short"), Lease: Ptr(time.Hour)})
+	slow := e.Add(t, gen.EnqueueParams{Queue: Ptr("long")})
+	e.ClaimMany(t, e.Pool, short, 2, "short")
+	e.ClaimMany(t, e.Pool, long, 1, "long")
 	for _, step := range []struct {
 		forward time.Duration
 		ready   []uuid.UUID
@@ -68,16 +69,16 @@ func TestLeaseLengths(t *testing.T) {
 		{7*time.Hour - time.Second, []uuid.UUID{quick, patient}},
 		{time.Second, []uuid.UUID{quick, patient, slow}},
 	} {
-		clock.forward(t, step.forward)
-		e.reap(t, e.pool)
+		clock.Forward(t, step.forward)
+		e.Reap(t, e.Pool)
 		var ready []uuid.UUID
 		for _, id := range []uuid.UUID{quick, patient, slow} {
-			if e.task(t, id).Status == gen.TaskStatusReady {
+			if e.Task(t, id).Status == gen.TaskStatusReady {
 				ready = append(ready, id)
 			}
 		}
-		if show(ready) != show(step.ready) {
-			t.Errorf("after %s more, ready are %s, want %s", step.forward, show(ready), show(step.ready))
+		if Show(ready) != Show(step.ready) {
+			t.Errorf("after %s more, ready are %s, want %s", step.forward, Show(ready), Show(step.ready))
 		}
 	}
 }
@@ -87,16 +88,16 @@ func TestLeaseLengths(t *testing.T) {
 // among far more keys too.
 func TestKeysDoNotCollide(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const keys = 10_000
-	got := value[string](t, e.pool, `
+	got := Value[string](t, e.Pool, `
 		select concat_ws(' ', count(distinct k), count(*) filter (where uuid_send(k) = substring(sha256(convert_to(format(E't%s\x01%s', i % 2, i / 2), 'UTF8')) for 16)))
 		from generate_series(1, $1::integer) i
 		cross join lateral (values (pgqueue._lock_key('t' || i % 2, (i / 2)::text))) v (k)`, keys)
 	if want := fmt.Sprint(keys, keys); got != want {
 		t.Errorf("different keys, and hashes of their texts: %s, want %s", got, want)
 	}
-	if same := value[bool](t, e.pool, "select pgqueue._lock_key('t', 'k') = pgqueue._window_key('t', 'k')"); same {
+	if same := Value[bool](t, e.Pool, "select pgqueue._lock_key('t', 'k') = pgqueue._window_key('t', 'k')"); same {
 		t.Error("an active key and a window key share a hash")
 	}
 }
@@ -106,18 +107,18 @@ func TestKeysDoNotCollide(t *testing.T) {
 func TestLockTableStaysSmall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
 	for round := range 3 {
 		for i := range 50 {
-			e.create(t, e.active(fmt.Sprintf("%d/%d", round, i)))
-			e.enqueue(t, e.active(fmt.Sprintf("%d/%d", round, i)))
+			e.Create(t, e.Active(fmt.Sprintf("%d/%d", round, i)))
+			e.Enqueue(t, e.Active(fmt.Sprintf("%d/%d", round, i)))
 		}
-		for _, task := range e.claimMany(t, e.pool, lease, 100) {
-			e.complete(t, e.pool, task)
+		for _, task := range e.ClaimMany(t, e.Pool, lease, 100) {
+			e.Complete(t, e.Pool, task)
 		}
 	}
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.unique_lock where namespace = $1::text", e.ns); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.unique_lock where namespace = $1::text", e.NS); n != 0 {
 		t.Errorf("%d keys of finished tasks are left", n)
 	}
 }
@@ -126,18 +127,18 @@ func TestLockTableStaysSmall(t *testing.T) {
 // about the task's status.
 func TestL7_RetryOfAPrunedTask(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	id := e.create(t, e.active("k"))
-	e.discard(t, e.pool, id)
-	pruner, operator := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, pruner, "begin")
-	exec(t, pruner, "select pgqueue.prune(failed_retention => '0', namespace => $1::text)", e.ns)
+	e := NewEnv(t)
+	id := e.Create(t, e.Active("k"))
+	e.Discard(t, e.Pool, id)
+	pruner, operator := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, pruner, "begin")
+	Exec(t, pruner, "select pgqueue.prune(failed_retention => '0', namespace => $1::text)", e.NS)
 	done := make(chan error, 1)
 	go func() {
-		_, err := gen.Retry(t.Context(), operator, gen.RetryParams{TaskID: id, Namespace: &e.ns})
+		_, err := gen.Retry(t.Context(), operator, gen.RetryParams{TaskID: id, Namespace: &e.NS})
 		done <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, operator.PgConn().PID())
-	exec(t, pruner, "commit")
-	wantError(t, wait(t, done), "PQ008")
+	pgtest.WaitBlocked(t, e.Pool, operator.PgConn().PID())
+	Exec(t, pruner, "commit")
+	WantError(t, Wait(t, done), "PQ008")
 }

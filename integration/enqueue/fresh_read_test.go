@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -16,7 +17,7 @@ import (
 // on another connection (a "fresh read"). The enqueue returns REUSED if the same task is still pending, and ErrRace otherwise.
 func TestFreshRead(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it calls functions in a query over the tables")
+	NotOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {
 		for name, c := range map[string]struct {
@@ -31,10 +32,10 @@ func TestFreshRead(t *testing.T) {
 		} {
 			t.Run(string(level)+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				h := newClientEnv(t)
-				held, tx := h.snapshot(t, level)
-				h.exec(t, c.change)
-				receipt, err := untilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, keyed) })
+				h := NewClientEnv(t)
+				held, tx := snapshot(t, h, level)
+				h.Exec(t, c.change)
+				receipt, err := UntilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, keyed) })
 				switch {
 				case c.race && !errors.Is(err, pgqueue.ErrRace):
 					t.Errorf("receipt %+v, %v; want the race", receipt, err)
@@ -51,28 +52,16 @@ func TestFreshRead(t *testing.T) {
 	}
 }
 
-// untilFresh repeats call while it fails after 2 seconds or more, for up to waitTimeout. Such a failure probably means that
-// Client.freshRead reached its 2-second timeout, which can happen on a busy machine.
-func untilFresh[T any](call func() (T, error)) (T, error) {
-	for deadline := time.Now().Add(waitTimeout); ; {
-		began := time.Now()
-		got, err := call()
-		if err == nil || time.Since(began) < 2*time.Second || time.Now().After(deadline) {
-			return got, err
-		}
-	}
-}
-
 var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
 
 // snapshot enqueues the package-level request "keyed", and begins a transaction whose snapshot sees the new task as pending.
-func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
+func snapshot(t *testing.T, h *ClientEnv, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
 	t.Helper()
 	held, err := h.Enqueue(t.Context(), keyed)
 	if err != nil || !held.Created() {
 		t.Fatalf("receipt %+v, %v", held, err)
 	}
-	tx, err := h.db.Conn(t).BeginTx(t.Context(), pgx.TxOptions{IsoLevel: level})
+	tx, err := h.DB.Conn(t).BeginTx(t.Context(), pgx.TxOptions{IsoLevel: level})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,14 +78,14 @@ func TestFreshReadGivesUp(t *testing.T) {
 	t.Parallel()
 	t.Run("pool exhausted", func(t *testing.T) {
 		t.Parallel()
-		h := newClientEnv(t)
-		small := h.db.Pool(t, pgtest.MaxConns(1))
+		h := NewClientEnv(t)
+		small := h.DB.Pool(t, pgtest.MaxConns(1))
 		client, err := pgqueue.NewClient(t.Context(), small, pgqueue.Config{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, tx := h.snapshot(t, pgx.RepeatableRead)
-		h.exec(t, `update pgqueue.task set priority = 9`)
+		_, tx := snapshot(t, h, pgx.RepeatableRead)
+		h.Exec(t, `update pgqueue.task set priority = 9`)
 		taken, err := small.Acquire(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -106,27 +95,27 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 	t.Run("queued alter table", func(t *testing.T) {
 		t.Parallel()
-		h := newClientEnv(t)
-		_, tx := h.snapshot(t, pgx.RepeatableRead)
-		h.exec(t, `update pgqueue.task set priority = 9`)
-		other := h.db.Conn(t)
+		h := NewClientEnv(t)
+		_, tx := snapshot(t, h, pgx.RepeatableRead)
+		h.Exec(t, `update pgqueue.task set priority = 9`)
+		other := h.DB.Conn(t)
 		altered := make(chan error, 1)
 		go func() {
 			_, err := other.Exec(t.Context(), "alter table pgqueue.task_live add check (priority < 1000)")
 			altered <- err
 		}()
-		pgtest.WaitBlocked(t, h.db.Conn(t), other.PgConn().PID())
+		pgtest.WaitBlocked(t, h.DB.Conn(t), other.PgConn().PID())
 		mustRace(t, h.Client, tx)
 		if err := tx.Rollback(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := receive(t, altered, "the end of alter table"); err != nil {
+		if err := Receive(t, altered, "the end of alter table"); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// mustRace enqueues the package-level request "keyed" in tx, and checks that the call returns ErrRace within waitTimeout. The callers block
+// mustRace enqueues the package-level request "keyed" in tx, and checks that the call returns ErrRace within WaitTimeout. The callers block
 // the extra read with which Client.freshRead tries to avoid that error, so the enqueue would hang if freshRead had no timeouts of its own.
 func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 	t.Helper()
@@ -141,7 +130,7 @@ func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 		if !errors.Is(err, pgqueue.ErrRace) || !errors.As(err, &race) || race.Cause != "holder_changed" {
 			t.Errorf("error is %v, want the race", err)
 		}
-	case <-time.After(waitTimeout):
+	case <-time.After(WaitTimeout):
 		t.Fatal("the fresh read does not give up")
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"errors"
@@ -12,23 +12,24 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // fuzzEnv is the database of a fuzz target. Each call of its client method returns a client for a new namespace.
 type fuzzEnv struct {
-	*env
+	*Env
 
 	calls atomic.Int64
 }
 
-func newFuzzEnv(f *testing.F) *fuzzEnv { return &fuzzEnv{env: newEnv(f)} }
+func newFuzzEnv(f *testing.F) *fuzzEnv { return &fuzzEnv{Env: NewEnv(f)} }
 
-func (h *fuzzEnv) client(t *testing.T) (*pgqueue.Client, *env) {
+func (h *fuzzEnv) client(t *testing.T) (*pgqueue.Client, *Env) {
 	t.Helper()
-	e := *h.env
-	e.ns = fmt.Sprintf("fuzz%d", h.calls.Add(1))
-	c, err := pgqueue.NewClient(t.Context(), h.pool, pgqueue.Config{Namespace: e.ns})
+	e := *h.Env
+	e.NS = fmt.Sprintf("fuzz%d", h.calls.Add(1))
+	c, err := pgqueue.NewClient(t.Context(), h.Pool, pgqueue.Config{Namespace: e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +40,7 @@ func (h *fuzzEnv) client(t *testing.T) (*pgqueue.Client, *env) {
 // transaction unusable, even when r is rejected.
 func (h *fuzzEnv) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Request) (got pgqueue.Receipt, err error) {
 	t.Helper()
-	failed := pgx.BeginFunc(t.Context(), h.pool, func(tx pgx.Tx) error {
+	failed := pgx.BeginFunc(t.Context(), h.Pool, func(tx pgx.Tx) error {
 		got, err = c.EnqueueTx(t.Context(), tx, r)
 		var one int
 		return tx.QueryRow(t.Context(), "select 1").Scan(&one)
@@ -93,7 +94,7 @@ func FuzzKeys(f *testing.F) {
 					t.Errorf("%q, %s: %v, want ErrInvalidKey", key, form, err)
 				}
 			}
-			if n := e.rows(t); n != 0 {
+			if n := e.Rows(t); n != 0 {
 				t.Errorf("%q: %d rows were written", key, n)
 			}
 			return
@@ -109,9 +110,9 @@ func FuzzKeys(f *testing.F) {
 		if len(ids) != 1 {
 			t.Errorf("%q: %d tasks", key, len(ids))
 		}
-		stored := value[[]byte](t, h.pool, `select convert_to(coalesce(
+		stored := Value[[]byte](t, h.Pool, `select convert_to(coalesce(
 			(select window_key from pgqueue.unique_window where namespace = $1::text),
-			(select active_key from pgqueue.task where namespace = $1::text)), 'UTF8')`, e.ns)
+			(select active_key from pgqueue.task where namespace = $1::text)), 'UTF8')`, e.NS)
 		if string(stored) != key {
 			t.Errorf("%q is stored as %q", key, stored)
 		}
@@ -183,7 +184,7 @@ func FuzzIntervals(f *testing.F) {
 					if !errors.Is(err, c.kind) {
 						t.Errorf("%s %d ns, %s: %v, want %v", name, d, form, err, c.kind)
 					}
-					if n := e.rows(t); n != 0 {
+					if n := e.Rows(t); n != 0 {
 						t.Errorf("%s %d ns, %s: %d rows were written", name, d, form, n)
 					}
 					continue
@@ -192,7 +193,7 @@ func FuzzIntervals(f *testing.F) {
 					t.Errorf("%s %d ns, %s: %v", name, d, form, err)
 					continue
 				}
-				if got := value[int64](t, h.pool, "select ("+c.stored+")::bigint", e.ns); got != c.want.Microseconds() {
+				if got := Value[int64](t, h.Pool, "select ("+c.stored+")::bigint", e.NS); got != c.want.Microseconds() {
 					t.Errorf("%s %d ns, %s: stored as %d us", name, d, form, got)
 				}
 			}
@@ -243,7 +244,7 @@ func FuzzRunAfter(f *testing.F) {
 		if all[0].TaskID != got.TaskID || !got.RunAfter.Equal(at.Truncate(time.Microsecond)) {
 			t.Errorf("%s: stored as %s, in a batch %+v", at, got.RunAfter, all[0])
 		}
-		if task := e.task(t, got.TaskID); !task.RunAfter.Equal(got.RunAfter) {
+		if task := e.Task(t, got.TaskID); !task.RunAfter.Equal(got.RunAfter) {
 			t.Errorf("%s: the task says %s", at, task.RunAfter)
 		}
 	})

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -17,7 +18,7 @@ func (h *fuzzEnv) rejectsJSON(t *testing.T, text string) bool {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return true // such text cannot even be sent
 	}
-	_, err := h.pool.Exec(t.Context(), "select $1::text::jsonb", text)
+	_, err := h.Pool.Exec(t.Context(), "select $1::text::jsonb", text)
 	return err != nil
 }
 
@@ -52,13 +53,13 @@ func FuzzPayload(f *testing.F) {
 			if !errors.Is(err, pgqueue.ErrInvalidArgument) || !errors.Is(batchErr, pgqueue.ErrInvalidArgument) {
 				t.Errorf("%.200q: %v, %v, want ErrInvalidArgument", text, err, batchErr)
 			}
-			if n := e.rows(t); n != 0 {
+			if n := e.Rows(t); n != 0 {
 				t.Errorf("%.200q: %d rows were written", text, n)
 			}
 			if h.rejectsJSON(t, string(text)) {
 				return
 			}
-			if size := value[int](t, h.pool, "select octet_length($1::text::jsonb::text)", string(text)); size > 1<<20 {
+			if size := Value[int](t, h.Pool, "select octet_length($1::text::jsonb::text)", string(text)); size > 1<<20 {
 				if !strings.Contains(err.Error(), fmt.Sprintf("payload has %d bytes, at most 1048576 are allowed", size)) &&
 					!strings.Contains(err.Error(), "more than the 1048576 bytes that are allowed") {
 					t.Errorf("%.200q: the message is %.300s", text, err)
@@ -73,12 +74,12 @@ func FuzzPayload(f *testing.F) {
 		if all[0].TaskID != got.TaskID {
 			t.Errorf("%.200q: the batch made another task", text)
 		}
-		same := value[bool](t, h.pool, "select payload::text = $2::text::jsonb::text from pgqueue.task where namespace = $1::text", e.ns, string(text))
+		same := Value[bool](t, h.Pool, "select payload::text = $2::text::jsonb::text from pgqueue.task where namespace = $1::text", e.NS, string(text))
 		if !same {
-			t.Errorf("%.200q is stored as %.200s", text, e.task(t, got.TaskID).Payload)
+			t.Errorf("%.200q is stored as %.200s", text, e.Task(t, got.TaskID).Payload)
 		}
 		// The payload that a client reads back is valid JSON, and equal to the original.
-		if read := e.task(t, got.TaskID).Payload; !json.Valid(read) {
+		if read := e.Task(t, got.TaskID).Payload; !json.Valid(read) {
 			t.Errorf("%.200q is read as %.200s", text, read)
 		} else if again, err := c.Enqueue(t.Context(), pgqueue.Request{TaskName: "send", Payload: read, Unique: true}); err != nil || again.TaskID != got.TaskID {
 			t.Errorf("%.200q, read as %.200s, is another task: %+v, %v", text, read, again, err)
@@ -101,7 +102,7 @@ func FuzzMetadata(f *testing.F) {
 		got, err := h.inTransaction(t, c, r)
 		all, batchErr := c.EnqueueMany(t.Context(), []pgqueue.Request{r}, pgqueue.BatchOptions{})
 		if err != nil || batchErr != nil {
-			if !errors.Is(err, pgqueue.ErrInvalidArgument) || !errors.Is(batchErr, pgqueue.ErrInvalidArgument) || e.rows(t) != 0 {
+			if !errors.Is(err, pgqueue.ErrInvalidArgument) || !errors.Is(batchErr, pgqueue.ErrInvalidArgument) || e.Rows(t) != 0 {
 				t.Errorf("%.200q: %v, %v, want ErrInvalidArgument", text, err, batchErr)
 			}
 			if json.Valid(text) && !h.rejectsJSON(t, string(text)) {
@@ -112,8 +113,8 @@ func FuzzMetadata(f *testing.F) {
 		if all[0].TaskID != got.TaskID {
 			t.Errorf("%.200q: the batch made another task", text)
 		}
-		if !value[bool](t, h.pool, "select coalesce(metadata, 'null')::text = $2::text::jsonb::text from pgqueue.task where namespace = $1::text", e.ns, string(text)) {
-			t.Errorf("%.200q is stored as %.200s", text, e.task(t, got.TaskID).Metadata)
+		if !Value[bool](t, h.Pool, "select coalesce(metadata, 'null')::text = $2::text::jsonb::text from pgqueue.task where namespace = $1::text", e.NS, string(text)) {
+			t.Errorf("%.200q is stored as %.200s", text, e.Task(t, got.TaskID).Metadata)
 		}
 	})
 }

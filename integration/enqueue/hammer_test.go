@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/hammer"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -22,12 +23,12 @@ func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error)
 	db := pgtest.New(t)
 	conn := db.Conn(t)
 	for _, statement := range before {
-		exec(t, conn, statement)
+		Exec(t, conn, statement)
 	}
 	var out bytes.Buffer
 	o.DatabaseURL, o.Out, o.Log = db.URL(), &out, t.Output()
 	err := hammer.Run(t.Context(), o)
-	if n := value[int](t, conn, "select count(*) from pgqueue.task"); err == nil && n != 0 {
+	if n := Value[int](t, conn, "select count(*) from pgqueue.task"); err == nil && n != 0 {
 		t.Errorf("%d tasks are left behind", n)
 	}
 	return out.String(), err
@@ -52,7 +53,7 @@ func TestA10_Case04_Hammer(t *testing.T) {
 func TestB4_Case45_Hammer(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	rounds := 25 * *long
+	rounds := 25 * *Long
 	out, err := runHammer(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: rounds})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 8*rounds, 96*rounds)) {
 		t.Errorf("%s%v", out, err)
@@ -85,7 +86,7 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 		// skips locked tasks. The stress test would then report that they were woken too late.
 		sessions = 4
 	}
-	out, err := runHammer(t, hammer.Options{Sessions: sessions, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})
+	out, err := runHammer(t, hammer.Options{Sessions: sessions, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*Long)})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, ", deadlocks 0, ") {
 		t.Errorf("%s%v", out, err)
 	}
@@ -122,7 +123,7 @@ func TestHammerFindsFaults(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if strings.Contains(fault.sql, "create trigger") {
-				notOnCitus(t, "it sets a trigger on a table of the queue")
+				NotOnCitus(t, "it sets a trigger on a table of the queue")
 			}
 			t.Parallel()
 			out, err := runHammer(t, fault.options, strings.SplitAfter(fault.sql, "$$;")...)

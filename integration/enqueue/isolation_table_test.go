@@ -1,4 +1,12 @@
-package integration_test
+package enqueue_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+)
 
 // isolationCell is the expected result of an enqueue for one state of its key at one isolation level (I6). The cells of isolationTable make
 // up the matrix in docs/isolation.md.
@@ -28,112 +36,139 @@ var isolationStates = []struct{ state, meaning string }{
 }
 
 var isolationTable = []isolationCell{
-	{"none", readCommitted, "CREATED", ""},
-	{"none", repeatableRead, "CREATED", ""},
-	{"none", serializable, "CREATED", ""},
+	{"none", ReadCommitted, "CREATED", ""},
+	{"none", RepeatableRead, "CREATED", ""},
+	{"none", Serializable, "CREATED", ""},
 
-	{"uncommitted", readCommitted, "REUSED", ""},
-	{"uncommitted", repeatableRead, "race", "key_taken"},
-	{"uncommitted", serializable, "race", "key_taken"},
+	{"uncommitted", ReadCommitted, "REUSED", ""},
+	{"uncommitted", RepeatableRead, "race", "key_taken"},
+	{"uncommitted", Serializable, "race", "key_taken"},
 
-	{"rolled back", readCommitted, "CREATED", ""},
-	{"rolled back", repeatableRead, "CREATED", ""},
-	{"rolled back", serializable, "CREATED", ""},
+	{"rolled back", ReadCommitted, "CREATED", ""},
+	{"rolled back", RepeatableRead, "CREATED", ""},
+	{"rolled back", Serializable, "CREATED", ""},
 
-	{"pending unchanged", readCommitted, "REUSED", ""},
-	{"pending unchanged", repeatableRead, "REUSED", ""},
-	{"pending unchanged", serializable, "REUSED", ""},
+	{"pending unchanged", ReadCommitted, "REUSED", ""},
+	{"pending unchanged", RepeatableRead, "REUSED", ""},
+	{"pending unchanged", Serializable, "REUSED", ""},
 
-	{"pending being written", readCommitted, "REUSED", ""},
-	{"pending being written", repeatableRead, "REUSED", ""},
-	{"pending being written", serializable, "REUSED", ""},
+	{"pending being written", ReadCommitted, "REUSED", ""},
+	{"pending being written", RepeatableRead, "REUSED", ""},
+	{"pending being written", Serializable, "REUSED", ""},
 
 	// These are the results of calling the SQL functions directly. A client that rechecks the holder on a second connection gets REUSED
 	// instead of the race error (I4).
-	{"pending changed", readCommitted, "REUSED", ""},
-	{"pending changed", repeatableRead, "race", "holder_changed"},
-	{"pending changed", serializable, "race", "holder_changed"},
+	{"pending changed", ReadCommitted, "REUSED", ""},
+	{"pending changed", RepeatableRead, "race", "holder_changed"},
+	{"pending changed", Serializable, "race", "holder_changed"},
 
-	{"settled before", readCommitted, "CREATED", ""},
-	{"settled before", repeatableRead, "CREATED", ""},
-	{"settled before", serializable, "CREATED", ""},
+	{"settled before", ReadCommitted, "CREATED", ""},
+	{"settled before", RepeatableRead, "CREATED", ""},
+	{"settled before", Serializable, "CREATED", ""},
 
-	{"settled after", readCommitted, "CREATED", ""},
-	{"settled after", repeatableRead, "race", "holder_changed"},
-	{"settled after", serializable, "race", "holder_changed"},
+	{"settled after", ReadCommitted, "CREATED", ""},
+	{"settled after", RepeatableRead, "race", "holder_changed"},
+	{"settled after", Serializable, "race", "holder_changed"},
 
-	{"retried after", readCommitted, "REUSED", ""},
-	{"retried after", repeatableRead, "race", "holder_changed"},
-	{"retried after", serializable, "race", "holder_changed"},
+	{"retried after", ReadCommitted, "REUSED", ""},
+	{"retried after", RepeatableRead, "race", "holder_changed"},
+	{"retried after", Serializable, "race", "holder_changed"},
 
-	{"pruned before", readCommitted, "CREATED", ""},
-	{"pruned before", repeatableRead, "CREATED", ""},
-	{"pruned before", serializable, "CREATED", ""},
+	{"pruned before", ReadCommitted, "CREATED", ""},
+	{"pruned before", RepeatableRead, "CREATED", ""},
+	{"pruned before", Serializable, "CREATED", ""},
 
-	{"pruned after", readCommitted, "CREATED", ""},
-	{"pruned after", repeatableRead, "race", "holder_changed"},
-	{"pruned after", serializable, "race", "holder_changed"},
+	{"pruned after", ReadCommitted, "CREATED", ""},
+	{"pruned after", RepeatableRead, "race", "holder_changed"},
+	{"pruned after", Serializable, "race", "holder_changed"},
 
-	{"key taken after", readCommitted, "REUSED", ""},
-	{"key taken after", repeatableRead, "race", "key_taken"},
-	{"key taken after", serializable, "race", "key_taken"},
+	{"key taken after", ReadCommitted, "REUSED", ""},
+	{"key taken after", RepeatableRead, "race", "key_taken"},
+	{"key taken after", Serializable, "race", "key_taken"},
 
-	{"moved on", readCommitted, "REUSED", ""},
-	{"moved on", repeatableRead, "race", "holder_changed"},
-	{"moved on", serializable, "race", "holder_changed"},
+	{"moved on", ReadCommitted, "REUSED", ""},
+	{"moved on", RepeatableRead, "race", "holder_changed"},
+	{"moved on", Serializable, "race", "holder_changed"},
 }
 
 // windowIsolationTable is like isolationTable, but for requests that have only a window key (I8).
 var windowIsolationTable = []isolationCell{
-	{"none", readCommitted, "CREATED", ""},
-	{"none", repeatableRead, "CREATED", ""},
-	{"none", serializable, "CREATED", ""},
+	{"none", ReadCommitted, "CREATED", ""},
+	{"none", RepeatableRead, "CREATED", ""},
+	{"none", Serializable, "CREATED", ""},
 
-	{"uncommitted", readCommitted, "REUSED", ""},
-	{"uncommitted", repeatableRead, "race", "window_changed"},
-	{"uncommitted", serializable, "race", "window_changed"},
+	{"uncommitted", ReadCommitted, "REUSED", ""},
+	{"uncommitted", RepeatableRead, "race", "window_changed"},
+	{"uncommitted", Serializable, "race", "window_changed"},
 
-	{"rolled back", readCommitted, "CREATED", ""},
-	{"rolled back", repeatableRead, "CREATED", ""},
-	{"rolled back", serializable, "CREATED", ""},
+	{"rolled back", ReadCommitted, "CREATED", ""},
+	{"rolled back", RepeatableRead, "CREATED", ""},
+	{"rolled back", Serializable, "CREATED", ""},
 
-	{"open", readCommitted, "REUSED", ""},
-	{"open", repeatableRead, "REUSED", ""},
-	{"open", serializable, "REUSED", ""},
+	{"open", ReadCommitted, "REUSED", ""},
+	{"open", RepeatableRead, "REUSED", ""},
+	{"open", Serializable, "REUSED", ""},
 
-	{"open, its task claimed after", readCommitted, "REUSED", ""},
-	{"open, its task claimed after", repeatableRead, "REUSED", ""},
-	{"open, its task claimed after", serializable, "REUSED", ""},
+	{"open, its task claimed after", ReadCommitted, "REUSED", ""},
+	{"open, its task claimed after", RepeatableRead, "REUSED", ""},
+	{"open, its task claimed after", Serializable, "REUSED", ""},
 
-	{"being removed", readCommitted, "REUSED", ""},
-	{"being removed", repeatableRead, "REUSED", ""},
-	{"being removed", serializable, "REUSED", ""},
+	{"being removed", ReadCommitted, "REUSED", ""},
+	{"being removed", RepeatableRead, "REUSED", ""},
+	{"being removed", Serializable, "REUSED", ""},
 
-	{"written after", readCommitted, "REUSED", ""},
-	{"written after", repeatableRead, "race", "window_changed"},
-	{"written after", serializable, "race", "window_changed"},
+	{"written after", ReadCommitted, "REUSED", ""},
+	{"written after", RepeatableRead, "race", "window_changed"},
+	{"written after", Serializable, "race", "window_changed"},
 
-	{"removed after", readCommitted, "CREATED", ""},
-	{"removed after", repeatableRead, "race", "window_changed"},
-	{"removed after", serializable, "race", "window_changed"},
+	{"removed after", ReadCommitted, "CREATED", ""},
+	{"removed after", RepeatableRead, "race", "window_changed"},
+	{"removed after", Serializable, "race", "window_changed"},
 
-	{"expired before", readCommitted, "CREATED", ""},
-	{"expired before", repeatableRead, "CREATED", ""},
-	{"expired before", serializable, "CREATED", ""},
+	{"expired before", ReadCommitted, "CREATED", ""},
+	{"expired before", RepeatableRead, "CREATED", ""},
+	{"expired before", Serializable, "CREATED", ""},
 
-	{"expired after", readCommitted, "CREATED", ""},
-	{"expired after", repeatableRead, "CREATED", ""},
-	{"expired after", serializable, "CREATED", ""},
+	{"expired after", ReadCommitted, "CREATED", ""},
+	{"expired after", RepeatableRead, "CREATED", ""},
+	{"expired after", Serializable, "CREATED", ""},
 
-	{"expired, being taken over", readCommitted, "REUSED", ""},
-	{"expired, being taken over", repeatableRead, "race", "window_changed"},
-	{"expired, being taken over", serializable, "race", "window_changed"},
+	{"expired, being taken over", ReadCommitted, "REUSED", ""},
+	{"expired, being taken over", RepeatableRead, "race", "window_changed"},
+	{"expired, being taken over", Serializable, "race", "window_changed"},
 
-	{"expired, taken over after", readCommitted, "REUSED", ""},
-	{"expired, taken over after", repeatableRead, "race", "window_changed"},
-	{"expired, taken over after", serializable, "race", "window_changed"},
+	{"expired, taken over after", ReadCommitted, "REUSED", ""},
+	{"expired, taken over after", RepeatableRead, "race", "window_changed"},
+	{"expired, taken over after", Serializable, "race", "window_changed"},
 
-	{"expired, pruned after", readCommitted, "CREATED", ""},
-	{"expired, pruned after", repeatableRead, "race", "window_changed"},
-	{"expired, pruned after", serializable, "race", "window_changed"},
+	{"expired, pruned after", ReadCommitted, "CREATED", ""},
+	{"expired, pruned after", RepeatableRead, "race", "window_changed"},
+	{"expired, pruned after", Serializable, "race", "window_changed"},
+}
+
+// The table in docs/isolation.md must match isolationTable, which TestIsolation verifies.
+func TestDocumentsIsolation(t *testing.T) {
+	t.Parallel()
+	results := map[[2]string]string{}
+	for _, c := range isolationTable {
+		result := c.result
+		if c.cause != "" {
+			result += " (`" + c.cause + "`)"
+		}
+		results[[2]string{c.state, c.level}] = result
+	}
+	var b strings.Builder
+	b.WriteString("| State of the key | READ COMMITTED | REPEATABLE READ | SERIALIZABLE |\n| --- | --- | --- | --- |\n")
+	for _, s := range isolationStates {
+		fmt.Fprintf(&b, "| %s |", s.meaning)
+		for _, level := range Levels {
+			result := results[[2]string{s.state, level}]
+			if result == "" {
+				t.Errorf("the table has no cell %s, %s", s.state, level)
+			}
+			fmt.Fprintf(&b, " %s |", result)
+		}
+		b.WriteString("\n")
+	}
+	CompareOrUpdateTable(t, RepoPath("docs/isolation.md"), b.String())
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"slices"
@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,10 +18,10 @@ import (
 // isolationEnv runs one isolationCell. The enqueue under test uses the connection ours, at the cell's isolation level. Concurrent
 // transactions use the connection other, at READ COMMITTED.
 type isolationEnv struct {
-	*env
+	*Env
 	t       *testing.T
-	clock   clock
-	request request
+	clock   Clock
+	request Request
 	ours    *pgx.Conn
 	other   *pgx.Conn
 	holder  uuid.UUID // the task that a REUSED receipt must refer to
@@ -33,24 +34,24 @@ type situation struct {
 	ends   string                // "commit" or "rollback", run on s.other once the enqueue blocks; "" if it must not block
 }
 
-func (s *isolationEnv) createHolder() { s.holder = s.create(s.t, s.request) }
+func (s *isolationEnv) createHolder() { s.holder = s.Create(s.t, s.request) }
 
 func (s *isolationEnv) settleHolder() {
-	s.leaveStale(s.t, func() { s.settle(s.t, s.holder, gen.TaskStatusFailed) })
+	s.LeaveStale(s.t, func() { s.Settle(s.t, s.holder, gen.TaskStatusFailed) })
 }
 
 func (s *isolationEnv) claimHolder(db gen.DB) gen.ClaimedTask {
-	return s.claim(s.t, db, s.lease(s.t, time.Hour), s.holder)
+	return s.Claim(s.t, db, s.Lease(s.t, time.Hour), s.holder)
 }
 
 func (s *isolationEnv) otherEnqueues() {
-	exec(s.t, s.other, "begin")
-	s.holder = wantCreated(s.t, enqueue(s.t, s.other, s.request))
+	Exec(s.t, s.other, "begin")
+	s.holder = WantCreated(s.t, Enqueue(s.t, s.other, s.request))
 }
 
 func (s *isolationEnv) pruneAll() {
-	if pruned := s.prune(s.t, s.pool); pruned.Tasks == 0 {
-		s.t.Fatalf("pruned %s", show(pruned))
+	if pruned := s.Prune(s.t, s.Pool); pruned.Tasks == 0 {
+		s.t.Fatalf("pruned %s", Show(pruned))
 	}
 }
 
@@ -69,41 +70,41 @@ var situations = map[string]situation{
 	"rolled back":       {after: (*isolationEnv).otherEnqueues, ends: "rollback"},
 	"pending unchanged": {before: (*isolationEnv).createHolder},
 	"pending being written/claimed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
-		exec(s.t, s.other, "begin")
+		Exec(s.t, s.other, "begin")
 		s.claimHolder(s.other)
 	}},
 	"pending being written/completed": {
-		before: steps((*isolationEnv).createHolder, func(s *isolationEnv) { s.claimHolder(s.pool) }),
+		before: steps((*isolationEnv).createHolder, func(s *isolationEnv) { s.claimHolder(s.Pool) }),
 		after: func(s *isolationEnv) {
-			exec(s.t, s.other, "begin")
-			exec(s.t, s.other, "select pgqueue.complete(id, lease_number, namespace => namespace) from pgqueue.task where id = $1::uuid", s.holder.String())
+			Exec(s.t, s.other, "begin")
+			Exec(s.t, s.other, "select pgqueue.complete(id, lease_number, namespace => namespace) from pgqueue.task where id = $1::uuid", s.holder.String())
 		},
 	},
 	"pending being written/deleted": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
-		exec(s.t, s.other, "begin")
-		exec(s.t, s.other, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
+		Exec(s.t, s.other, "begin")
+		Exec(s.t, s.other, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
-	"pending changed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.pool) }},
+	"pending changed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.Pool) }},
 	"settled before":  {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)},
 	"settled before/successful": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
-		s.settle(s.t, s.holder, gen.TaskStatusSuccessful)
+		s.Settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	})},
 	"settled after": {before: (*isolationEnv).createHolder, after: (*isolationEnv).settleHolder},
 	"settled after/successful": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
-		s.settle(s.t, s.holder, gen.TaskStatusSuccessful)
+		s.Settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	}},
-	"retried after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) { s.retry(s.t, s.pool, s.holder) }},
+	"retried after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) { s.Retry(s.t, s.Pool, s.holder) }},
 	"retried after/by hand": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
-		exec(s.t, s.pool, `update pgqueue.task set status = 'READY', claimable = true, finished_at = null,
+		Exec(s.t, s.Pool, `update pgqueue.task set status = 'READY', claimable = true, finished_at = null,
 			max_attempts = attempt + 1 where id = $1::uuid`, s.holder.String())
 	}},
 	"pruned before": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
 	"pruned before/its key left": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
-		exec(s.t, s.pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
+		Exec(s.t, s.Pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	})},
 	"pruned after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).pruneAll},
 	"pruned after/its key left": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
-		exec(s.t, s.pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
+		Exec(s.t, s.Pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
 	"pruned after/pending in the snapshot": {before: (*isolationEnv).createHolder, after: steps((*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
 	"key taken after":                      {after: (*isolationEnv).createHolder},
@@ -114,23 +115,23 @@ var situations = map[string]situation{
 // enqueue_unique, which raises errors, and with try_enqueue_unique, which returns them.
 func TestIsolation(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it calls functions in a query over the tables")
+	NotOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Private())
 	for state := range situations {
 		if !slices.ContainsFunc(isolationStates, func(s struct{ state, meaning string }) bool { return s.state == stateOf(state) }) {
 			t.Errorf("the state %s is not explained", state)
 		}
 	}
-	runIsolation(t, e, clock, isolationTable, situations, func(e *env) request { return e.active("k") })
+	runIsolation(t, e, clock, isolationTable, situations, func(e *Env) Request { return e.Active("k") })
 }
 
-func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all map[string]situation, make func(e *env) request) {
+func runIsolation(t *testing.T, e *Env, clock Clock, table []isolationCell, all map[string]situation, make func(e *Env) Request) {
 	ours := map[string]*pgx.Conn{}
-	for _, level := range levels {
-		ours[level] = e.session(t, level)
+	for _, level := range Levels {
+		ours[level] = e.Session(t, level)
 	}
-	other := e.session(t, readCommitted)
+	other := e.Session(t, ReadCommitted)
 	for _, cell := range table {
 		found := false
 		for name, situation := range all {
@@ -140,8 +141,8 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 			found = true
 			t.Run(cell.level+"/"+name, func(t *testing.T) {
 				for _, form := range []string{"enqueue_unique", "try_enqueue_unique"} {
-					s := &isolationEnv{env: e.newNamespace(), t: t, clock: clock, ours: ours[cell.level], other: other}
-					s.request = make(s.env)
+					s := &isolationEnv{Env: e.NewNamespace(), t: t, clock: clock, ours: ours[cell.level], other: other}
+					s.request = make(s.Env)
 					s.play(cell, situation, form)
 				}
 			})
@@ -150,7 +151,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 			t.Errorf("%s: no situation", cell.state)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // play runs one cell with the enqueue function that form names. It checks the result and the rows that the call leaves in the database.
@@ -160,56 +161,56 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 	if situation.before != nil {
 		situation.before(s)
 	}
-	exec(t, s.ours, "begin")
-	if level := value[string](t, s.ours, "show transaction_isolation"); level != cell.level {
+	Exec(t, s.ours, "begin")
+	if level := Value[string](t, s.ours, "show transaction_isolation"); level != cell.level {
 		t.Fatalf("the level is %s", level)
 	}
-	value[int](t, s.ours, "select count(*) from pgqueue.task") // takes the snapshot
+	Value[int](t, s.ours, "select count(*) from pgqueue.task") // takes the snapshot
 	if situation.after != nil {
 		situation.after(s)
 	}
-	tasks := s.tasks(t)
+	tasks := s.Tasks(t)
 
 	got := s.call(situation, form)
 	switch {
 	case situation.ends == "commit":
 		tasks++
 	case situation.ends == "" && s.other.PgConn().TxStatus() == 'T':
-		exec(t, s.other, "rollback")
+		Exec(t, s.other, "rollback")
 	}
 	switch cell.result {
 	case "CREATED":
-		if got.err != nil {
-			t.Fatalf("%s: %v", form, got.err)
+		if got.Err != nil {
+			t.Fatalf("%s: %v", form, got.Err)
 		}
-		wantCreated(t, got.receipt)
+		WantCreated(t, got.Receipt)
 		tasks++
 	case "REUSED":
-		if got.err != nil {
-			t.Fatalf("%s: %v", form, got.err)
+		if got.Err != nil {
+			t.Fatalf("%s: %v", form, got.Err)
 		}
-		wantReused(t, got.receipt, s.holder, s.match())
+		WantReused(t, got.Receipt, s.holder, s.match())
 	case "race":
 		s.checkRace(cell, form, got)
 	}
 	if form == "enqueue_unique" && cell.result == "race" {
-		exec(t, s.ours, "rollback")
+		Exec(t, s.ours, "rollback")
 	} else {
 		// I5: the transaction is usable, and commits.
-		exec(t, s.ours, "create temporary table usable on commit drop as select 1")
-		exec(t, s.ours, "commit")
+		Exec(t, s.ours, "create temporary table usable on commit drop as select 1")
+		Exec(t, s.ours, "commit")
 	}
-	if n := s.tasks(t); n != tasks {
+	if n := s.Tasks(t); n != tasks {
 		t.Errorf("%s: %d tasks, want %d", form, n, tasks)
 	}
-	s.checkNamespace(t)
+	s.CheckNamespace(t)
 
 	// Repeat the request in a new transaction, which must succeed. Unless the first call got the race error, both must return the same
 	// task.
-	if again := s.enqueue(t, s.request); cell.result != "race" {
-		wantReused(t, again, *got.receipt.TaskID, s.match())
+	if again := s.Enqueue(t, s.request); cell.result != "race" {
+		WantReused(t, again, *got.Receipt.TaskID, s.match())
 	}
-	s.checkNamespace(t)
+	s.CheckNamespace(t)
 }
 
 func (s *isolationEnv) match() gen.DuplicateMatch {
@@ -221,23 +222,23 @@ func (s *isolationEnv) match() gen.DuplicateMatch {
 
 // call enqueues s.request with the SQL function that form names: enqueue_unique or try_enqueue_unique. If situation.ends is set, call waits
 // until the enqueue blocks, and then runs that statement on s.other.
-func (s *isolationEnv) call(situation situation, form string) enqueueResult {
+func (s *isolationEnv) call(situation situation, form string) EnqueueResult {
 	s.t.Helper()
-	done := make(chan enqueueResult, 1)
+	done := make(chan EnqueueResult, 1)
 	go func() {
-		var a enqueueResult
+		var a EnqueueResult
 		if form == "enqueue_unique" {
-			a.receipt, a.err = gen.EnqueueUnique(s.t.Context(), s.ours, s.request)
+			a.Receipt, a.Err = gen.EnqueueUnique(s.t.Context(), s.ours, s.request)
 		} else {
-			a.receipt, a.err = gen.TryEnqueueUnique(s.t.Context(), s.ours, gen.TryEnqueueUniqueParams(s.request))
+			a.Receipt, a.Err = gen.TryEnqueueUnique(s.t.Context(), s.ours, gen.TryEnqueueUniqueParams(s.request))
 		}
 		done <- a
 	}()
 	if situation.ends != "" {
-		waitBlocked(s.t, s.pool, s.ours)
-		exec(s.t, s.other, situation.ends)
+		waitBlocked(s.t, s.Pool, s.ours)
+		Exec(s.t, s.other, situation.ends)
 	}
-	return wait(s.t, done)
+	return Wait(s.t, done)
 }
 
 // causes maps each cause of a race to the text of its message (I3).
@@ -247,20 +248,20 @@ var causes = map[string]string{
 	"window_changed": "the window key was written by another transaction after this transaction's snapshot",
 }
 
-func (s *isolationEnv) checkRace(cell isolationCell, form string, got enqueueResult) {
+func (s *isolationEnv) checkRace(cell isolationCell, form string, got EnqueueResult) {
 	s.t.Helper()
 	if form == "enqueue_unique" {
-		failed := wantRace(s.t, got.err, cell.cause)
+		failed := WantRace(s.t, got.Err, cell.cause)
 		if !strings.Contains(failed.Message, causes[cell.cause]) {
 			s.t.Errorf("the message is %s", failed.Message)
 		}
 		return
 	}
-	if got.err != nil {
-		s.t.Fatalf("%s: %v", form, got.err)
+	if got.Err != nil {
+		s.t.Fatalf("%s: %v", form, got.Err)
 	}
-	wantRejection(s.t, got.receipt, "40001")
-	if cause := member(s.t, got.receipt.ErrorDetail, "cause"); cause != cell.cause {
-		s.t.Fatalf("the cause of %s is %s, want %s", show(got.receipt), cause, cell.cause)
+	WantRejection(s.t, got.Receipt, "40001")
+	if cause := Member(s.t, got.Receipt.ErrorDetail, "cause"); cause != cell.cause {
+		s.t.Fatalf("the cause of %s is %s, want %s", Show(got.Receipt), cause, cell.cause)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -25,13 +26,13 @@ func waitBlocked(t *testing.T, db pgtest.Querier, conn *pgx.Conn) {
 
 func (s *isolationEnv) forget(db gen.DB) {
 	s.t.Helper()
-	forgotten, err := gen.ForgetWindow(s.t.Context(), db, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &s.ns})
+	forgotten, err := gen.ForgetWindow(s.t.Context(), db, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &s.NS})
 	if err != nil || !forgotten {
 		s.t.Fatalf("forget_window: %v, %v", forgotten, err)
 	}
 }
 
-func (s *isolationEnv) expire() { s.clock.forward(s.t, time.Hour) }
+func (s *isolationEnv) expire() { s.clock.Forward(s.t, time.Hour) }
 
 // windowSituations sets up each state of a window key in windowIsolationTable.
 var windowSituations = map[string]situation{
@@ -41,13 +42,13 @@ var windowSituations = map[string]situation{
 	"open":                         {before: (*isolationEnv).createHolder},
 	"open/its task settled":        {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)},
 	"open/its task pruned":         {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
-	"open, its task claimed after": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.pool) }},
+	"open, its task claimed after": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.Pool) }},
 	"being removed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
-		exec(s.t, s.other, "begin")
+		Exec(s.t, s.other, "begin")
 		s.forget(s.other)
 	}},
 	"written after":             {after: (*isolationEnv).createHolder},
-	"removed after":             {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.forget(s.pool) }},
+	"removed after":             {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.forget(s.Pool) }},
 	"expired before":            {before: steps((*isolationEnv).createHolder, (*isolationEnv).expire)},
 	"expired after":             {before: (*isolationEnv).createHolder, after: (*isolationEnv).expire},
 	"expired, being taken over": {before: steps((*isolationEnv).createHolder, (*isolationEnv).expire), after: (*isolationEnv).otherEnqueues, ends: "commit"},
@@ -61,34 +62,34 @@ var windowSituations = map[string]situation{
 func TestI8_Windows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
-	runIsolation(t, e, clock, windowIsolationTable, windowSituations, func(e *env) request { return e.window("w", time.Hour) })
+	e, clock := NewClockEnv(t, pgtest.Private())
+	runIsolation(t, e, clock, windowIsolationTable, windowSituations, func(e *Env) Request { return e.Window("w", time.Hour) })
 }
 
 // I8, W4: an enqueue is rejected if a different request used its window key after its transaction began. READ COMMITTED sees the new window
 // and reports a conflict (PQ001). The stricter levels cannot see it and report the race error (40001).
 func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
-		e := e.newNamespace()
-		conn := e.session(t, level)
-		exec(t, conn, "begin")
-		value[int](t, conn, "select count(*) from pgqueue.task")
-		e.create(t, e.window("w", time.Hour))
-		other := e.window("w", time.Hour)
-		other.Priority = ptr(1)
-		got := tryEnqueue(t, conn, other)
-		if level == readCommitted {
-			wantRejection(t, got, "PQ001")
+	e := NewEnv(t)
+	for _, level := range Levels {
+		e := e.NewNamespace()
+		conn := e.Session(t, level)
+		Exec(t, conn, "begin")
+		Value[int](t, conn, "select count(*) from pgqueue.task")
+		e.Create(t, e.Window("w", time.Hour))
+		other := e.Window("w", time.Hour)
+		other.Priority = Ptr(1)
+		got := TryEnqueue(t, conn, other)
+		if level == ReadCommitted {
+			WantRejection(t, got, "PQ001")
 		} else {
-			wantRejection(t, got, "40001")
-			if cause := member(t, got.ErrorDetail, "cause"); cause != "window_changed" {
+			WantRejection(t, got, "40001")
+			if cause := Member(t, got.ErrorDetail, "cause"); cause != "window_changed" {
 				t.Errorf("%s: the cause is %s", level, cause)
 			}
 		}
-		exec(t, conn, "commit")
-		if n := e.tasks(t); n != 1 {
+		Exec(t, conn, "commit")
+		if n := e.Tasks(t); n != 1 {
 			t.Errorf("%s: %d tasks", level, n)
 		}
 	}
@@ -98,18 +99,18 @@ func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 // remains when the enqueue returns; see also A13.
 func TestI2_ProbeLeavesNoLock(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	r := e.window("w", time.Hour)
-	r.ActiveKey = ptr("k")
-	id := e.create(t, r)
-	for _, level := range levels {
-		conn := e.session(t, level)
-		exec(t, conn, "begin")
-		wantReused(t, enqueue(t, conn, r), id, gen.DuplicateMatchBoth)
+	e := NewEnv(t)
+	r := e.Window("w", time.Hour)
+	r.ActiveKey = Ptr("k")
+	id := e.Create(t, r)
+	for _, level := range Levels {
+		conn := e.Session(t, level)
+		Exec(t, conn, "begin")
+		WantReused(t, Enqueue(t, conn, r), id, gen.DuplicateMatchBoth)
 		for _, table := range []string{"task", "unique_lock", "unique_window"} {
-			exec(t, e.pool, "select from pgqueue."+table+" where namespace = $1::text for update nowait", e.ns)
+			Exec(t, e.Pool, "select from pgqueue."+table+" where namespace = $1::text for update nowait", e.NS)
 		}
-		exec(t, conn, "commit")
+		Exec(t, conn, "commit")
 	}
 }
 
@@ -117,17 +118,17 @@ func TestI2_ProbeLeavesNoLock(t *testing.T) {
 // its detail includes the task name and the key.
 func TestI5_RaceError(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	conn := e.session(t, repeatableRead)
-	exec(t, conn, "begin")
-	value[int](t, conn, "select count(*) from pgqueue.task")
-	e.create(t, e.active("k"))
-	_, err := gen.EnqueueUnique(t.Context(), conn, e.active("k"))
-	failed := wantRace(t, err, "key_taken")
+	e := NewEnv(t)
+	conn := e.Session(t, RepeatableRead)
+	Exec(t, conn, "begin")
+	Value[int](t, conn, "select count(*) from pgqueue.task")
+	e.Create(t, e.Active("k"))
+	_, err := gen.EnqueueUnique(t.Context(), conn, e.Active("k"))
+	failed := WantRace(t, err, "key_taken")
 	if failed.SchemaName != "pgqueue" || failed.Hint == "" || !strings.HasPrefix(failed.Message, "unique_enqueue_race: ") ||
-		member(t, []byte(failed.Detail), "task_name") != "send" || member(t, []byte(failed.Detail), "active_key") != "k" ||
-		member(t, []byte(failed.Detail), "error") == "" {
+		Member(t, []byte(failed.Detail), "task_name") != "send" || Member(t, []byte(failed.Detail), "active_key") != "k" ||
+		Member(t, []byte(failed.Detail), "error") == "" {
 		t.Errorf("the error is %+v", failed)
 	}
-	exec(t, conn, "rollback")
+	Exec(t, conn, "rollback")
 }

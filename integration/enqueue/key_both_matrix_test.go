@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -47,43 +48,43 @@ const compositionWindow = time.Hour
 // composition is a compositionCell whose tasks and keys have been set up in a namespace of its own.
 type composition struct {
 	compositionCell
-	e       *env
-	request request
+	e       *Env
+	request Request
 	a, b    uuid.UUID
 }
 
-func (c compositionCell) arrange(t *testing.T, e *env, clock clock) *composition {
+func (c compositionCell) arrange(t *testing.T, e *Env, clock Clock) *composition {
 	t.Helper()
-	s := &composition{compositionCell: c, e: e.newNamespace()}
-	s.request = s.e.window("w", compositionWindow)
-	s.request.ActiveKey, s.request.Payload = ptr("k"), json.RawMessage(`1`)
+	s := &composition{compositionCell: c, e: e.NewNamespace()}
+	s.request = s.e.Window("w", compositionWindow)
+	s.request.ActiveKey, s.request.Payload = Ptr("k"), json.RawMessage(`1`)
 
 	first := s.request
 	switch c.window {
 	case "none":
-		first.WindowKey = ptr("another")
+		first.WindowKey = Ptr("another")
 	case "open other":
 		first.Payload = json.RawMessage(`2`)
 	}
 	if c.window != "none" || c.active == "held by same" {
-		s.a = s.e.create(t, first)
+		s.a = s.e.Create(t, first)
 		if c.active != "held by same" {
-			settle := func() { s.e.settle(t, s.a, gen.TaskStatusSuccessful) }
+			settle := func() { s.e.Settle(t, s.a, gen.TaskStatusSuccessful) }
 			if c.active == "settled" {
-				s.e.leaveStale(t, settle)
+				s.e.LeaveStale(t, settle)
 			} else {
 				settle()
 			}
 		}
 	} else if c.active == "settled" {
-		other := s.e.create(t, s.e.active("k"))
-		s.e.leaveStale(t, func() { s.e.settle(t, other, gen.TaskStatusFailed) })
+		other := s.e.Create(t, s.e.Active("k"))
+		s.e.LeaveStale(t, func() { s.e.Settle(t, other, gen.TaskStatusFailed) })
 	}
 	if c.active == "held by other" {
-		s.b = s.e.create(t, s.e.active("k"))
+		s.b = s.e.Create(t, s.e.Active("k"))
 	}
 	if c.window == "expired" {
-		clock.forward(t, compositionWindow)
+		clock.Forward(t, compositionWindow)
 	}
 	return s
 }
@@ -101,11 +102,11 @@ func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	t.Helper()
 	switch s.result {
 	case "PQ001", "PQ002":
-		failed := wantError(t, err, s.result)
-		if got := member(t, []byte(failed.Detail), "task_id"); got != s.a.String() {
+		failed := WantError(t, err, s.result)
+		if got := Member(t, []byte(failed.Detail), "task_id"); got != s.a.String() {
 			t.Errorf("the detail is %s, want task %s", failed.Detail, s.a)
 		}
-		if got := member(t, []byte(failed.Detail), "holder_id"); s.result == "PQ002" && got != s.b.String() {
+		if got := Member(t, []byte(failed.Detail), "holder_id"); s.result == "PQ002" && got != s.b.String() {
 			t.Errorf("the detail is %s, want holder %s", failed.Detail, s.b)
 		}
 		return uuid.Nil
@@ -114,17 +115,17 @@ func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 		t.Fatal(err)
 	}
 	if s.result == "CREATED" {
-		return wantCreated(t, r)
+		return WantCreated(t, r)
 	}
-	wantReused(t, r, s.id(uuid.Nil), gen.DuplicateMatch(s.result))
+	WantReused(t, r, s.id(uuid.Nil), gen.DuplicateMatch(s.result))
 	return *r.TaskID
 }
 
 // keys returns, as text, the namespace's rows for active keys (unique_lock) and window keys (unique_window).
 func (s *composition) keys(t *testing.T) string {
 	t.Helper()
-	return value[string](t, s.e.pool, `select coalesce((select string_agg(l::text, '; ' order by key) from pgqueue.unique_lock l where namespace = $1::text), '')
-		|| ' / ' || coalesce((select string_agg(w::text, '; ' order by key) from pgqueue.unique_window w where namespace = $1::text), '')`, s.e.ns)
+	return Value[string](t, s.e.Pool, `select coalesce((select string_agg(l::text, '; ' order by key) from pgqueue.unique_lock l where namespace = $1::text), '')
+		|| ' / ' || coalesce((select string_agg(w::text, '; ' order by key) from pgqueue.unique_window w where namespace = $1::text), '')`, s.e.NS)
 }
 
 // checkAfter checks the database after the enqueue has committed. The argument id is the ID of the task that the enqueue returned. The
@@ -135,24 +136,24 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 	if s.result == "CREATED" {
 		tasks++
 	}
-	if n := s.e.tasks(t); n != tasks {
+	if n := s.e.Tasks(t); n != tasks {
 		t.Errorf("%d tasks, want %d", n, tasks)
 	}
-	s.e.checkNamespace(t)
+	s.e.CheckNamespace(t)
 	if !s.writes() { // C2, C3, C4: the key rows must be unchanged
 		if after := s.keys(t); after != keys {
 			t.Errorf("the keys went\nfrom %s\nto   %s", keys, after)
 		}
 		return
 	}
-	wantReused(t, s.e.enqueue(t, s.request), id, gen.DuplicateMatchBoth)
+	WantReused(t, s.e.Enqueue(t, s.request), id, gen.DuplicateMatchBoth)
 	// C1: the window now refers to the task, so repeating the request returns that task even after it has settled.
-	exec(t, s.e.pool, "update pgqueue.task set status = 'FAILED', claimable = false, finished_at = now() where id = $1::uuid", id.String())
-	wantReused(t, s.e.enqueue(t, s.request), id, gen.DuplicateMatchWindow)
+	Exec(t, s.e.Pool, "update pgqueue.task set status = 'FAILED', claimable = false, finished_at = now() where id = $1::uuid", id.String())
+	WantReused(t, s.e.Enqueue(t, s.request), id, gen.DuplicateMatchWindow)
 	other := s.request
 	other.Payload = json.RawMessage(`3`)
-	_, err := gen.EnqueueUnique(t.Context(), s.e.pool, other)
-	wantError(t, err, "PQ001")
+	_, err := gen.EnqueueUnique(t.Context(), s.e.Pool, other)
+	WantError(t, err, "PQ001")
 }
 
 // C1, C2, C3, C4, C5, Case40: without concurrent calls, an enqueue has the expected result in every cell of compositionCells. Each cell is
@@ -160,21 +161,21 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 func TestC5_WithoutConcurrency(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	for _, c := range compositionCells {
 		t.Run(c.window+"/"+c.active, func(t *testing.T) {
 			s := c.arrange(t, e, clock)
-			tasks, keys := s.e.tasks(t), s.keys(t)
-			r, err := gen.EnqueueUnique(t.Context(), s.e.pool, s.request)
+			tasks, keys := s.e.Tasks(t), s.keys(t)
+			r, err := gen.EnqueueUnique(t.Context(), s.e.Pool, s.request)
 			s.checkAfter(t, s.check(t, r, err), tasks, keys)
 
 			s = c.arrange(t, e, clock)
-			tasks, keys = s.e.tasks(t), s.keys(t)
-			r = tryEnqueue(t, s.e.pool, s.request)
+			tasks, keys = s.e.Tasks(t), s.keys(t)
+			r = TryEnqueue(t, s.e.Pool, s.request)
 			if c.result == "PQ001" || c.result == "PQ002" {
-				wantRejection(t, r, c.result)
+				WantRejection(t, r, c.result)
 				if r.ConflictingTaskID == nil || *r.ConflictingTaskID != s.a || (c.result == "PQ002") != (r.ConflictingHolderID != nil && *r.ConflictingHolderID == s.b) {
-					t.Errorf("the refusal is %s, want A %s and B %s", show(r), s.a, s.b)
+					t.Errorf("the refusal is %s, want A %s and B %s", Show(r), s.a, s.b)
 				}
 				s.checkAfter(t, uuid.Nil, tasks, keys)
 				return
@@ -189,9 +190,9 @@ func TestC5_WithoutConcurrency(t *testing.T) {
 func TestC5_Racing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	for _, level := range levels {
-		first, second := e.session(t, readCommitted), e.session(t, level)
+	e, clock := NewClockEnv(t)
+	for _, level := range Levels {
+		first, second := e.Session(t, ReadCommitted), e.Session(t, level)
 		for _, c := range compositionCells {
 			for _, end := range []string{"commit", "rollback"} {
 				t.Run(fmt.Sprintf("%s/%s/%s/%s", level, c.window, c.active, end), func(t *testing.T) {
@@ -205,30 +206,30 @@ func TestC5_Racing(t *testing.T) {
 
 func (s *composition) race(t *testing.T, first, second *pgx.Conn, level, end string) {
 	t.Helper()
-	tasks, keys := s.e.tasks(t), s.keys(t)
-	exec(t, first, "begin")
+	tasks, keys := s.e.Tasks(t), s.keys(t)
+	Exec(t, first, "begin")
 	r, err := gen.EnqueueUnique(t.Context(), first, s.request)
 	id := s.check(t, r, err)
 	if !s.writes() {
 		r, err = gen.EnqueueUnique(t.Context(), second, s.request)
 		s.check(t, r, err)
-		exec(t, first, end)
+		Exec(t, first, end)
 		s.checkAfter(t, id, tasks, keys)
 		return
 	}
-	done := s.e.startBlockedEnqueue(t, second, s.request)
-	exec(t, first, end)
-	got := wait(t, done)
+	done := s.e.StartBlockedEnqueue(t, second, s.request)
+	Exec(t, first, end)
+	got := Wait(t, done)
 	switch {
 	case end == "rollback":
-		id = s.check(t, got.receipt, got.err)
-	case level == readCommitted:
-		if got.err != nil {
-			t.Fatal(got.err)
+		id = s.check(t, got.Receipt, got.Err)
+	case level == ReadCommitted:
+		if got.Err != nil {
+			t.Fatal(got.Err)
 		}
-		wantReused(t, got.receipt, id, gen.DuplicateMatchBoth)
+		WantReused(t, got.Receipt, id, gen.DuplicateMatchBoth)
 	default:
-		wantRace(t, got.err, "window_changed")
+		WantRace(t, got.Err, "window_changed")
 	}
 	s.checkAfter(t, id, tasks, keys)
 }

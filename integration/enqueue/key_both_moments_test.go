@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -11,22 +11,23 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // windowAndKey returns a request with the window key "w" and the active key "k".
-func (e *env) windowAndKey() request {
-	r := e.window("w", time.Hour)
-	r.ActiveKey = ptr("k")
+func windowAndKey(e *Env) Request {
+	r := e.Window("w", time.Hour)
+	r.ActiveKey = Ptr("k")
 	return r
 }
 
 // waitEndedOrBlocked waits until the call on conn has sent its result to done, or waits for a lock of blocker.
-func (e *env) waitEndedOrBlocked(t *testing.T, done chan error, conn, blocker *pgx.Conn) {
+func waitEndedOrBlocked(t *testing.T, e *Env, done chan error, conn, blocker *pgx.Conn) {
 	t.Helper()
-	eventually(t, func() bool {
-		b, err := pgtest.Look(t.Context(), e.pool, conn.PgConn().PID())
+	Eventually(t, func() bool {
+		b, err := pgtest.Look(t.Context(), e.Pool, conn.PgConn().PID())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,81 +39,81 @@ func (e *env) waitEndedOrBlocked(t *testing.T, done chan error, conn, blocker *p
 // is none. Later items with either key get the same task.
 func TestB3_C1_HolderEndsWhileTheWindowIsLocked(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	rival, producer := e.session(t, readCommitted), e.session(t, readCommitted)
+	e := NewEnv(t)
+	rival, producer := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
 	for _, succeeded := range []bool{false, true} {
-		e := e.newNamespace()
-		r := e.windowAndKey()
-		old := e.create(t, e.active("k"))
-		exec(t, rival, "begin")
-		wantReused(t, enqueue(t, rival, r), old, gen.DuplicateMatchActive)
-		done := e.sendBatch(t, producer, []batchItem{{request: r}, {request: e.active("k")}, {request: r}})
-		e.discard(t, e.pool, old)
+		e := e.NewNamespace()
+		r := windowAndKey(e)
+		old := e.Create(t, e.Active("k"))
+		Exec(t, rival, "begin")
+		WantReused(t, Enqueue(t, rival, r), old, gen.DuplicateMatchActive)
+		done := sendBatch(t, e, producer, []BatchItem{{Request: r}, {Request: e.Active("k")}, {Request: r}})
+		e.Discard(t, e.Pool, old)
 		var holder uuid.UUID
 		if succeeded {
-			holder = e.create(t, e.active("k"))
+			holder = e.Create(t, e.Active("k"))
 		}
-		exec(t, rival, "select pgqueue.forget_window('send', 'w', $1::text)", e.ns)
-		exec(t, rival, "commit")
-		got := wait(t, done)
+		Exec(t, rival, "select pgqueue.forget_window('send', 'w', $1::text)", e.NS)
+		Exec(t, rival, "commit")
+		got := Wait(t, done)
 		if got.err != nil {
 			t.Fatal(got.err)
 		} else if succeeded {
-			wantReused(t, got.receipts[0], holder, gen.DuplicateMatchActive)
+			WantReused(t, got.receipts[0], holder, gen.DuplicateMatchActive)
 		} else {
-			holder = wantCreated(t, got.receipts[0])
+			holder = WantCreated(t, got.receipts[0])
 		}
-		wantReused(t, got.receipts[1], holder, gen.DuplicateMatchActive)
-		wantReused(t, got.receipts[2], holder, gen.DuplicateMatchBoth)
-		wantReused(t, e.enqueue(t, r), holder, gen.DuplicateMatchBoth)
-		e.checkNamespace(t)
+		WantReused(t, got.receipts[1], holder, gen.DuplicateMatchActive)
+		WantReused(t, got.receipts[2], holder, gen.DuplicateMatchBoth)
+		WantReused(t, e.Enqueue(t, r), holder, gen.DuplicateMatchBoth)
+		e.CheckNamespace(t)
 	}
 }
 
 // B1: an item that repeats an earlier item's window key is not affected by the task that a later item creates.
 func TestB1_RepeatedLinkBeforeNewHolder(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	r, latest := e.windowAndKey(), e.active("k")
-	latest.OnDuplicate = ptr("LATEST")
-	old := e.create(t, e.active("k"))
-	rival := e.session(t, readCommitted)
-	exec(t, rival, "begin")
-	enqueue(t, rival, e.active("busy"))
-	done := e.sendBatch(t, e.session(t, readCommitted),
-		[]batchItem{{request: r}, {request: r}, {request: latest}, {request: e.active("busy")}}, continueOnConflict)
-	e.discard(t, e.pool, old)
-	exec(t, rival, "rollback")
-	got := wait(t, done)
+	e := NewEnv(t)
+	r, latest := windowAndKey(e), e.Active("k")
+	latest.OnDuplicate = Ptr("LATEST")
+	old := e.Create(t, e.Active("k"))
+	rival := e.Session(t, ReadCommitted)
+	Exec(t, rival, "begin")
+	Enqueue(t, rival, e.Active("busy"))
+	done := sendBatch(t, e, e.Session(t, ReadCommitted),
+		[]BatchItem{{Request: r}, {Request: r}, {Request: latest}, {Request: e.Active("busy")}}, ContinueOnConflict)
+	e.Discard(t, e.Pool, old)
+	Exec(t, rival, "rollback")
+	got := Wait(t, done)
 	if got.err != nil {
 		t.Fatal(got.err)
 	}
-	wantReused(t, got.receipts[0], old, gen.DuplicateMatchActive)
-	wantReused(t, got.receipts[1], old, gen.DuplicateMatchBoth)
-	wantCreated(t, got.receipts[2])
+	WantReused(t, got.receipts[0], old, gen.DuplicateMatchActive)
+	WantReused(t, got.receipts[1], old, gen.DuplicateMatchBoth)
+	WantCreated(t, got.receipts[2])
 }
 
 // B1: the second item must wait for the first, with which it shares the active key. The window expires meanwhile, so the second item opens a
 // new one. The third item shares only the window key, and must be compared with the new window.
 func TestB1_WindowExpiresBehindAnEarlierItem(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	r, different := e.windowAndKey(), e.window("w", time.Hour)
+	e, clock := NewClockEnv(t)
+	r, different := windowAndKey(e), e.Window("w", time.Hour)
 	different.Payload = json.RawMessage(`2`)
-	e.discard(t, e.pool, e.create(t, r))
-	rival := e.session(t, readCommitted)
-	exec(t, rival, "begin")
-	enqueue(t, rival, e.active("k"))
-	done := e.sendBatch(t, e.session(t, readCommitted), []batchItem{{request: e.active("k")}, {request: r}, {request: different}}, continueOnConflict)
-	clock.forward(t, time.Hour)
-	exec(t, rival, "rollback")
-	got := wait(t, done)
+	e.Discard(t, e.Pool, e.Create(t, r))
+	rival := e.Session(t, ReadCommitted)
+	Exec(t, rival, "begin")
+	Enqueue(t, rival, e.Active("k"))
+	done := sendBatch(t, e, e.Session(t, ReadCommitted), []BatchItem{{Request: e.Active("k")}, {Request: r}, {Request: different}}, ContinueOnConflict)
+	clock.Forward(t, time.Hour)
+	Exec(t, rival, "rollback")
+	got := Wait(t, done)
 	if got.err != nil {
 		t.Fatal(got.err)
 	}
-	holder := wantCreated(t, got.receipts[0])
-	wantReused(t, got.receipts[1], holder, gen.DuplicateMatchActive)
-	wantRejection(t, got.receipts[2], "PQ001")
+	holder := WantCreated(t, got.receipts[0])
+	WantReused(t, got.receipts[1], holder, gen.DuplicateMatchActive)
+	WantRejection(t, got.receipts[2], "PQ001")
 	if id := *got.receipts[2].ConflictingTaskID; id != holder {
 		t.Errorf("the third item conflicts with task %s, want %s", id, holder)
 	}
@@ -122,51 +123,51 @@ func TestB1_WindowExpiresBehindAnEarlierItem(t *testing.T) {
 // changed during the pause. The receipt must be one that the request would get before, between or after those changes.
 func TestA5_ReceiptDescribesOneMoment(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it replaces the clock with a function that takes advisory locks")
+	NotOnCitus(t, "it replaces the clock with a function that takes advisory locks")
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC))
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC))
 	// In a transaction that has set test.pause, the nth reading of the clock waits for the advisory lock n.
-	exec(t, e.pool, "create sequence pgqueue_test.readings")
-	exec(t, e.pool, "alter function pgqueue._now() set schema pgqueue_test")
-	exec(t, e.pool, `create function pgqueue._now() returns timestamptz language plpgsql as $$
+	Exec(t, e.Pool, "create sequence pgqueue_test.readings")
+	Exec(t, e.Pool, "alter function pgqueue._now() set schema pgqueue_test")
+	Exec(t, e.Pool, `create function pgqueue._now() returns timestamptz language plpgsql as $$
 		begin
 			if current_setting('test.pause', true) = 'on' then
 				perform pg_advisory_xact_lock_shared(nextval('pgqueue_test.readings'));
 			end if;
 			return pgqueue_test._now();
 		end $$`)
-	rival, producer := e.session(t, readCommitted), e.session(t, readCommitted)
+	rival, producer := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
 
 	for name, test := range map[string]struct {
-		prepare func(t *testing.T, e *env) (change func())
+		prepare func(t *testing.T, e *Env) (change func())
 		want    []string
 	}{
-		"the holder is replaced": {func(t *testing.T, e *env) func() {
-			r := e.active("k")
-			r.MaxAttempts = ptr(3)
-			e.create(t, r)
-			r.MaxAttempts, r.Priority, r.OnDuplicate = nil, ptr(5), ptr("LATEST")
-			return func() { e.enqueue(t, r) }
+		"the holder is replaced": {func(t *testing.T, e *Env) func() {
+			r := e.Active("k")
+			r.MaxAttempts = Ptr(3)
+			e.Create(t, r)
+			r.MaxAttempts, r.Priority, r.OnDuplicate = nil, Ptr(5), Ptr("LATEST")
+			return func() { e.Enqueue(t, r) }
 		}, []string{"REUSED ACTIVE READY, priority 0, drift true", "REUSED ACTIVE READY, priority 5, drift false"}},
 
-		"the task that inherits the key ends": {func(t *testing.T, e *env) func() {
-			heir := e.create(t, e.windowAndKey())
-			e.discard(t, e.pool, heir)
-			holder := e.create(t, e.active("k"))
-			exec(t, rival, "begin")
-			e.retry(t, rival, heir)
-			e.discard(t, e.pool, holder) // cannot pass the key on, because the retry has locked it
-			exec(t, rival, "commit")
-			return func() { e.discard(t, e.pool, heir) }
+		"the task that inherits the key ends": {func(t *testing.T, e *Env) func() {
+			heir := e.Create(t, windowAndKey(e))
+			e.Discard(t, e.Pool, heir)
+			holder := e.Create(t, e.Active("k"))
+			Exec(t, rival, "begin")
+			e.Retry(t, rival, heir)
+			e.Discard(t, e.Pool, holder) // cannot pass the key on, because the retry has locked it
+			Exec(t, rival, "commit")
+			return func() { e.Discard(t, e.Pool, heir) }
 		}, []string{"REUSED BOTH READY, priority 0, drift false", "REUSED WINDOW DISCARDED, priority 0, drift false"}},
 
-		"the holder ends and then the window": {func(t *testing.T, e *env) func() {
-			e.discard(t, e.pool, e.create(t, e.windowAndKey()))
-			holder := e.create(t, e.active("k"))
+		"the holder ends and then the window": {func(t *testing.T, e *Env) func() {
+			e.Discard(t, e.Pool, e.Create(t, windowAndKey(e)))
+			holder := e.Create(t, e.Active("k"))
 			return func() {
-				e.discard(t, e.pool, holder)
-				clock.forward(t, time.Hour)
+				e.Discard(t, e.Pool, holder)
+				clock.Forward(t, time.Hour)
 			}
 		}, []string{"PQ002", "REUSED WINDOW DISCARDED, priority 0, drift false", "CREATED  READY, priority 0, drift false"}},
 	} {
@@ -174,36 +175,36 @@ func TestA5_ReceiptDescribesOneMoment(t *testing.T) {
 			t.Run(name+"/"+way, func(t *testing.T) {
 				// Round 0 has no pause, and counts the readings.
 				for pause, readings := 0, 0; pause <= readings; pause++ {
-					e := e.newNamespace()
-					other := e.window("other", 24*time.Hour) // answering its repetition makes a batch read the clock between two items
-					e.create(t, other)
+					e := e.NewNamespace()
+					other := e.Window("other", 24*time.Hour) // answering its repetition makes a batch read the clock between two items
+					e.Create(t, other)
 					change := test.prepare(t, e)
-					exec(t, rival, "begin")
-					exec(t, rival, "select setval('pgqueue_test.readings', 1, false), pg_advisory_xact_lock($1::bigint)", pause)
-					exec(t, producer, "begin")
-					exec(t, producer, "set local test.pause = 'on'")
+					Exec(t, rival, "begin")
+					Exec(t, rival, "select setval('pgqueue_test.readings', 1, false), pg_advisory_xact_lock($1::bigint)", pause)
+					Exec(t, producer, "begin")
+					Exec(t, producer, "set local test.pause = 'on'")
 					done := make(chan batchResult, 1)
 					go func() {
 						if way == "single" {
-							got, err := gen.TryEnqueueUnique(t.Context(), producer, gen.TryEnqueueUniqueParams(e.windowAndKey()))
+							got, err := gen.TryEnqueueUnique(t.Context(), producer, gen.TryEnqueueUniqueParams(windowAndKey(e)))
 							done <- batchResult{[]gen.Receipt{got}, err}
 							return
 						}
-						got, err := gen.EnqueueMany(t.Context(), producer, e.batch([]batchItem{{request: other}, {request: e.windowAndKey()}}, continueOnConflict))
+						got, err := gen.EnqueueMany(t.Context(), producer, e.Batch([]BatchItem{{Request: other}, {Request: windowAndKey(e)}}, ContinueOnConflict))
 						done <- batchResult{got, err}
 					}()
 					if pause > 0 {
-						pgtest.WaitBlocked(t, e.pool, producer.PgConn().PID())
+						pgtest.WaitBlocked(t, e.Pool, producer.PgConn().PID())
 						change()
 					}
-					exec(t, rival, "rollback")
-					got := wait(t, done)
-					exec(t, producer, "commit")
+					Exec(t, rival, "rollback")
+					got := Wait(t, done)
+					Exec(t, producer, "commit")
 					if got.err != nil {
 						t.Fatal(got.err)
 					}
 					if pause == 0 {
-						readings = value[int](t, e.pool, "select pg_sequence_last_value('pgqueue_test.readings')")
+						readings = Value[int](t, e.Pool, "select pg_sequence_last_value('pgqueue_test.readings')")
 					}
 					if answer := describeReceipt(got.receipts[len(got.receipts)-1]); !slices.Contains(test.want, answer) {
 						t.Errorf("paused at reading %d of %d, the answer is %q, want one of %q", pause, readings, answer, test.want)
@@ -218,34 +219,34 @@ func describeReceipt(r gen.Receipt) string {
 	if r.ErrorCode != nil {
 		return *r.ErrorCode
 	}
-	return fmt.Sprintf("%s %s %s, priority %s, drift %s", r.Disposition, r.DuplicateMatch, r.Status, show(r.Priority), show(r.PolicyDrift))
+	return fmt.Sprintf("%s %s %s, priority %s, drift %s", r.Disposition, r.DuplicateMatch, r.Status, Show(r.Priority), Show(r.PolicyDrift))
 }
 
 // B3, W2: a window starts less than a millisecond before its task's creation time, however long the enqueue takes.
 func TestW2_WindowStartsWithItsTask(t *testing.T) {
-	notOnCitus(t, "it replaces the clock")
+	NotOnCitus(t, "it replaces the clock")
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "create sequence public.microseconds")
-	exec(t, e.pool, `create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
+	e := NewEnv(t)
+	Exec(t, e.Pool, "create sequence public.microseconds")
+	Exec(t, e.Pool, `create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select timestamptz '2030-01-02 03:04:05Z' + nextval('public.microseconds') * interval '1 microsecond' $$`)
 	for _, step := range []time.Duration{100 * time.Microsecond, time.Millisecond, time.Second} { // from one reading of the clock to the next
-		exec(t, e.pool, fmt.Sprint("alter sequence public.microseconds increment by ", step.Microseconds()))
-		for _, active := range []*string{nil, ptr("k")} {
+		Exec(t, e.Pool, fmt.Sprint("alter sequence public.microseconds increment by ", step.Microseconds()))
+		for _, active := range []*string{nil, Ptr("k")} {
 			for _, batch := range []bool{false, true} {
-				e := e.newNamespace()
-				r := e.window("w", time.Hour)
+				e := e.NewNamespace()
+				r := e.Window("w", time.Hour)
 				r.ActiveKey = active
 				var got gen.Receipt
 				if batch {
-					got = e.enqueueMany(t, e.pool, []batchItem{{request: r}})[0]
+					got = e.EnqueueMany(t, e.Pool, []BatchItem{{Request: r}})[0]
 				} else {
-					got = e.enqueue(t, r)
+					got = e.Enqueue(t, r)
 				}
-				wantCreated(t, got)
-				end := value[time.Time](t, e.pool, "select expires_at from pgqueue.unique_window where namespace = $1::text", e.ns)
+				WantCreated(t, got)
+				end := Value[time.Time](t, e.Pool, "select expires_at from pgqueue.unique_window where namespace = $1::text", e.NS)
 				if early := got.CreatedAt.Add(time.Hour).Sub(end); early < 0 || early >= time.Millisecond {
-					t.Errorf("step %s, active key %s, batch %t: the window ends %s early", step, show(active), batch, early)
+					t.Errorf("step %s, active key %s, batch %t: the window ends %s early", step, Show(active), batch, early)
 				}
 			}
 		}
@@ -256,32 +257,32 @@ func TestW2_WindowStartsWithItsTask(t *testing.T) {
 // the call.
 func TestW8_ForgetWaitsForAnUncommittedWindow(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	producer, operator := e.session(t, readCommitted), e.session(t, readCommitted)
+	e := NewEnv(t)
+	producer, operator := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
 	for _, end := range []string{"commit", "rollback"} {
-		e := e.newNamespace()
-		holder := e.create(t, e.active("k"))
-		exec(t, producer, "begin")
-		wantReused(t, enqueue(t, producer, e.windowAndKey()), holder, gen.DuplicateMatchActive)
-		e.discard(t, e.pool, holder)
+		e := e.NewNamespace()
+		holder := e.Create(t, e.Active("k"))
+		Exec(t, producer, "begin")
+		WantReused(t, Enqueue(t, producer, windowAndKey(e)), holder, gen.DuplicateMatchActive)
+		e.Discard(t, e.Pool, holder)
 		var existed bool
 		done := make(chan error, 1)
 		go func() {
 			var err error
-			existed, err = gen.ForgetWindow(t.Context(), operator, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &e.ns})
+			existed, err = gen.ForgetWindow(t.Context(), operator, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &e.NS})
 			done <- err
 		}()
-		e.waitEndedOrBlocked(t, done, operator, producer)
-		exec(t, producer, end)
-		if err := wait(t, done); err != nil || existed != (end == "commit") {
+		waitEndedOrBlocked(t, e, done, operator, producer)
+		Exec(t, producer, end)
+		if err := Wait(t, done); err != nil || existed != (end == "commit") {
 			t.Errorf("after a %s, forget_window returned %t, %v", end, existed, err)
 		}
-		if n := e.rows(t); n != 1 {
+		if n := e.Rows(t); n != 1 {
 			t.Errorf("after a %s, there are %d rows, want only the task", end, n)
 		}
-		e.create(t, e.windowAndKey())
+		e.Create(t, windowAndKey(e))
 	}
-	if value[bool](t, e.pool, "select pgqueue.forget_window(null, 'w') or pgqueue.forget_window('send', null)") {
+	if Value[bool](t, e.Pool, "select pgqueue.forget_window(null, 'w') or pgqueue.forget_window('send', null)") {
 		t.Error("a window with a null name or key existed")
 	}
 }
@@ -289,65 +290,65 @@ func TestW8_ForgetWaitsForAnUncommittedWindow(t *testing.T) {
 // L7: of two concurrent retries of a task, the second finds the task pending and fails, even if the task ends again right afterwards. It
 // must not report the task as running beside itself.
 func TestL7_RetryDoesNotNameItsOwnTask(t *testing.T) {
-	notOnCitus(t, "it stops the retry with a table lock")
+	NotOnCitus(t, "it stops the retry with a table lock")
 	t.Parallel()
-	e := newEnv(t)
-	r := e.active("k")
-	r.SequenceKey = ptr("s")
-	id := e.create(t, r)
-	e.discard(t, e.pool, id)
-	first, second, gate := e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, first, "begin")
-	e.retry(t, first, id)
+	e := NewEnv(t)
+	r := e.Active("k")
+	r.SequenceKey = Ptr("s")
+	id := e.Create(t, r)
+	e.Discard(t, e.Pool, id)
+	first, second, gate := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, first, "begin")
+	e.Retry(t, first, id)
 	retried, locked := make(chan error, 1), make(chan error, 1)
 	go func() {
-		_, err := gen.Retry(t.Context(), second, gen.RetryParams{TaskID: id, Namespace: &e.ns})
+		_, err := gen.Retry(t.Context(), second, gen.RetryParams{TaskID: id, Namespace: &e.NS})
 		retried <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, second.PgConn().PID())
+	pgtest.WaitBlocked(t, e.Pool, second.PgConn().PID())
 	// A retry locks the task's sequence after it has found the key's holder, and before it locks the task.
-	exec(t, gate, "begin")
+	Exec(t, gate, "begin")
 	go func() {
 		_, err := gate.Exec(t.Context(), "lock table pgqueue.sequence_lock in share mode")
 		locked <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, gate.PgConn().PID())
-	exec(t, first, "commit")
-	if err := wait(t, locked); err != nil {
+	pgtest.WaitBlocked(t, e.Pool, gate.PgConn().PID())
+	Exec(t, first, "commit")
+	if err := Wait(t, locked); err != nil {
 		t.Fatal(err)
 	}
-	e.waitEndedOrBlocked(t, retried, second, gate)
-	e.discard(t, e.pool, id)
-	exec(t, gate, "rollback")
-	wantError(t, wait(t, retried), "PQ009")
-	e.checkNamespace(t)
+	waitEndedOrBlocked(t, e, retried, second, gate)
+	e.Discard(t, e.Pool, id)
+	Exec(t, gate, "rollback")
+	WantError(t, Wait(t, retried), "PQ009")
+	e.CheckNamespace(t)
 }
 
 // L7: a retry does not name a holder that ended while the retry was waiting.
 func TestL7_HolderEndsDuringTheRetry(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	r, next := e.active("k"), e.active("next")
-	r.SequenceKey, next.SequenceKey = ptr("s"), ptr("s")
-	id := e.create(t, r)
-	e.discard(t, e.pool, id)
-	holder := e.create(t, e.active("k"))
-	producer, operator := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, producer, "begin")
-	enqueue(t, producer, next) // locks the sequence, which a retry needs after the key
+	e := NewEnv(t)
+	r, next := e.Active("k"), e.Active("next")
+	r.SequenceKey, next.SequenceKey = Ptr("s"), Ptr("s")
+	id := e.Create(t, r)
+	e.Discard(t, e.Pool, id)
+	holder := e.Create(t, e.Active("k"))
+	producer, operator := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, producer, "begin")
+	Enqueue(t, producer, next) // locks the sequence, which a retry needs after the key
 	var got gen.Retried
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		got, err = gen.Retry(t.Context(), operator, gen.RetryParams{TaskID: id, Namespace: &e.ns})
+		got, err = gen.Retry(t.Context(), operator, gen.RetryParams{TaskID: id, Namespace: &e.NS})
 		done <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, operator.PgConn().PID())
-	e.discard(t, e.pool, holder)
-	exec(t, producer, "rollback")
-	if err := wait(t, done); err != nil || got.KeyHolderID != nil || show(got.HoldsKey) != "true" {
-		t.Errorf("the retry returned %s, %v; want the task to hold its key", show(got), err)
+	pgtest.WaitBlocked(t, e.Pool, operator.PgConn().PID())
+	e.Discard(t, e.Pool, holder)
+	Exec(t, producer, "rollback")
+	if err := Wait(t, done); err != nil || got.KeyHolderID != nil || Show(got.HoldsKey) != "true" {
+		t.Errorf("the retry returned %s, %v; want the task to hold its key", Show(got), err)
 	}
-	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
-	e.checkNamespace(t)
+	WantReused(t, e.Enqueue(t, e.Active("k")), id, gen.DuplicateMatchActive)
+	e.CheckNamespace(t)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -14,56 +15,56 @@ import (
 func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, test := range map[string]struct {
-		second func(e *env, r request) request
+		second func(e *Env, r Request) Request
 		commit string // the second session's result if the first commits: a DuplicateMatch or a SQLSTATE
 	}{
-		"only the active key": {func(e *env, _ request) request { return e.active("k") }, "ACTIVE"},
-		"only the window key": {func(e *env, _ request) request { return e.window("w", time.Hour) }, "PQ001"},
-		"another window key": {func(_ *env, r request) request {
-			r.WindowKey = ptr("w2")
+		"only the active key": {func(e *Env, _ Request) Request { return e.Active("k") }, "ACTIVE"},
+		"only the window key": {func(e *Env, _ Request) Request { return e.Window("w", time.Hour) }, "PQ001"},
+		"another window key": {func(_ *Env, r Request) Request {
+			r.WindowKey = Ptr("w2")
 			return r
 		}, "ACTIVE"},
-		"another active key": {func(_ *env, r request) request {
-			r.ActiveKey = ptr("k2")
+		"another active key": {func(_ *Env, r Request) Request {
+			r.ActiveKey = Ptr("k2")
 			return r
 		}, "PQ001"},
-		"another payload": {func(_ *env, r request) request {
+		"another payload": {func(_ *Env, r Request) Request {
 			r.Payload = json.RawMessage(`2`)
 			return r
 		}, "PQ001"},
 	} {
 		for _, end := range []string{"commit", "rollback"} {
 			t.Run(name+"/"+end, func(t *testing.T) {
-				e := e.newNamespace()
-				r := e.window("w", time.Hour)
-				r.ActiveKey, r.Payload = ptr("k"), json.RawMessage(`1`)
+				e := e.NewNamespace()
+				r := e.Window("w", time.Hour)
+				r.ActiveKey, r.Payload = Ptr("k"), json.RawMessage(`1`)
 				second := test.second(e, r)
 
-				first := e.session(t, readCommitted)
-				exec(t, first, "begin")
-				id := wantCreated(t, enqueue(t, first, r))
-				done := e.startBlockedEnqueue(t, e.session(t, readCommitted), second)
-				exec(t, first, end)
-				got := wait(t, done)
+				first := e.Session(t, ReadCommitted)
+				Exec(t, first, "begin")
+				id := WantCreated(t, Enqueue(t, first, r))
+				done := e.StartBlockedEnqueue(t, e.Session(t, ReadCommitted), second)
+				Exec(t, first, end)
+				got := Wait(t, done)
 				switch {
 				case end == "commit" && test.commit == "PQ001":
-					wantError(t, got.err, "PQ001")
-				case got.err != nil:
-					t.Fatal(got.err)
+					WantError(t, got.Err, "PQ001")
+				case got.Err != nil:
+					t.Fatal(got.Err)
 				case end == "commit":
-					wantReused(t, got.receipt, id, gen.DuplicateMatchActive)
+					WantReused(t, got.Receipt, id, gen.DuplicateMatchActive)
 					if second.WindowKey != nil { // C1: the second request's window now refers to the holder too
-						wantReused(t, e.enqueue(t, second), id, gen.DuplicateMatchBoth)
+						WantReused(t, e.Enqueue(t, second), id, gen.DuplicateMatchBoth)
 					}
 				default:
-					wantCreated(t, got.receipt)
+					WantCreated(t, got.Receipt)
 				}
-				if n := e.tasks(t); n != 1 {
+				if n := e.Tasks(t); n != 1 {
 					t.Errorf("%d tasks", n)
 				}
-				e.checkNamespace(t)
+				e.CheckNamespace(t)
 			})
 		}
 	}
@@ -73,42 +74,42 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 // that request, not when the holder was created. It lasts its full length even if the holder settles earlier.
 func TestC1_LinkHasItsOwnWindow(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	start := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
-	clock.stop(t, start)
-	holder := e.create(t, e.active("k"))
-	clock.forward(t, 10*time.Minute)
-	r := e.window("w", time.Hour)
-	r.ActiveKey = ptr("k")
-	wantReused(t, e.enqueue(t, r), holder, gen.DuplicateMatchActive)
-	e.discard(t, e.pool, holder)
-	clock.stop(t, start.Add(70*time.Minute-time.Microsecond))
-	wantReused(t, e.enqueue(t, r), holder, gen.DuplicateMatchWindow)
-	clock.stop(t, start.Add(70*time.Minute))
-	e.create(t, r)
-	checkInvariants(t, e.pool)
+	clock.Stop(t, start)
+	holder := e.Create(t, e.Active("k"))
+	clock.Forward(t, 10*time.Minute)
+	r := e.Window("w", time.Hour)
+	r.ActiveKey = Ptr("k")
+	WantReused(t, e.Enqueue(t, r), holder, gen.DuplicateMatchActive)
+	e.Discard(t, e.Pool, holder)
+	clock.Stop(t, start.Add(70*time.Minute-time.Microsecond))
+	WantReused(t, e.Enqueue(t, r), holder, gen.DuplicateMatchWindow)
+	clock.Stop(t, start.Add(70*time.Minute))
+	e.Create(t, r)
+	CheckInvariants(t, e.Pool)
 }
 
 // C1, W6: if a request has a new window key and an active key that a pending task holds, the enqueue returns that task. The receipt's
 // policy_drift then reports whether the request's policy differs from the task's. Repeating the request reports the same value.
 func TestC1_LinkReportsPolicyDrift(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	first := e.active("k")
-	first.MaxAttempts = ptr(3)
-	holder := e.create(t, first)
+	e := NewEnv(t)
+	first := e.Active("k")
+	first.MaxAttempts = Ptr(3)
+	holder := e.Create(t, first)
 	for i, attempts := range []int{3, 4} {
-		r := e.window(string(rune('a'+i)), time.Hour)
-		r.ActiveKey, r.MaxAttempts = ptr("k"), &attempts
+		r := e.Window(string(rune('a'+i)), time.Hour)
+		r.ActiveKey, r.MaxAttempts = Ptr("k"), &attempts
 		for _, match := range []gen.DuplicateMatch{gen.DuplicateMatchActive, gen.DuplicateMatchBoth} {
-			got := e.enqueue(t, r)
-			wantReused(t, got, holder, match)
+			got := e.Enqueue(t, r)
+			WantReused(t, got, holder, match)
 			if *got.PolicyDrift != (attempts == 4) {
 				t.Errorf("%s, %d attempts: policy_drift = %v", match, attempts, *got.PolicyDrift)
 			}
 		}
 	}
-	if task := e.task(t, holder); task.MaxAttempts != 3 {
+	if task := e.Task(t, holder); task.MaxAttempts != 3 {
 		t.Errorf("max_attempts became %d", task.MaxAttempts)
 	}
 }

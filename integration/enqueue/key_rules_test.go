@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
@@ -62,31 +63,31 @@ var distinctKeys = []string{
 	"ss", "ß", "ẞ", "fi", "ﬁ", "i", "I", "ı", "İ", "1", "01", "1.0", "²", "2", "a\u200b", "a\u00ad", "aa", "null", `"a"`, `\a`, "%", "_",
 }
 
-func withKey(e *env, kind, key string) request {
+func withKey(e *Env, kind, key string) Request {
 	if kind == "window_key" {
-		return e.window(key, time.Hour)
+		return e.Window(key, time.Hour)
 	}
-	return e.active(key)
+	return e.Active(key)
 }
 
-func checkKeyRules(t *testing.T, e *env) {
+func checkKeyRules(t *testing.T, e *Env) {
 	for _, kind := range []string{"active_key", "window_key"} {
 		for _, rule := range keyRules {
 			t.Run("K1_K2_K4/"+kind+"/"+rule.name, func(t *testing.T) {
-				e := e.newNamespace()
+				e := e.NewNamespace()
 				r := withKey(e, kind, rule.key)
 				if rule.rule == "" {
-					id := e.create(t, r)
-					wantReused(t, e.enqueue(t, r), id, map[string]gen.DuplicateMatch{
+					id := e.Create(t, r)
+					WantReused(t, e.Enqueue(t, r), id, map[string]gen.DuplicateMatch{
 						"active_key": gen.DuplicateMatchActive, "window_key": gen.DuplicateMatchWindow}[kind])
 					return
 				}
-				_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
-				failed := wantError(t, err, "PQ006")
-				got := tryEnqueue(t, e.pool, r)
-				wantRejection(t, got, "PQ006")
+				_, err := gen.EnqueueUnique(t.Context(), e.Pool, r)
+				failed := WantError(t, err, "PQ006")
+				got := TryEnqueue(t, e.Pool, r)
+				WantRejection(t, got, "PQ006")
 				for _, detail := range [][]byte{[]byte(failed.Detail), got.ErrorDetail} {
-					if member(t, detail, "rule") != rule.rule || member(t, detail, "key_kind") != kind {
+					if Member(t, detail, "rule") != rule.rule || Member(t, detail, "key_kind") != kind {
 						t.Errorf("the detail is %s, want rule %s", detail, rule.rule)
 					}
 				}
@@ -97,23 +98,23 @@ func checkKeyRules(t *testing.T, e *env) {
 						t.Errorf("the message is %q", message)
 					}
 				}
-				if n := e.rows(t); n != 0 {
+				if n := e.Rows(t); n != 0 {
 					t.Errorf("%d rows were written", n)
 				}
 			})
 		}
 		t.Run("K3/"+kind, func(t *testing.T) {
-			e := e.newNamespace()
+			e := e.NewNamespace()
 			holders := map[uuid.UUID]string{}
 			for _, key := range distinctKeys {
-				id := e.create(t, withKey(e, kind, key))
+				id := e.Create(t, withKey(e, kind, key))
 				if other, twice := holders[id]; twice {
 					t.Errorf("%q and %q are one key", key, other)
 				}
 				holders[id] = key
 			}
 			for id, key := range holders {
-				if got := e.enqueue(t, withKey(e, kind, key)); *got.TaskID != id {
+				if got := e.Enqueue(t, withKey(e, kind, key)); *got.TaskID != id {
 					t.Errorf("%q finds %s, want %s", key, got.TaskID, id)
 				}
 			}
@@ -126,7 +127,7 @@ func checkKeyRules(t *testing.T, e *env) {
 func TestK_Rules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	checkKeyRules(t, newEnv(t))
+	checkKeyRules(t, NewEnv(t))
 }
 
 // K3: keys are validated and compared in the same way in a database with a different collation and character classification.
@@ -136,38 +137,38 @@ func TestK3_OtherCollation(t *testing.T) {
 	checkKeyRules(t, newCollatedEnv(t))
 }
 
-// newCollatedEnv returns an env with a new database in a non-default locale. It uses the first locale listed below that the server
+// newCollatedEnv returns an Env with a new database in a non-default locale. It uses the first locale listed below that the server
 // supports.
-func newCollatedEnv(t *testing.T) *env {
+func newCollatedEnv(t *testing.T) *Env {
 	t.Helper()
-	e := newEnv(t)
-	name := e.db.Name + "_collated"
+	e := NewEnv(t)
+	name := e.DB.Name + "_collated"
 	var failures []error
 	for _, locale := range []string{
 		"locale_provider icu icu_locale 'de-u-ks-level2' locale 'C'",
 		"locale 'en_US.UTF-8'",
 		"locale 'C.UTF-8'",
 	} {
-		_, err := e.pool.Exec(t.Context(), fmt.Sprintf("create database %s template template0 encoding 'UTF8' %s", name, locale))
+		_, err := e.Pool.Exec(t.Context(), fmt.Sprintf("create database %s template template0 encoding 'UTF8' %s", name, locale))
 		if err != nil {
 			failures = append(failures, err)
 			continue
 		}
 		t.Cleanup(func() {
-			if _, err := e.pool.Exec(context.Background(), "drop database "+name+" with (force)"); err != nil {
+			if _, err := e.Pool.Exec(context.Background(), "drop database "+name+" with (force)"); err != nil {
 				t.Error(err)
 			}
 		})
-		address, err := url.Parse(e.db.URL())
+		address, err := url.Parse(e.DB.URL())
 		if err != nil {
 			t.Fatal(err)
 		}
 		address.Path = "/" + name
 		other := *e
-		if other.pool, err = pgxpool.New(t.Context(), address.String()); err != nil {
+		if other.Pool, err = pgxpool.New(t.Context(), address.String()); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(other.pool.Close)
+		t.Cleanup(other.Pool.Close)
 		conn, err := pgx.Connect(t.Context(), address.String())
 		if err != nil {
 			t.Fatal(err)
@@ -184,7 +185,7 @@ func newCollatedEnv(t *testing.T) *env {
 // K2: PostgreSQL itself rejects a key that has invalid UTF-8 or a NUL byte, before the enqueue function runs, so nothing is written.
 func TestK2_InvalidUnicode(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, key := range map[string]string{
 		"NUL": "a\x00b", "stray byte": "a\xff", "cut off": "a\xc3", "overlong": "\xc0\x80", "lone surrogate": "\xed\xa0\x80",
 		"beyond U+10FFFF": "\xf4\x90\x80\x80",
@@ -193,12 +194,12 @@ func TestK2_InvalidUnicode(t *testing.T) {
 			if name != "NUL" && utf8.ValidString(key) {
 				t.Fatalf("%s is valid", name)
 			}
-			conn := e.session(t, readCommitted)
+			conn := e.Session(t, ReadCommitted)
 			_, err := gen.EnqueueUnique(t.Context(), conn, withKey(e, kind, key))
 			wantEncodingError(t, err)
 		}
 	}
-	if n := e.rows(t); n != 0 {
+	if n := e.Rows(t); n != 0 {
 		t.Errorf("%d rows were written", n)
 	}
 }

@@ -1,61 +1,30 @@
-package integration_test
+package enqueue_test
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
-
-// keyVector is an entry of testdata/unique_key_vectors.json, a file of test vectors that is shared with other languages. Canonical is the
-// canonical JSON of [namespace, task, queue, payload], and Key is hex(sha256(Canonical)).
-type keyVector struct {
-	Name      string `json:"name"`
-	Namespace string `json:"namespace"`
-	Task      string `json:"task"`
-	Queue     string `json:"queue"`
-	Payload   string `json:"payload"` // JSON text as a client would send it
-	Canonical string `json:"canonical"`
-	Key       string `json:"key"`
-	SameAs    string `json:"same_as,omitempty"` // name of another vector with the same key
-}
-
-func readVectors(t *testing.T) []keyVector {
-	t.Helper()
-	text, err := os.ReadFile("testdata/unique_key_vectors.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var file struct {
-		Vectors []keyVector `json:"vectors"`
-	}
-	if err := json.Unmarshal(text, &file); err != nil {
-		t.Fatal(err)
-	}
-	if len(file.Vectors) < 30 {
-		t.Fatalf("only %d vectors", len(file.Vectors))
-	}
-	return file.Vectors
-}
 
 // A8, Case31: the database and an independent Go implementation both derive the expected active key for every test vector.
 func TestA8_Vectors(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	for _, v := range readVectors(t) {
+	e := NewEnv(t)
+	for _, v := range ReadVectors(t) {
 		t.Run(v.Name, func(t *testing.T) {
-			got, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{
+			got, err := gen.UniqueKey(t.Context(), e.Pool, gen.UniqueKeyParams{
 				TaskName: v.Task, Payload: json.RawMessage(v.Payload), Queue: &v.Queue, Namespace: &v.Namespace})
 			if err != nil || got != v.Key {
 				t.Errorf("unique_key gives %v, %v; want %s", got, err, v.Key)
 			}
-			canonical := value[string](t, e.pool, "select jsonb_build_array($1::text, $2::text, $3::text, $4::text::jsonb)::text",
+			canonical := Value[string](t, e.Pool, "select jsonb_build_array($1::text, $2::text, $3::text, $4::text::jsonb)::text",
 				v.Namespace, v.Task, v.Queue, v.Payload)
 			if canonical != v.Canonical {
 				t.Errorf("the database writes %s, want %s", canonical, v.Canonical)
@@ -73,8 +42,8 @@ func TestA8_Vectors(t *testing.T) {
 // A8: two test vectors have the same key only if their same_as fields declare it, and every same_as names a vector with an equal key.
 func TestA8_VectorsMatchOnlyAsDeclared(t *testing.T) {
 	t.Parallel()
-	byKey, byName := map[string][]string{}, map[string]keyVector{}
-	for _, v := range readVectors(t) {
+	byKey, byName := map[string][]string{}, map[string]KeyVector{}
+	for _, v := range ReadVectors(t) {
 		if _, twice := byName[v.Name]; twice {
 			t.Errorf("two vectors are named %s", v.Name)
 		}
@@ -92,44 +61,44 @@ func TestA8_VectorsMatchOnlyAsDeclared(t *testing.T) {
 // does a request that passes that key explicitly.
 func TestA8_EnqueueDerivesTheKey(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	holders := map[string]gen.Receipt{}
-	for _, v := range readVectors(t) {
-		r := request{TaskName: v.Task, Payload: json.RawMessage(v.Payload), Queue: &v.Queue, Namespace: &v.Namespace}
-		got := e.enqueue(t, r)
+	for _, v := range ReadVectors(t) {
+		r := Request{TaskName: v.Task, Payload: json.RawMessage(v.Payload), Queue: &v.Queue, Namespace: &v.Namespace}
+		got := e.Enqueue(t, r)
 		if holder, held := holders[v.Key]; held {
-			wantReused(t, got, *holder.TaskID, gen.DuplicateMatchActive)
+			WantReused(t, got, *holder.TaskID, gen.DuplicateMatchActive)
 		} else {
-			wantCreated(t, got)
+			WantCreated(t, got)
 			holders[v.Key] = got
 		}
 		// The priority and the start time do not affect the key.
-		r.Priority, r.Delay = ptr(3), ptr(time.Hour)
-		wantReused(t, e.enqueue(t, r), *holders[v.Key].TaskID, gen.DuplicateMatchActive)
-		byHand := request{TaskName: v.Task, ActiveKey: &v.Key, Namespace: &v.Namespace}
-		wantReused(t, e.enqueue(t, byHand), *holders[v.Key].TaskID, gen.DuplicateMatchActive)
+		r.Priority, r.Delay = Ptr(3), Ptr(time.Hour)
+		WantReused(t, e.Enqueue(t, r), *holders[v.Key].TaskID, gen.DuplicateMatchActive)
+		byHand := Request{TaskName: v.Task, ActiveKey: &v.Key, Namespace: &v.Namespace}
+		WantReused(t, e.Enqueue(t, byHand), *holders[v.Key].TaskID, gen.DuplicateMatchActive)
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // A8: when a key is derived, an omitted payload counts as JSON null, and an omitted queue or namespace counts as 'default'.
 func TestA8_Defaults(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	short, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{TaskName: "send"})
+	e := NewEnv(t)
+	short, err := gen.UniqueKey(t.Context(), e.Pool, gen.UniqueKeyParams{TaskName: "send"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	long, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{
-		TaskName: "send", Payload: json.RawMessage("null"), Queue: ptr("default"), Namespace: ptr("default")})
+	long, err := gen.UniqueKey(t.Context(), e.Pool, gen.UniqueKeyParams{
+		TaskName: "send", Payload: json.RawMessage("null"), Queue: Ptr("default"), Namespace: Ptr("default")})
 	if err != nil || short != long {
 		t.Errorf("%s and %s, %v", short, long, err)
 	}
-	holder := e.create(t, request{TaskName: "send"})
-	wantReused(t, e.enqueue(t, request{TaskName: "send", ActiveKey: &short}), holder, gen.DuplicateMatchActive)
+	holder := e.Create(t, Request{TaskName: "send"})
+	WantReused(t, e.Enqueue(t, Request{TaskName: "send", ActiveKey: &short}), holder, gen.DuplicateMatchActive)
 }
 
-func canonicalRequest(t *testing.T, v keyVector) string {
+func canonicalRequest(t *testing.T, v KeyVector) string {
 	t.Helper()
 	parts := []string{}
 	for _, text := range []string{v.Namespace, v.Task, v.Queue} {

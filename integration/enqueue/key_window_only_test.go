@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -15,43 +16,43 @@ import (
 func TestW10_AWindowCanCompareOnlyItsKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, path := range requestPaths(t.Context(), e) {
-		e := e.newNamespace()
-		client := e.client(t)
+		e := e.NewNamespace()
+		client := e.Client(t)
 		for _, payload := range []string{"1", "2"} {
 			r := pgqueue.Request{TaskName: "hook", Payload: json.RawMessage(payload), WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}
 			if err := path.send(client, r); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		if got := value[string](t, e.pool, "select string_agg(payload::text, ' ') from pgqueue.task where namespace = $1::text and name = 'hook'",
-			e.ns); got != "1" {
+		if got := Value[string](t, e.Pool, "select string_agg(payload::text, ' ') from pgqueue.task where namespace = $1::text and name = 'hook'",
+			e.NS); got != "1" {
 			t.Errorf("%s stored the payloads %s", name, got)
 		}
 	}
 
 	hook := pgqueue.Define("send", pgqueue.TaskOptions[int]{UniqueRequest: func(int) string { return "w" }, Window: time.Hour, WindowKeyOnly: true})
-	noError(t, e.client(t).Register(t.Context(), hook))
-	first := e.create(t, e.window("w", time.Hour))
-	other := e.window("other", time.Hour)
+	NoError(t, e.Client(t).Register(t.Context(), hook))
+	first := e.Create(t, e.Window("w", time.Hour))
+	other := e.Window("other", time.Hour)
 	other.ActiveKey = new("k")
-	e.create(t, other)
+	e.Create(t, other)
 	other.WindowKey = new("w") // reuse first's window key in a different request, whose active key another task holds
-	wantReused(t, e.enqueue(t, other), first, gen.DuplicateMatchWindow)
+	WantReused(t, e.Enqueue(t, other), first, gen.DuplicateMatchWindow)
 	other.WindowKeyOnly = new(false)
-	wantRejection(t, tryEnqueue(t, e.pool, other), "PQ001")
+	WantRejection(t, TryEnqueue(t, e.Pool, other), "PQ001")
 
 	for _, call := range []string{"enqueue", "declare_task"} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call+"('a', window_key_only => true, namespace => $1::text)", e.ns)
-		wantError(t, err, "PQ007")
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call+"('a', window_key_only => true, namespace => $1::text)", e.NS)
+		WantError(t, err, "PQ007")
 	}
 }
 
 func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newEnv(t)
+	base := NewEnv(t)
 	type request = pgqueue.Request
 	one, two := json.RawMessage(`"1"`), json.RawMessage(`{"a": 2}`)
 	for _, c := range []struct {
@@ -65,8 +66,8 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 		{first: request{ResourceKeys: []string{"a"}, Unique: true}, second: request{FairnessKey: "f"}, want: "fairness_key, resource_keys"},
 		{first: request{SequenceKey: "s"}, second: request{SequenceKey: "t"}, want: "sequence_key"},
 		{first: request{Delay: 25 * time.Hour}, second: request{Delay: time.Hour}, want: "delay"},
-		{first: request{RunAfter: noon}, second: request{Delay: time.Hour}, want: "delay, run_after"},
-		{first: request{Delay: time.Hour, ScheduledAt: noon}, second: request{Delay: time.Hour, Payload: one}, want: "payload"},
+		{first: request{RunAfter: Noon}, second: request{Delay: time.Hour}, want: "delay, run_after"},
+		{first: request{Delay: time.Hour, ScheduledAt: Noon}, second: request{Delay: time.Hour, Payload: one}, want: "payload"},
 		{first: request{Payload: one}, second: request{Payload: two}, between: "delete from pgqueue.task where namespace = $1::text"},
 		// To name the differing fields, _differing_fields rebuilds the first request from its task. Here a LATEST enqueue has overwritten
 		// that task's payload and metadata, so the request cannot be rebuilt and the error names no fields.
@@ -75,15 +76,15 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 			between: `select pgqueue.enqueue('t', '{"a": 2}', metadata => '1', active_key => 'k', on_duplicate => 'LATEST', namespace => $1::text)`,
 		},
 	} {
-		e := base.newNamespace()
-		client := e.client(t)
+		e := base.NewNamespace()
+		client := e.Client(t)
 		send := func(r request) error {
 			r.TaskName, r.WindowKey, r.Window = "t", "w", time.Hour
-			return errorOf(client.Enqueue(t.Context(), r))
+			return ErrorOf(client.Enqueue(t.Context(), r))
 		}
-		noError(t, send(c.first))
+		NoError(t, send(c.first))
 		if c.between != "" {
-			exec(t, e.pool, c.between, e.ns)
+			Exec(t, e.Pool, c.between, e.NS)
 		}
 		conflict, ok := errors.AsType[*pgqueue.Error](send(c.second))
 		if !ok || !errors.Is(conflict, pgqueue.ErrConflict) {

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -16,40 +17,40 @@ import (
 func TestW4_Conflict(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	first, second := e.window("w", time.Hour), e.window("w", time.Hour)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	first, second := e.Window("w", time.Hour), e.Window("w", time.Hour)
 	first.Payload, second.Payload = json.RawMessage(`1`), json.RawMessage(`2`)
-	id := e.create(t, first)
+	id := e.Create(t, first)
 	conflict := func(when string) {
 		t.Helper()
-		before := e.rows(t)
-		_, err := gen.EnqueueUnique(t.Context(), e.pool, second)
-		failed := wantError(t, err, "PQ001")
-		got := tryEnqueue(t, e.pool, second)
-		wantRejection(t, got, "PQ001")
+		before := e.Rows(t)
+		_, err := gen.EnqueueUnique(t.Context(), e.Pool, second)
+		failed := WantError(t, err, "PQ001")
+		got := TryEnqueue(t, e.Pool, second)
+		WantRejection(t, got, "PQ001")
 		if got.ConflictingTaskID == nil || *got.ConflictingTaskID != id || got.ConflictingHolderID != nil ||
-			member(t, []byte(failed.Detail), "task_id") != id.String() {
-			t.Errorf("%s: the refusals are %s and %s, want task %s", when, show(got), failed.Detail, id)
+			Member(t, []byte(failed.Detail), "task_id") != id.String() {
+			t.Errorf("%s: the refusals are %s and %s, want task %s", when, Show(got), failed.Detail, id)
 		}
-		wantReused(t, e.enqueue(t, first), id, gen.DuplicateMatchWindow)
-		if after := e.rows(t); after != before {
+		WantReused(t, e.Enqueue(t, first), id, gen.DuplicateMatchWindow)
+		if after := e.Rows(t); after != before {
 			t.Errorf("%s: %d rows were written", when, after-before)
 		}
 	}
 	conflict("pending")
-	e.settle(t, id, gen.TaskStatusFailed)
+	e.Settle(t, id, gen.TaskStatusFailed)
 	conflict("failed")
-	e.retry(t, e.pool, id)
+	e.Retry(t, e.Pool, id)
 	conflict("retried")
-	e.settle(t, id, gen.TaskStatusSuccessful)
+	e.Settle(t, id, gen.TaskStatusSuccessful)
 	conflict("successful")
-	e.prune(t, e.pool)
+	e.Prune(t, e.Pool)
 	conflict("pruned")
-	clock.stop(t, noon.Add(time.Hour-time.Microsecond))
+	clock.Stop(t, Noon.Add(time.Hour-time.Microsecond))
 	conflict("at the end")
-	clock.stop(t, noon.Add(time.Hour))
-	id = e.create(t, second)
+	clock.Stop(t, Noon.Add(time.Hour))
+	id = e.Create(t, second)
 	first, second = second, first
 	conflict("the other way round")
 }
@@ -58,51 +59,51 @@ var at = time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // requestFields lists, for each field of a request, functions that set the field to different values. The resulting requests must all count
 // as different from each other and from the unmodified request.
-var requestFields = map[string][]func(*request){
+var requestFields = map[string][]func(*Request){
 	"payload": { // Case30: {} and {"f": 1} differ, although one contains the other; Case31: 1 and 1.0 differ
-		func(r *request) { r.Payload = json.RawMessage(`{}`) },
-		func(r *request) { r.Payload = json.RawMessage(`{"f": 1}`) },
-		func(r *request) { r.Payload = json.RawMessage(`{"f": 1.0}`) },
-		func(r *request) { r.Payload = json.RawMessage(`{"f": "1"}`) },
-		func(r *request) { r.Payload = json.RawMessage(`[]`) },
+		func(r *Request) { r.Payload = json.RawMessage(`{}`) },
+		func(r *Request) { r.Payload = json.RawMessage(`{"f": 1}`) },
+		func(r *Request) { r.Payload = json.RawMessage(`{"f": 1.0}`) },
+		func(r *Request) { r.Payload = json.RawMessage(`{"f": "1"}`) },
+		func(r *Request) { r.Payload = json.RawMessage(`[]`) },
 	},
-	"queue":    {func(r *request) { r.Queue = ptr("a") }, func(r *request) { r.Queue = ptr("b") }},
-	"priority": {func(r *request) { r.Priority = ptr(1) }, func(r *request) { r.Priority = ptr(-1) }},
+	"queue":    {func(r *Request) { r.Queue = Ptr("a") }, func(r *Request) { r.Queue = Ptr("b") }},
+	"priority": {func(r *Request) { r.Priority = Ptr(1) }, func(r *Request) { r.Priority = Ptr(-1) }},
 	"start": {
-		func(r *request) { r.RunAfter = ptr(at) },
-		func(r *request) { r.RunAfter = ptr(at.Add(time.Microsecond)) },
-		func(r *request) { r.Delay = ptr(time.Minute) },
-		func(r *request) { r.Delay = ptr(2 * time.Minute) },
-		func(r *request) { r.Delay = ptr(time.Duration(0)) },
+		func(r *Request) { r.RunAfter = Ptr(at) },
+		func(r *Request) { r.RunAfter = Ptr(at.Add(time.Microsecond)) },
+		func(r *Request) { r.Delay = Ptr(time.Minute) },
+		func(r *Request) { r.Delay = Ptr(2 * time.Minute) },
+		func(r *Request) { r.Delay = Ptr(time.Duration(0)) },
 	},
-	"active key":    {func(r *request) { r.ActiveKey = ptr("a") }, func(r *request) { r.ActiveKey = ptr("b") }},
-	"resource keys": {func(r *request) { r.ResourceKeys = []string{"a", "b"} }, func(r *request) { r.ResourceKeys = []string{"b", "a"} }, func(r *request) { r.ResourceKeys = []string{"a,b"} }},
-	"metadata":      {func(r *request) { r.Metadata = json.RawMessage(`{"a": 1}`) }, func(r *request) { r.Metadata = json.RawMessage(`{"a": 2}`) }},
+	"active key":    {func(r *Request) { r.ActiveKey = Ptr("a") }, func(r *Request) { r.ActiveKey = Ptr("b") }},
+	"resource keys": {func(r *Request) { r.ResourceKeys = []string{"a", "b"} }, func(r *Request) { r.ResourceKeys = []string{"b", "a"} }, func(r *Request) { r.ResourceKeys = []string{"a,b"} }},
+	"metadata":      {func(r *Request) { r.Metadata = json.RawMessage(`{"a": 1}`) }, func(r *Request) { r.Metadata = json.RawMessage(`{"a": 2}`) }},
 }
 
 // W5: two requests with the same window key conflict if they differ in any field of requestFields, regardless of which is enqueued first.
 func TestW5_Fields(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for field, changes := range requestFields {
 		t.Run(field, func(t *testing.T) {
-			changes := append([]func(*request){func(*request) {}}, changes...)
+			changes := append([]func(*Request){func(*Request) {}}, changes...)
 			for i, one := range changes {
 				for j, other := range changes {
-					e := e.newNamespace()
-					first, second := e.window("w", time.Hour), e.window("w", time.Hour)
+					e := e.NewNamespace()
+					first, second := e.Window("w", time.Hour), e.Window("w", time.Hour)
 					one(&first)
 					other(&second)
-					id := e.create(t, first)
-					got := tryEnqueue(t, e.pool, second)
+					id := e.Create(t, first)
+					got := TryEnqueue(t, e.Pool, second)
 					if i == j {
-						wantReused(t, got, id, map[bool]gen.DuplicateMatch{true: "WINDOW", false: "BOTH"}[first.ActiveKey == nil])
+						WantReused(t, got, id, map[bool]gen.DuplicateMatch{true: "WINDOW", false: "BOTH"}[first.ActiveKey == nil])
 						continue
 					}
-					wantRejection(t, got, "PQ001")
+					WantRejection(t, got, "PQ001")
 					if *got.ConflictingTaskID != id {
-						t.Errorf("%d, %d: the refusal is %s, want task %s", i, j, show(got), id)
+						t.Errorf("%d, %d: the refusal is %s, want task %s", i, j, Show(got), id)
 					}
 				}
 			}
@@ -114,7 +115,7 @@ func TestW5_Fields(t *testing.T) {
 // directly, because requests that differ in those fields use different windows, so an enqueue never compares them.
 func TestW5_Fingerprint(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	seen := map[string]string{}
 	for name, call := range map[string]string{
 		"plain":              "'send', window_key => 'w'",
@@ -123,14 +124,14 @@ func TestW5_Fingerprint(t *testing.T) {
 		"it is another kind": "'send', active_key => 'w'",
 		"other queue":        "'send', window_key => 'w', queue => 'q'",
 	} {
-		print := value[string](t, e.pool, "select encode(pgqueue.fingerprint("+call+"), 'hex')")
+		print := Value[string](t, e.Pool, "select encode(pgqueue.fingerprint("+call+"), 'hex')")
 		if other, twice := seen[print]; twice || len(print) != 64 {
 			t.Errorf("%s has the fingerprint %s, as %s", name, print, other)
 		}
 		seen[print] = name
 	}
-	id := e.create(t, e.window("w", time.Hour))
-	stored := value[string](t, e.pool, "select encode(fingerprint, 'hex') from pgqueue.unique_window where task_id = $1::uuid", id.String())
+	id := e.Create(t, e.Window("w", time.Hour))
+	stored := Value[string](t, e.Pool, "select encode(fingerprint, 'hex') from pgqueue.unique_window where task_id = $1::uuid", id.String())
 	if seen[stored] != "plain" {
 		t.Errorf("the stored fingerprint is %s", stored)
 	}
@@ -140,7 +141,7 @@ func TestW5_Fingerprint(t *testing.T) {
 // units, omitted and explicit defaults, and JSON object keys in a different order.
 func TestW5_EquivalentRequests(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, pair := range map[string][2]string{
 		"time zones":        {"run_after => '2040-01-01 12:00+00'", "run_after => '2040-01-01 14:30+02:30'"},
 		"units of a delay":  {"delay => '90 seconds'", "delay => '00:01:30'"},
@@ -149,10 +150,10 @@ func TestW5_EquivalentRequests(t *testing.T) {
 		"object keys":       {`payload => '{"a": 1, "bb": {"c": [], "d": "e"}}'`, `payload => '{"bb":{"d":"\u0065","c":[]},"a":0,"a":1}'`},
 		"metadata":          {`metadata => '{"a": 1, "b": 2}'`, `metadata => '{"b": 2, "a": 1}'`},
 	} {
-		e := e.newNamespace()
+		e := e.NewNamespace()
 		call := func(arguments string) (id, match string) {
-			err := e.pool.QueryRow(t.Context(), "select (r).task_id::text, coalesce((r).duplicate_match::text, '') from (select pgqueue.enqueue_unique('send', "+
-				arguments+", window_key => 'w', window_length => '1 hour', namespace => '"+e.ns+"') as r) x").Scan(&id, &match)
+			err := e.Pool.QueryRow(t.Context(), "select (r).task_id::text, coalesce((r).duplicate_match::text, '') from (select pgqueue.enqueue_unique('send', "+
+				arguments+", window_key => 'w', window_length => '1 hour', namespace => '"+e.NS+"') as r) x").Scan(&id, &match)
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
@@ -170,37 +171,37 @@ func TestW5_EquivalentRequests(t *testing.T) {
 func TestW6_PolicyDrift(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for field, change := range map[string]func(*request){
-		"max_attempts": func(r *request) { r.MaxAttempts = ptr(5) },
-		"backoff":      func(r *request) { r.Backoff = ptr(time.Minute) },
-		"max_backoff":  func(r *request) { r.MaxBackoff = ptr(2 * time.Hour) },
-		"timeout":      func(r *request) { r.Timeout = ptr(time.Minute) },
-		"lease":        func(r *request) { r.Lease = ptr(time.Minute) },
+	e := NewEnv(t)
+	for field, change := range map[string]func(*Request){
+		"max_attempts": func(r *Request) { r.MaxAttempts = Ptr(5) },
+		"backoff":      func(r *Request) { r.Backoff = Ptr(time.Minute) },
+		"max_backoff":  func(r *Request) { r.MaxBackoff = Ptr(2 * time.Hour) },
+		"timeout":      func(r *Request) { r.Timeout = Ptr(time.Minute) },
+		"lease":        func(r *Request) { r.Lease = Ptr(time.Minute) },
 	} {
 		t.Run(field, func(t *testing.T) {
 			for _, changed := range []string{"second", "first", "both", "first and pruned"} {
-				e := e.newNamespace()
-				first, second := e.window("w", time.Hour), e.window("w", time.Hour)
+				e := e.NewNamespace()
+				first, second := e.Window("w", time.Hour), e.Window("w", time.Hour)
 				if changed != "second" {
 					change(&first)
 				}
 				if changed == "second" || changed == "both" {
 					change(&second)
 				}
-				id := e.create(t, first)
-				before := e.task(t, id)
+				id := e.Create(t, first)
+				before := e.Task(t, id)
 				if changed == "first and pruned" {
-					e.discard(t, e.pool, id)
-					e.prune(t, e.pool)
+					e.Discard(t, e.Pool, id)
+					e.Prune(t, e.Pool)
 				}
-				got := e.enqueue(t, second)
-				wantReused(t, got, id, gen.DuplicateMatchWindow)
+				got := e.Enqueue(t, second)
+				WantReused(t, got, id, gen.DuplicateMatchWindow)
 				if *got.PolicyDrift != (changed != "both") {
 					t.Errorf("%s changed: policy_drift = %v", changed, *got.PolicyDrift)
 				}
-				if changed != "first and pruned" && show(e.task(t, id)) != show(before) {
-					t.Errorf("%s changed: the task went from %s to %s", changed, show(before), show(e.task(t, id)))
+				if changed != "first and pruned" && Show(e.Task(t, id)) != Show(before) {
+					t.Errorf("%s changed: the task went from %s to %s", changed, Show(before), Show(e.Task(t, id)))
 				}
 			}
 		})
@@ -210,12 +211,12 @@ func TestW6_PolicyDrift(t *testing.T) {
 // W6: a request that passes the default policy explicitly does not cause policy_drift.
 func TestW6_DefaultIsNotDrift(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	id := e.create(t, e.window("w", time.Hour))
-	explicit := e.window("w", time.Hour)
-	explicit.MaxAttempts, explicit.Backoff, explicit.MaxBackoff = ptr(10), ptr(5*time.Second), ptr(time.Hour)
-	got := e.enqueue(t, explicit)
-	wantReused(t, got, id, gen.DuplicateMatchWindow)
+	e := NewEnv(t)
+	id := e.Create(t, e.Window("w", time.Hour))
+	explicit := e.Window("w", time.Hour)
+	explicit.MaxAttempts, explicit.Backoff, explicit.MaxBackoff = Ptr(10), Ptr(5*time.Second), Ptr(time.Hour)
+	got := e.Enqueue(t, explicit)
+	WantReused(t, got, id, gen.DuplicateMatchWindow)
 	if *got.PolicyDrift {
 		t.Error("the default, given explicitly, counts as another policy")
 	}
@@ -224,17 +225,17 @@ func TestW6_DefaultIsNotDrift(t *testing.T) {
 // W6: after a new request has reused the key of an expired window, policy_drift compares later requests with that new request's policy.
 func TestW6_DriftAfterTakeover(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	old, renewed := e.window("w", time.Hour), e.window("w", time.Hour)
-	renewed.MaxAttempts = ptr(5)
-	e.create(t, old)
-	clock.forward(t, time.Hour)
-	id := e.create(t, renewed)
-	for _, r := range []request{old, renewed} {
-		got := e.enqueue(t, r)
-		wantReused(t, got, id, gen.DuplicateMatchWindow)
+	e, clock := NewClockEnv(t)
+	old, renewed := e.Window("w", time.Hour), e.Window("w", time.Hour)
+	renewed.MaxAttempts = Ptr(5)
+	e.Create(t, old)
+	clock.Forward(t, time.Hour)
+	id := e.Create(t, renewed)
+	for _, r := range []Request{old, renewed} {
+		got := e.Enqueue(t, r)
+		WantReused(t, got, id, gen.DuplicateMatchWindow)
 		if *got.PolicyDrift != (r.MaxAttempts == nil) {
-			t.Errorf("max_attempts %s: policy_drift = %v", show(r.MaxAttempts), *got.PolicyDrift)
+			t.Errorf("max_attempts %s: policy_drift = %v", Show(r.MaxAttempts), *got.PolicyDrift)
 		}
 	}
 }
@@ -242,13 +243,13 @@ func TestW6_DriftAfterTakeover(t *testing.T) {
 // W7: a window key is scoped to (namespace, task name).
 func TestW7_Scope(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	otherTask := e.window("w", time.Hour)
+	e := NewEnv(t)
+	otherTask := e.Window("w", time.Hour)
 	otherTask.TaskName = "other"
-	active := e.active("w")
+	active := e.Active("w")
 	seen := map[uuid.UUID]bool{}
-	for _, r := range []request{e.window("w", time.Hour), otherTask, e.newNamespace().window("w", time.Hour), active} {
-		seen[e.create(t, r)] = true
+	for _, r := range []Request{e.Window("w", time.Hour), otherTask, e.NewNamespace().Window("w", time.Hour), active} {
+		seen[e.Create(t, r)] = true
 	}
 	if len(seen) != 4 {
 		t.Errorf("%d tasks, want 4", len(seen))
@@ -258,27 +259,27 @@ func TestW7_Scope(t *testing.T) {
 // W8: forget_window ends an open window early, and leaves other windows unchanged.
 func TestW8_ForgetWindow(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	r := e.window("w", time.Hour)
-	other := e.window("v", time.Hour)
-	id, kept := e.create(t, r), e.create(t, other)
-	e.settle(t, kept, gen.TaskStatusDiscarded)
-	e.settle(t, id, gen.TaskStatusFailed)
+	e := NewEnv(t)
+	r := e.Window("w", time.Hour)
+	other := e.Window("v", time.Hour)
+	id, kept := e.Create(t, r), e.Create(t, other)
+	e.Settle(t, kept, gen.TaskStatusDiscarded)
+	e.Settle(t, id, gen.TaskStatusFailed)
 	forget := func(name, key string, ns *string) bool {
 		t.Helper()
-		forgotten, err := gen.ForgetWindow(t.Context(), e.pool, gen.ForgetWindowParams{TaskName: name, WindowKey: key, Namespace: ns})
+		forgotten, err := gen.ForgetWindow(t.Context(), e.Pool, gen.ForgetWindowParams{TaskName: name, WindowKey: key, Namespace: ns})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return forgotten
 	}
-	if forget("other", "w", &e.ns) || forget("send", "x", &e.ns) || forget("send", "w", nil) {
+	if forget("other", "w", &e.NS) || forget("send", "x", &e.NS) || forget("send", "w", nil) {
 		t.Error("another window was forgotten")
 	}
-	wantReused(t, e.enqueue(t, r), id, gen.DuplicateMatchWindow)
-	if !forget("send", "w", &e.ns) || forget("send", "w", &e.ns) {
+	WantReused(t, e.Enqueue(t, r), id, gen.DuplicateMatchWindow)
+	if !forget("send", "w", &e.NS) || forget("send", "w", &e.NS) {
 		t.Error("the answer should be true once")
 	}
-	e.create(t, r)
-	wantReused(t, e.enqueue(t, other), kept, gen.DuplicateMatchWindow)
+	e.Create(t, r)
+	WantReused(t, e.Enqueue(t, other), kept, gen.DuplicateMatchWindow)
 }

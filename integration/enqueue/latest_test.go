@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -13,48 +13,28 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func (e *env) latest(key, payload string) request {
-	r := e.active(key)
-	r.OnDuplicate, r.Payload = ptr("LATEST"), json.RawMessage(payload)
-	return r
-}
-
-func wantReplaced(t testing.TB, r gen.Receipt, id uuid.UUID) {
-	t.Helper()
-	if r.Disposition != gen.DispositionReplaced || r.TaskID == nil || *r.TaskID != id || r.Status != gen.TaskStatusReady {
-		t.Fatalf("got %s, want REPLACED of %s", show(r), id)
-	}
-}
-
-func (e *env) wake(t testing.TB) {
-	t.Helper()
-	exec(t, e.pool, "update pgqueue.chore set due_at = '-infinity' where namespace = $1", e.ns)
-	if _, err := gen.WakeStep(t.Context(), e.pool, gen.WakeStepParams{Namespace: &e.ns}); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // stopMethods has a function for each way in which a running task can stop running. Some of these ways normally lead to a retry. For those,
 // the last parameter, "again", is the status to expect: READY, or DISCARDED if a newer task with the same key supersedes this one.
-var stopMethods = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
-	"complete": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) { e.complete(t, e.pool, task) },
-	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus) { e.fail(t, e.pool, task, again) },
-	"fail for good": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) {
-		exec(t, e.pool, "update pgqueue.task set max_attempts = attempt where namespace = $1 and id = $2", e.ns, task.ID)
-		e.fail(t, e.pool, task, gen.TaskStatusFailed)
+var stopMethods = map[string]func(t testing.TB, e *Env, task gen.ClaimedTask, again gen.TaskStatus){
+	"complete": func(t testing.TB, e *Env, task gen.ClaimedTask, _ gen.TaskStatus) { e.Complete(t, e.Pool, task) },
+	"fail":     func(t testing.TB, e *Env, task gen.ClaimedTask, again gen.TaskStatus) { e.Fail(t, e.Pool, task, again) },
+	"fail for good": func(t testing.TB, e *Env, task gen.ClaimedTask, _ gen.TaskStatus) {
+		Exec(t, e.Pool, "update pgqueue.task set max_attempts = attempt where namespace = $1 and id = $2", e.NS, task.ID)
+		e.Fail(t, e.Pool, task, gen.TaskStatusFailed)
 	},
-	"lose its worker": func(t testing.TB, e *env, _ gen.ClaimedTask, again gen.TaskStatus) {
-		e.expireLeases(t)
-		if reaped := e.reap(t, e.pool); reaped.Requeued+reaped.Discarded != 1 || (reaped.Requeued == 1) != (again == gen.TaskStatusReady) {
-			t.Fatalf("reaped %s, want one %s", show(reaped), again)
+	"lose its worker": func(t testing.TB, e *Env, _ gen.ClaimedTask, again gen.TaskStatus) {
+		e.ExpireLeases(t)
+		if reaped := e.Reap(t, e.Pool); reaped.Requeued+reaped.Discarded != 1 || (reaped.Requeued == 1) != (again == gen.TaskStatusReady) {
+			t.Fatalf("reaped %s, want one %s", Show(reaped), again)
 		}
 	},
-	"snooze": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) {
-		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
+	"snooze": func(t testing.TB, e *Env, task gen.ClaimedTask, _ gen.TaskStatus) {
+		if _, err := gen.Snooze(t.Context(), e.Pool, gen.SnoozeParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
 	},
@@ -66,33 +46,33 @@ var stopMethods = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, ag
 func TestF2_OneRunsOneWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, stop := range stopMethods {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			first := wantCreated(t, e.enqueue(t, e.latest("k", "1")))
-			wantReplaced(t, e.enqueue(t, e.latest("k", "2")), first)
-			running := e.claim(t, e.pool, e.lease(t, time.Hour), first)
-			follower := wantCreated(t, e.enqueue(t, e.latest("k", "3")))
-			wantReplaced(t, e.enqueue(t, e.latest("k", "4")), follower)
-			wantReused(t, e.enqueue(t, e.active("k")), follower, gen.DuplicateMatchActive)
-			if got := e.waitsFor(t, follower); got != "task "+first.String() {
+			e := e.NewNamespace()
+			first := WantCreated(t, e.Enqueue(t, e.Latest("k", "1")))
+			WantReplaced(t, e.Enqueue(t, e.Latest("k", "2")), first)
+			running := e.Claim(t, e.Pool, e.Lease(t, time.Hour), first)
+			follower := WantCreated(t, e.Enqueue(t, e.Latest("k", "3")))
+			WantReplaced(t, e.Enqueue(t, e.Latest("k", "4")), follower)
+			WantReused(t, e.Enqueue(t, e.Active("k")), follower, gen.DuplicateMatchActive)
+			if got := e.WaitsFor(t, follower); got != "task "+first.String() {
 				t.Errorf("the next task waits for %q", got)
 			}
-			e.wake(t)
-			e.checkNamespace(t)
+			e.Wake(t)
+			e.CheckNamespace(t)
 			stop(t, e, running, gen.TaskStatusDiscarded)
-			e.endBackoff(t, follower)
-			next := e.claim(t, e.pool, e.lease(t, time.Hour), follower)
+			e.EndBackoff(t, follower)
+			next := e.Claim(t, e.Pool, e.Lease(t, time.Hour), follower)
 			if string(running.Payload) != "2" || string(next.Payload) != "4" {
 				t.Errorf("payloads %s and %s ran, want 2 and 4", running.Payload, next.Payload)
 			}
-			if status := e.task(t, first).Status; status == gen.TaskStatusReady {
+			if status := e.Task(t, first).Status; status == gen.TaskStatusReady {
 				t.Errorf("the first task is still %s", status)
 			}
-			e.checkNamespace(t)
-			e.complete(t, e.pool, next)
-			if holder := e.keyHolder(t); holder != uuid.Nil {
+			e.CheckNamespace(t)
+			e.Complete(t, e.Pool, next)
+			if holder := e.KeyHolder(t); holder != uuid.Nil {
 				t.Errorf("the key still points to %s", holder)
 			}
 		})
@@ -103,48 +83,48 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 // holds the key again.
 func TestF2_DiscardedFollower(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	first := e.create(t, e.active("k"))
-	running := e.claim(t, e.pool, e.lease(t, time.Hour), first)
-	follower := wantCreated(t, e.enqueue(t, e.latest("k", "2")))
-	e.discard(t, e.pool, follower)
-	wantReused(t, e.enqueue(t, e.active("k")), first, gen.DuplicateMatchActive)
-	e.retry(t, e.pool, follower)
-	e.wake(t)
-	if got := e.waitsFor(t, follower); got != "task "+first.String() {
+	e := NewEnv(t)
+	first := e.Create(t, e.Active("k"))
+	running := e.Claim(t, e.Pool, e.Lease(t, time.Hour), first)
+	follower := WantCreated(t, e.Enqueue(t, e.Latest("k", "2")))
+	e.Discard(t, e.Pool, follower)
+	WantReused(t, e.Enqueue(t, e.Active("k")), first, gen.DuplicateMatchActive)
+	e.Retry(t, e.Pool, follower)
+	e.Wake(t)
+	if got := e.WaitsFor(t, follower); got != "task "+first.String() {
 		t.Errorf("once it is retried it waits for %q", got)
 	}
-	e.complete(t, e.pool, running)
-	e.wake(t)
-	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), follower))
-	checkInvariants(t, e.pool)
+	e.Complete(t, e.Pool, running)
+	e.Wake(t)
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), follower))
+	CheckInvariants(t, e.Pool)
 }
 
 // F4, O33: a LATEST enqueue without a delay keeps the due time of the task that it updates. A LATEST enqueue with a delay postpones the
 // task, but to no later than delay_at_most after the enqueue that created the task.
 func TestF4_Debounce(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	debounced := func(delay, maxDelay time.Duration) request {
-		r := e.latest("k", "1")
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	debounced := func(delay, maxDelay time.Duration) Request {
+		r := e.Latest("k", "1")
 		r.Delay, r.DelayAtMost = &delay, &maxDelay
 		return r
 	}
-	id := wantCreated(t, e.enqueue(t, debounced(10*time.Second, 25*time.Second)))
+	id := WantCreated(t, e.Enqueue(t, debounced(10*time.Second, 25*time.Second)))
 	for _, step := range []struct {
-		r    request
+		r    Request
 		want time.Duration
 	}{
-		{e.latest("k", "2"), 10 * time.Second},
+		{e.Latest("k", "2"), 10 * time.Second},
 		{debounced(10*time.Second, 25*time.Second), 18 * time.Second},
-		{e.latest("k", "3"), 18 * time.Second},
+		{e.Latest("k", "3"), 18 * time.Second},
 		{debounced(10*time.Second, 25*time.Second), 25 * time.Second},
 	} {
-		clock.forward(t, 4*time.Second)
-		r := e.enqueue(t, step.r)
-		wantReplaced(t, r, id)
-		if got := r.RunAfter.Sub(noon); got != step.want {
+		clock.Forward(t, 4*time.Second)
+		r := e.Enqueue(t, step.r)
+		WantReplaced(t, r, id)
+		if got := r.RunAfter.Sub(Noon); got != step.want {
 			t.Errorf("the task starts after %s, want %s", got, step.want)
 		}
 	}
@@ -154,28 +134,28 @@ func TestF4_Debounce(t *testing.T) {
 func TestF5_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, stop := range stopMethods {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			first := e.create(t, e.active("k"))
-			lease := e.lease(t, time.Hour)
-			running := e.claim(t, e.pool, lease, first)
-			tx, err := e.session(t, readCommitted).Begin(t.Context())
+			e := e.NewNamespace()
+			first := e.Create(t, e.Active("k"))
+			lease := e.Lease(t, time.Hour)
+			running := e.Claim(t, e.Pool, lease, first)
+			tx, err := e.Session(t, ReadCommitted).Begin(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			follower := wantCreated(t, enqueue(t, tx, e.latest("k", "2")))
-			exec(t, e.pool, "select pgqueue.renew_lease($1, namespace => $2)", lease, e.ns)
+			follower := WantCreated(t, Enqueue(t, tx, e.Latest("k", "2")))
+			Exec(t, e.Pool, "select pgqueue.renew_lease($1, namespace => $2)", lease, e.NS)
 			stop(t, e, running, gen.TaskStatusReady)
-			e.wake(t)
+			e.Wake(t)
 			if err := tx.Commit(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			e.wake(t)
-			e.endBackoff(t, follower)
-			e.claim(t, e.pool, e.lease(t, time.Hour), follower)
-			e.checkNamespace(t)
+			e.Wake(t)
+			e.EndBackoff(t, follower)
+			e.Claim(t, e.Pool, e.Lease(t, time.Hour), follower)
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -184,44 +164,44 @@ func TestF5_OpenTransaction(t *testing.T) {
 // for its enqueues. A batch behaves like the same enqueues made one after another.
 func TestF6_WindowsDeclarationsAndBatches(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	windowed := e.latest("k", "1")
-	windowed.WindowKey, windowed.WindowLength = ptr("w"), ptr(time.Hour)
-	first := wantCreated(t, e.enqueue(t, windowed))
-	wantReplaced(t, e.enqueue(t, e.latest("k", "2")), first)
-	wantReused(t, e.enqueue(t, windowed), first, gen.DuplicateMatchBoth)
-	running := e.claim(t, e.pool, e.lease(t, time.Hour), first)
-	other := e.latest("k", "3")
-	other.WindowKey, other.WindowLength = ptr("v"), ptr(time.Hour)
-	follower := wantCreated(t, e.enqueue(t, other))
-	wantReused(t, e.enqueue(t, other), follower, gen.DuplicateMatchBoth)
-	wantReused(t, e.enqueue(t, windowed), first, gen.DuplicateMatchWindow)
-	e.complete(t, e.pool, running)
-	if payload := string(e.claim(t, e.pool, e.lease(t, time.Hour), follower).Payload); payload != "3" {
+	e := NewEnv(t)
+	windowed := e.Latest("k", "1")
+	windowed.WindowKey, windowed.WindowLength = Ptr("w"), Ptr(time.Hour)
+	first := WantCreated(t, e.Enqueue(t, windowed))
+	WantReplaced(t, e.Enqueue(t, e.Latest("k", "2")), first)
+	WantReused(t, e.Enqueue(t, windowed), first, gen.DuplicateMatchBoth)
+	running := e.Claim(t, e.Pool, e.Lease(t, time.Hour), first)
+	other := e.Latest("k", "3")
+	other.WindowKey, other.WindowLength = Ptr("v"), Ptr(time.Hour)
+	follower := WantCreated(t, e.Enqueue(t, other))
+	WantReused(t, e.Enqueue(t, other), follower, gen.DuplicateMatchBoth)
+	WantReused(t, e.Enqueue(t, windowed), first, gen.DuplicateMatchWindow)
+	e.Complete(t, e.Pool, running)
+	if payload := string(e.Claim(t, e.Pool, e.Lease(t, time.Hour), follower).Payload); payload != "3" {
 		t.Errorf("payload %s runs, want 3", payload)
 	}
 
-	if err := gen.DeclareTask(t.Context(), e.pool, gen.DeclareTaskParams{TaskName: "index", OnDuplicate: ptr("LATEST"), Namespace: &e.ns}); err != nil {
+	if err := gen.DeclareTask(t.Context(), e.Pool, gen.DeclareTaskParams{TaskName: "index", OnDuplicate: Ptr("LATEST"), Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
-	typed := request{TaskName: "index", ActiveKey: ptr("k"), Namespace: &e.ns}
-	indexing := wantCreated(t, e.enqueue(t, typed))
-	wantReplaced(t, e.enqueue(t, typed), indexing)
+	typed := Request{TaskName: "index", ActiveKey: Ptr("k"), Namespace: &e.NS}
+	indexing := WantCreated(t, e.Enqueue(t, typed))
+	WantReplaced(t, e.Enqueue(t, typed), indexing)
 
-	receipts, err := gen.EnqueueArrays(t.Context(), e.pool, gen.EnqueueArraysParams{
-		TaskNames: []string{"t", "t", "t"}, ActiveKeys: []*string{ptr("b"), ptr("b"), ptr("b")}, OnDuplicates: []*string{nil, ptr("LATEST"), nil},
-		Payloads: json.RawMessage("[1, 2, 3]"), Namespace: &e.ns,
+	receipts, err := gen.EnqueueArrays(t.Context(), e.Pool, gen.EnqueueArraysParams{
+		TaskNames: []string{"t", "t", "t"}, ActiveKeys: []*string{Ptr("b"), Ptr("b"), Ptr("b")}, OnDuplicates: []*string{nil, Ptr("LATEST"), nil},
+		Payloads: json.RawMessage("[1, 2, 3]"), Namespace: &e.NS,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	id := wantCreated(t, receipts[0])
-	wantReplaced(t, receipts[1], id)
-	wantReused(t, receipts[2], id, gen.DuplicateMatchActive)
-	if payload := string(e.task(t, id).Payload); payload != "2" {
+	id := WantCreated(t, receipts[0])
+	WantReplaced(t, receipts[1], id)
+	WantReused(t, receipts[2], id, gen.DuplicateMatchActive)
+	if payload := string(e.Task(t, id).Payload); payload != "2" {
 		t.Errorf("the task has payload %s, want 2", payload)
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // F1, F3: callers keep sending LATEST enqueues for the same keys while workers fail tasks and close their leases. No two tasks of a key run
@@ -231,10 +211,10 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	keys, callers, workers, busy := 8, 16, 6, 10*time.Millisecond
-	if *long > 1 {
+	if *Long > 1 {
 		keys, callers, workers, busy = 30, 64, 40, 100*time.Millisecond
 	}
-	e := newEnv(t)
+	e := NewEnv(t)
 	type change struct{ Caller, Number int }
 	key := func(n int) string { return fmt.Sprint("k", n) }
 	send := func(ctx context.Context, k int, c change) error {
@@ -242,9 +222,9 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		r := e.latest(key(k), string(payload))
-		r.Backoff = ptr(time.Millisecond)
-		_, err = gen.EnqueueUnique(ctx, e.pool, r)
+		r := e.Latest(key(k), string(payload))
+		r.Backoff = Ptr(time.Millisecond)
+		_, err = gen.EnqueueUnique(ctx, e.Pool, r)
 		return err
 	}
 
@@ -256,7 +236,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		if err := json.Unmarshal(task.Payload, &c); err != nil {
 			return err
 		}
-		k := value[string](t, e.pool, "select active_key from pgqueue.task where namespace = $1 and id = $2", e.ns, task.ID)
+		k := Value[string](t, e.Pool, "select active_key from pgqueue.task where namespace = $1 and id = $2", e.NS, task.ID)
 		mu.Lock()
 		defer mu.Unlock()
 		ran++
@@ -282,12 +262,12 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		}
 	}
 	work := func(ctx context.Context) error {
-		lease, err := gen.OpenLease(ctx, e.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &e.ns})
+		lease, err := gen.OpenLease(ctx, e.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 		if err != nil {
 			return err
 		}
 		for ctx.Err() == nil {
-			claimed, err := gen.Claim(ctx, e.pool, gen.ClaimParams{LeaseID: lease, Namespace: &e.ns})
+			claimed, err := gen.Claim(ctx, e.Pool, gen.ClaimParams{LeaseID: lease, Namespace: &e.NS})
 			if err != nil {
 				return err
 			}
@@ -299,14 +279,14 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 				end(task)
 				switch chance := rand.IntN(20); {
 				case chance == 0: // simulate a worker that exits without reporting an outcome
-					_, err = gen.CloseLease(ctx, e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns})
+					_, err = gen.CloseLease(ctx, e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS})
 					if err == nil {
-						lease, err = gen.OpenLease(ctx, e.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &e.ns})
+						lease, err = gen.OpenLease(ctx, e.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 					}
 				case chance < 4:
-					_, err = gen.Fail(ctx, e.pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Namespace: &e.ns})
+					_, err = gen.Fail(ctx, e.Pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Namespace: &e.NS})
 				default:
-					_, err = gen.Complete(ctx, e.pool, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns})
+					_, err = gen.Complete(ctx, e.Pool, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.NS})
 				}
 				if err != nil {
 					return err
@@ -316,7 +296,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		return nil
 	}
 
-	working, stop := context.WithTimeout(t.Context(), waitTimeout*time.Duration(*long))
+	working, stop := context.WithTimeout(t.Context(), WaitTimeout*time.Duration(*Long))
 	defer stop()
 	var all sync.WaitGroup
 	run := func(f func(ctx context.Context) error) {
@@ -332,18 +312,18 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 	}
 	run(func(ctx context.Context) error {
 		for ctx.Err() == nil {
-			if _, err := gen.WakeStep(ctx, e.pool, gen.WakeStepParams{Namespace: &e.ns}); err != nil {
+			if _, err := gen.WakeStep(ctx, e.Pool, gen.WakeStepParams{Namespace: &e.NS}); err != nil {
 				return err
 			}
-			if more := value[int](t, e.pool, `select count(*) from (select from pgqueue.task where namespace = $1 and (claimable or status = 'RUNNING')
-				group by active_key having count(*) > 1) k`, e.ns); more > 0 {
+			if more := Value[int](t, e.Pool, `select count(*) from (select from pgqueue.task where namespace = $1 and (claimable or status = 'RUNNING')
+				group by active_key having count(*) > 1) k`, e.NS); more > 0 {
 				t.Errorf("%d keys have more than one task that runs or may start", more)
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
 		return nil
 	})
-	changes := slow.Size(25, 100) * *long
+	changes := slow.Size(25, 100) * *Long
 	var changing sync.WaitGroup
 	for caller := range callers {
 		changing.Go(func() {
@@ -361,7 +341,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for value[bool](t, e.pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.ns) && working.Err() == nil {
+	for Value[bool](t, e.Pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.NS) && working.Err() == nil {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if errors.Is(working.Err(), context.DeadlineExceeded) {
@@ -375,24 +355,24 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		}
 	}
 	t.Logf("%d changes, %d runs", callers*changes, ran)
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // A Go task type can set Latest.
 func TestF6_FromGo(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	index := pgqueue.Define("index", pgqueue.TaskOptions[job]{UniqueWhileActive: func(job) string { return "k" }, Latest: true})
-	first, err := index.Enqueue(t.Context(), h.Client, job{1})
+	h := NewClientEnv(t)
+	index := pgqueue.Define("index", pgqueue.TaskOptions[Job]{UniqueWhileActive: func(Job) string { return "k" }, Latest: true})
+	first, err := index.Enqueue(t.Context(), h.Client, Job{N: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := index.Enqueue(t.Context(), h.Client, job{2}, pgqueue.WithDelay(time.Minute), pgqueue.WithDelayAtMost(time.Hour))
+	second, err := index.Enqueue(t.Context(), h.Client, Job{N: 2}, pgqueue.WithDelay(time.Minute), pgqueue.WithDelayAtMost(time.Hour))
 	if err != nil || second.Disposition != pgqueue.Replaced || second.TaskID != first.TaskID || !second.RunAfter.After(first.RunAfter) {
 		t.Errorf("%+v, %v", second, err)
 	}
 	if err := h.Register(t.Context(), index); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitRow(t, "select on_duplicate from pgqueue.task_type where on_duplicate = 'LATEST'", new(string))
+	h.AwaitRow(t, "select on_duplicate from pgqueue.task_type where on_duplicate = 'LATEST'", new(string))
 }

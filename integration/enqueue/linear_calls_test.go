@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -54,13 +55,13 @@ func (s *linearSession) bothKeysCall(ctx context.Context) {
 	case n < 8:
 		s.enqueue(ctx)
 	case n < 12: // enough callers for the client to combine some of them
-		runCallers(8, func(int) { s.enqueueTogether(ctx) })
+		RunCallers(8, func(int) { s.enqueueTogether(ctx) })
 	case n < 30:
-		s.enqueueBatch(ctx, s.requests(2, true), readCommitted)
+		s.enqueueBatch(ctx, s.requests(2, true), ReadCommitted)
 	case n < 35:
-		s.enqueueBatch(ctx, s.requests(2, true), readCommitted, noWait)
+		s.enqueueBatch(ctx, s.requests(2, true), ReadCommitted, NoWait)
 	case n < 39:
-		s.enqueueBatch(ctx, s.requests(2, true), levels[1+rand.IntN(2)])
+		s.enqueueBatch(ctx, s.requests(2, true), Levels[1+rand.IntN(2)])
 	case n < 45:
 		s.claim(ctx)
 	case n < 49:
@@ -86,7 +87,7 @@ func (s *linearSession) lifecycleCall(ctx context.Context) {
 	case n < 24:
 		s.enqueueTogether(ctx)
 	case n < 32: // the server has another code path for batches without window keys
-		s.enqueueBatch(ctx, s.requests(1, rand.IntN(2) == 0), readCommitted)
+		s.enqueueBatch(ctx, s.requests(1, rand.IntN(2) == 0), ReadCommitted)
 	case n < 52:
 		s.claim(ctx)
 	case n < 62:
@@ -111,26 +112,26 @@ func (s *linearSession) lifecycleCall(ctx context.Context) {
 // linearRequest is an enqueue request, in the model's form and in the database's.
 type linearRequest struct {
 	key   *linearKey
-	model modelRequest
-	item  batchItem
+	model ModelRequest
+	item  BatchItem
 }
 
 // request generates a random enqueue request.
 func (s *linearSession) request() linearRequest {
 	k := s.anyKey()
-	r := modelRequest{payload: fmt.Sprint(rand.IntN(2)), max: 1 + rand.IntN(2)}
-	i := batchItem{request: request{TaskName: "send", Queue: &k.name, Payload: json.RawMessage(r.payload), MaxAttempts: ptr(r.max), Namespace: &s.ns}}
+	r := ModelRequest{Payload: fmt.Sprint(rand.IntN(2)), Max: 1 + rand.IntN(2)}
+	i := BatchItem{Request: Request{TaskName: "send", Queue: &k.name, Payload: json.RawMessage(r.Payload), MaxAttempts: Ptr(r.Max), Namespace: &s.ns}}
 	s.mu.Lock()
-	r.active, r.window = s.keysOf(k)
+	r.Active, r.Window = s.keysOf(k)
 	s.mu.Unlock()
-	if r.active != "" {
-		i.ActiveKey = &r.active
+	if r.Active != "" {
+		i.ActiveKey = &r.Active
 	}
-	if r.window != "" {
-		i.WindowKey, i.WindowLength = &r.window, &s.window
+	if r.Window != "" {
+		i.WindowKey, i.WindowLength = &r.Window, &s.window
 	}
-	if r.active == "" && r.window == "" && rand.IntN(2) == 0 {
-		i.Unique, r.derived = true, "payload "+r.payload
+	if r.Active == "" && r.Window == "" && rand.IntN(2) == 0 {
+		i.Unique, r.Derived = true, "payload "+r.Payload
 	}
 	return linearRequest{k, r, i}
 }
@@ -140,7 +141,7 @@ func (s *linearSession) request() linearRequest {
 func (s *linearSession) requests(perKey int, windows bool) (all []linearRequest) {
 	count := map[*linearKey]int{}
 	for range s.keyCount + 2 {
-		if r := s.request(); count[r.key] < perKey && (windows || r.model.window == "") {
+		if r := s.request(); count[r.key] < perKey && (windows || r.model.Window == "") {
 			count[r.key]++
 			all = append(all, r)
 		}
@@ -148,41 +149,31 @@ func (s *linearSession) requests(perKey int, windows bool) (all []linearRequest)
 	return all
 }
 
-func (r modelRequest) String() string {
-	text := "enqueue " + r.payload
-	for name, key := range map[string]string{" active ": r.active, " of ": r.derived, " window ": r.window} {
-		if key != "" {
-			text += name + key
-		}
-	}
-	return fmt.Sprint(text, " max ", r.max)
-}
-
 // enqueueNote returns the history entry for an enqueue of r. The parameter got is the enqueue's receipt, or the zero value if the reply was
 // lost. In that case, the model assumes that the enqueue may have created any task that no other call reports as created.
-func enqueueNote(k *linearKey, way string, r modelRequest, window time.Duration, got gen.Receipt) linearNote {
+func enqueueNote(k *linearKey, way string, r ModelRequest, window time.Duration, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
 	ids := k.unreportedTasks
 	switch {
 	case got.ErrorCode != nil:
-		a := modelReceipt{code: *got.ErrorCode}
+		a := ModelReceipt{Code: *got.ErrorCode}
 		if got.ConflictingTaskID != nil {
-			a.conflict = *got.ConflictingTaskID
+			a.Conflict = *got.ConflictingTaskID
 		}
 		if got.ConflictingHolderID != nil {
-			a.holder = *got.ConflictingHolderID
+			a.Holder = *got.ConflictingHolderID
 		}
 		n.answer, n.reads = reusedResult(a, nil), true
 	case got.Disposition == gen.DispositionCreated:
 		n.answer, n.created, n.tasks = "CREATED task "+got.TaskID.String(), got.TaskID, []uuid.UUID{*got.TaskID}
 		ids = func() []uuid.UUID { return n.tasks }
 	case got.TaskID != nil:
-		t := &modelTask{status: got.Status}
+		t := &ModelTask{Status: got.Status}
 		if got.Attempt != nil {
-			t.attempt = *got.Attempt
+			t.Attempt = *got.Attempt
 		}
-		n.answer = reusedResult(modelReceipt{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
-		n.tasks, n.reads = []uuid.UUID{*got.TaskID}, r.window == "" || got.DuplicateMatch != gen.DuplicateMatchActive
+		n.answer = reusedResult(ModelReceipt{Match: got.DuplicateMatch, Task: *got.TaskID, Drift: *got.PolicyDrift}, t)
+		n.tasks, n.reads = []uuid.UUID{*got.TaskID}, r.Window == "" || got.DuplicateMatch != gen.DuplicateMatchActive
 	}
 	n.outcomes = enqueued(r, window, ids)
 	return n
@@ -191,7 +182,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, window time.Duration,
 func (s *linearSession) enqueue(ctx context.Context) {
 	r := s.request()
 	s.note(ctx, func() ([]linearNote, error) {
-		got, err := (&differentialEnv{}).single(ctx, s.pool, r.item)
+		got, err := EnqueueSingle(ctx, s.pool, r.item)
 		return []linearNote{enqueueNote(r.key, "", r.model, s.window, got)}, err
 	})
 }
@@ -201,9 +192,9 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 	next := s.request()
 	k, r, i := next.key, next.model, next.item
 	together := pgqueue.Request{
-		TaskName: i.TaskName, Payload: i.Payload, Unique: i.Unique, ActiveKey: r.active, WindowKey: r.window, Queue: k.name, MaxAttempts: r.max,
+		TaskName: i.TaskName, Payload: i.Payload, Unique: i.Unique, ActiveKey: r.Active, WindowKey: r.Window, Queue: k.name, MaxAttempts: r.Max,
 	}
-	if r.window != "" {
+	if r.Window != "" {
 		together.Window = s.window
 	}
 	s.note(ctx, func() ([]linearNote, error) {
@@ -220,19 +211,19 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 }
 
 // enqueueBatch enqueues the requests in one call, at the given isolation level. A race error writes nothing, so it is not recorded.
-func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearRequest, level string, options ...batchOption) {
+func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearRequest, level string, options ...BatchOption) {
 	if len(requests) == 0 {
 		return
 	}
-	var items []batchItem
+	var items []BatchItem
 	for _, r := range requests {
 		items = append(items, r.item)
 	}
-	p := (&env{ns: s.ns}).batch(items, append(options, continueOnConflict)...)
-	mayRace := level != readCommitted || p.Wait != nil
+	p := (&Env{NS: s.ns}).Batch(items, append(options, ContinueOnConflict)...)
+	mayRace := level != ReadCommitted || p.Wait != nil
 	s.note(ctx, func() (notes []linearNote, err error) {
 		var got []gen.Receipt
-		if level == readCommitted {
+		if level == ReadCommitted {
 			got, err = gen.EnqueueMany(ctx, s.pool, p)
 		} else {
 			err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(level)}, func(tx pgx.Tx) (err error) {
@@ -240,7 +231,7 @@ func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearReque
 				return err
 			})
 		}
-		if code, _ := linearError(err); code == "40001" && level == serializable {
+		if code, _ := linearError(err); code == "40001" && level == Serializable {
 			return nil, nil
 		} else if err != nil {
 			got = make([]gen.Receipt, len(items))
@@ -259,13 +250,13 @@ func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearReque
 
 func (s *linearSession) forgetWindow(ctx context.Context) {
 	r := s.request()
-	for r.model.window == "" {
+	for r.model.Window == "" {
 		r = s.request()
 	}
 	s.note(ctx, func() ([]linearNote, error) {
-		existed, err := gen.ForgetWindow(ctx, s.pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: r.model.window, Namespace: &s.ns})
-		return []linearNote{{key: r.key, what: "forget window " + r.model.window, answer: fmt.Sprint(existed), reads: !existed,
-			outcomes: windowForgotten(r.model.window)}}, err
+		existed, err := gen.ForgetWindow(ctx, s.pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: r.model.Window, Namespace: &s.ns})
+		return []linearNote{{key: r.key, what: "forget window " + r.model.Window, answer: fmt.Sprint(existed), reads: !existed,
+			outcomes: windowForgotten(r.model.Window)}}, err
 	})
 }
 
@@ -280,12 +271,12 @@ func (s *linearSession) claim(ctx context.Context) {
 			s.wait(ctx)
 			return
 		}
-		lease.id = id
+		lease.ID = id
 		if !mortal {
 			s.lease = id
 		}
 	} else {
-		lease.id = id
+		lease.ID = id
 	}
 	keys := map[string]*linearKey{}
 	for range 2 {
@@ -301,7 +292,7 @@ func (s *linearSession) claim(ctx context.Context) {
 		what = "claim and fall silent"
 	}
 	s.note(ctx, func() (notes []linearNote, err error) {
-		got, err := gen.Claim(ctx, s.pool, gen.ClaimParams{LeaseID: lease.id, Queues: queues, MaxTasks: ptr(2), Namespace: &s.ns})
+		got, err := gen.Claim(ctx, s.pool, gen.ClaimParams{LeaseID: lease.ID, Queues: queues, MaxTasks: Ptr(2), Namespace: &s.ns})
 		if err != nil {
 			if code, _ := linearError(err); code == "PQ009" && mortal {
 				return nil, nil // the short lease expired before the claim, so nothing was claimed
@@ -354,11 +345,11 @@ func (s *linearSession) complete(ctx context.Context) {
 		}
 		for _, r := range runs {
 			notes = append(notes, linearNote{key: r.key, what: fmt.Sprintf("complete task %s under %d", r.task, r.number), answer: string(results[r.task]),
-				outcomes: onTask(r.task, func(_ *linearState, t *modelTask) string {
-					if !t.mayWrite(r.number, true) {
+				outcomes: onTask(r.task, func(_ *linearState, t *ModelTask) string {
+					if !t.MayWrite(r.number, true) {
 						return string(gen.WriteResultLeaseLost)
 					}
-					t.status = gen.TaskStatusSuccessful
+					t.Status = gen.TaskStatusSuccessful
 					return string(gen.WriteResultOK)
 				})})
 		}
@@ -374,14 +365,14 @@ func (s *linearSession) fail(ctx context.Context) {
 	r := runs[0]
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := gen.Fail(ctx, s.pool, gen.FailParams{
-			TaskID: r.task, LeaseNumber: r.number, Error: "boom", RetryAfter: ptr(time.Duration(0)), Discard: &discard, Namespace: &s.ns})
+			TaskID: r.task, LeaseNumber: r.number, Error: "boom", RetryAfter: Ptr(time.Duration(0)), Discard: &discard, Namespace: &s.ns})
 		return []linearNote{{key: r.key, what: fmt.Sprintf("fail task %s under %d, discard %t", r.task, r.number, discard),
 			answer: fmt.Sprint(got.Result, " ", got.Status),
-			outcomes: onTask(r.task, func(_ *linearState, t *modelTask) string {
-				if !t.mayWrite(r.number, true) {
+			outcomes: onTask(r.task, func(_ *linearState, t *ModelTask) string {
+				if !t.MayWrite(r.number, true) {
 					return fmt.Sprint(gen.WriteResultLeaseLost, " ")
 				}
-				return fmt.Sprint(gen.WriteResultOK, " ", t.fail(discard))
+				return fmt.Sprint(gen.WriteResultOK, " ", t.Fail(discard))
 			})}}, err
 	})
 }
@@ -417,7 +408,7 @@ func (s *linearSession) discard(ctx context.Context) {
 	s.note(ctx, func() ([]linearNote, error) {
 		err := gen.Discard(ctx, s.pool, gen.DiscardParams{TaskID: id, Namespace: &s.ns})
 		return []linearNote{{key: k, what: "discard task " + id.String(), answer: "OK",
-			outcomes: onTask(id, func(m *linearState, t *modelTask) string { return retryResult(m.discard(t), nil) })}}, err
+			outcomes: onTask(id, func(m *linearState, t *ModelTask) string { return retryResult(m.Discard(t), nil) })}}, err
 	})
 }
 
@@ -425,8 +416,8 @@ func (s *linearSession) cancel(ctx context.Context) {
 	k, id := s.anyTask()
 	s.note(ctx, func() ([]linearNote, error) {
 		got, err := gen.Cancel(ctx, s.pool, gen.CancelParams{TaskID: id, Namespace: &s.ns})
-		return []linearNote{{key: k, what: "cancel task " + id.String(), answer: string(got), outcomes: onTask(id, func(m *linearState, t *modelTask) string {
-			code, status := m.cancel(t)
+		return []linearNote{{key: k, what: "cancel task " + id.String(), answer: string(got), outcomes: onTask(id, func(m *linearState, t *ModelTask) string {
+			code, status := m.Cancel(t)
 			return code + string(status)
 		})}}, err
 	})

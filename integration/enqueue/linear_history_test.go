@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -80,7 +81,7 @@ const (
 
 func newLinearHistory(t testing.TB, load linearLoad, ns string, pool, admin *pgxpool.Pool) *linearHistory {
 	t.Helper()
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Namespace: ns, Logger: testLog(t)})
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Namespace: ns, Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func newLinearHistory(t testing.TB, load linearLoad, ns string, pool, admin *pgx
 // run runs all sessions concurrently, and reads the tasks of every key once more when they are done. Session 0 calls disturb before each of
 // its calls, passing the call's index.
 func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, int) error) {
-	runCallers(h.sessions, func(number int) {
+	RunCallers(h.sessions, func(number int) {
 		s := &linearSession{linearHistory: h, number: number}
 		for i := range h.sessionCalls {
 			if number == 0 {
@@ -189,11 +190,11 @@ func linearError(err error) (code string, sent bool) {
 	return "", true
 }
 
-// wait blocks until the server responds to a ping. It records a failure if that takes longer than waitTimeout.
+// wait blocks until the server responds to a ping. It records a failure if that takes longer than WaitTimeout.
 func (s *linearSession) wait(ctx context.Context) {
 	for begin := time.Now(); ; time.Sleep(5 * time.Millisecond) {
 		err := s.pool.Ping(ctx)
-		if err == nil || time.Since(begin) > waitTimeout {
+		if err == nil || time.Since(begin) > WaitTimeout {
 			s.fault(err)
 			return
 		}
@@ -248,7 +249,7 @@ func (s *linearSession) anyRuns(limit int) (all []linearRun) {
 }
 
 func (s *linearSession) unexpectedResult(what string, result any) {
-	s.fault(fmt.Errorf("%s answers %s", what, show(result)))
+	s.fault(fmt.Errorf("%s answers %s", what, Show(result)))
 }
 
 // finish reports the keys whose history is not linearizable.
@@ -258,15 +259,15 @@ func (h *linearHistory) finish(t testing.TB) {
 		t.Errorf("a call failed: %v", err)
 	}
 	for _, k := range h.keys {
-		switch result := porcupine.CheckOperationsTimeout(readsFirst(k.operations), k.operations, waitTimeout); result {
+		switch result := porcupine.CheckOperationsTimeout(readsFirst(k.operations), k.operations, WaitTimeout); result {
 		case porcupine.Ok:
 		case porcupine.Unknown:
-			t.Errorf("%s: no verdict on %d calls within %s", k.name, len(k.operations), waitTimeout)
+			t.Errorf("%s: no verdict on %d calls within %s", k.name, len(k.operations), WaitTimeout)
 		default:
 			t.Errorf("%s: %s", k.name, explainHistory(t, k.operations))
 		}
 	}
-	checkInvariants(t, h.admin)
+	CheckInvariants(t, h.admin)
 }
 
 // terminateOne terminates one randomly chosen client backend that is running a statement in the test's database, if there is one.
@@ -278,9 +279,9 @@ func (h *linearHistory) terminateOne(ctx context.Context) error {
 	return err
 }
 
-func linearLease(mortal bool) (*modelLease, time.Duration) {
+func linearLease(mortal bool) (*ModelLease, time.Duration) {
 	if mortal {
-		return &modelLease{}, 100 * time.Millisecond // the model treats a zero expiry as "may expire at any time"
+		return &ModelLease{}, 100 * time.Millisecond // the model treats a zero expiry as "may expire at any time"
 	}
-	return &modelLease{expires: time.Time{}.Add(time.Hour)}, 24 * time.Hour
+	return &ModelLease{Expires: time.Time{}.Add(time.Hour)}, 24 * time.Hour
 }

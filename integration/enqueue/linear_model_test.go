@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
 
 // linearCall is a call's effect on one partition of the history (a linearKey), together with the result that the caller saw.
@@ -43,7 +44,7 @@ type linearOutcome struct {
 //
 // The model's clock stands still. A window begins at some time during the call that opens it, so its end is known only as a span.
 type linearState struct {
-	model
+	Model
 
 	windowEnds map[string]linearSpan
 	during     linearSpan // of the call that is being applied to this state
@@ -129,31 +130,31 @@ func (c *linearCall) String() string {
 }
 
 func (s *linearState) clone() *linearState {
-	c := &linearState{model: s.model, windowEnds: map[string]linearSpan{}}
-	tasks := make([]modelTask, len(s.tasks))
-	c.tasks = make([]*modelTask, len(s.tasks))
-	for i, t := range s.tasks {
+	c := &linearState{Model: s.Model, windowEnds: map[string]linearSpan{}}
+	tasks := make([]ModelTask, len(s.Tasks))
+	c.Tasks = make([]*ModelTask, len(s.Tasks))
+	for i, t := range s.Tasks {
 		tasks[i] = *t
-		c.tasks[i] = &tasks[i]
+		c.Tasks[i] = &tasks[i]
 	}
-	c.windows = make(map[string]*modelWindow, len(s.windows))
-	for key, w := range s.windows {
-		c.windows[key], c.windowEnds[key] = ptr(*w), s.windowEnds[key]
+	c.Windows = make(map[string]*ModelWindow, len(s.Windows))
+	for key, w := range s.Windows {
+		c.Windows[key], c.windowEnds[key] = Ptr(*w), s.windowEnds[key]
 	}
 	return c
 }
 
 // finalize encodes the state in s.key, by which states are compared, and returns s. The state must not change afterwards.
 func (s *linearState) finalize() *linearState {
-	slices.SortFunc(s.tasks, func(a, b *modelTask) int { return bytes.Compare(a.id[:], b.id[:]) })
+	slices.SortFunc(s.Tasks, func(a, b *ModelTask) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	var key []byte
-	for _, t := range s.tasks {
-		key = append(append(key, t.id[:]...), t.status[0], t.status[1], byte(t.attempt), byte(t.max), byte(t.leaseNumber))
-		key = append(strconv.AppendBool(strconv.AppendBool(append(key, t.key...), t.leaseMayBeExpired()), t.cancelled), s.place(t), 0)
+	for _, t := range s.Tasks {
+		key = append(append(key, t.ID[:]...), t.Status[0], t.Status[1], byte(t.Attempt), byte(t.Max), byte(t.LeaseNumber))
+		key = append(strconv.AppendBool(strconv.AppendBool(append(key, t.Key...), leaseMayBeExpired(t)), t.Cancelled), s.place(t), 0)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.windows)) {
-		w := s.windows[name]
-		key = append(append(append(append(key, name...), w.task[:]...), w.request...), byte(w.max), 0)
+	for _, name := range slices.Sorted(maps.Keys(s.Windows)) {
+		w := s.Windows[name]
+		key = append(append(append(append(key, name...), w.Task[:]...), w.Request...), byte(w.Max), 0)
 		key = append(strconv.AppendInt(key, int64(s.windowEnds[name].from), 10), 0)
 	}
 	s.key = string(key)
@@ -161,9 +162,9 @@ func (s *linearState) finalize() *linearState {
 }
 
 // place returns how many pending tasks with the same active key are ahead of t. It returns 0 if t is not pending.
-func (s *linearState) place(t *modelTask) (position byte) {
-	for _, other := range s.tasks {
-		if t.pending() && other.pending() && other.key == t.key && other.turn < t.turn {
+func (s *linearState) place(t *ModelTask) (position byte) {
+	for _, other := range s.Tasks {
+		if t.Pending() && other.Pending() && other.Key == t.Key && other.Turn < t.Turn {
 			position++
 		}
 	}
@@ -172,21 +173,21 @@ func (s *linearState) place(t *modelTask) (position byte) {
 
 func (s *linearState) String() string {
 	var lines []string
-	for _, t := range s.tasks {
-		line := fmt.Sprintf("%s, at most %d", t.line(), t.max)
-		if t.key != "" {
-			line += ", key " + t.key
+	for _, t := range s.Tasks {
+		line := fmt.Sprintf("%s, at most %d", line(t), t.Max)
+		if t.Key != "" {
+			line += ", key " + t.Key
 		}
-		if t.leaseMayBeExpired() {
+		if leaseMayBeExpired(t) {
 			line += ", worker silent"
 		}
-		if t.cancelled {
+		if t.Cancelled {
 			line += ", to be cancelled"
 		}
 		lines = append(lines, line)
 	}
-	for key, w := range s.windows {
-		lines = append(lines, fmt.Sprintf("window %s stands for %s, max %d, as task %s", key, w.request, w.max, w.task))
+	for key, w := range s.Windows {
+		lines = append(lines, fmt.Sprintf("window %s stands for %s, max %d, as task %s", key, w.Request, w.Max, w.Task))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
@@ -203,14 +204,14 @@ func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 	all := []*linearState{s.clone()}
 	for _, id := range ids {
 		for _, c := range all {
-			if t := c.task(id); t != nil && t.leaseMayBeExpired() {
+			if t := c.Task(id); t != nil && leaseMayBeExpired(t) {
 				taken := c.clone()
-				taken.task(id).reap()
+				taken.Task(id).Reap()
 				all = append(all, taken)
 			}
 		}
 		for _, c := range all {
-			if t := c.task(id); t != nil && !t.pending() {
+			if t := c.Task(id); t != nil && !t.Pending() {
 				gone := c.clone()
 				gone.forget(id)
 				all = append(all, gone)
@@ -221,20 +222,20 @@ func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 }
 
 func (s *linearState) forget(id uuid.UUID) {
-	s.tasks = slices.DeleteFunc(s.tasks, func(t *modelTask) bool { return t.id == id })
+	s.Tasks = slices.DeleteFunc(s.Tasks, func(t *ModelTask) bool { return t.ID == id })
 }
 
 // leaseMayBeExpired reports whether t is running under a short lease, which may expire at any time. linearLease marks such a lease with a
 // zero expiry time.
-func (t *modelTask) leaseMayBeExpired() bool {
-	return t.status == gen.TaskStatusRunning && t.lease.expires.IsZero()
+func leaseMayBeExpired(t *ModelTask) bool {
+	return t.Status == gen.TaskStatusRunning && t.Lease.Expires.IsZero()
 }
 
 // sharing returns the IDs of the pending tasks that have the given active key. It returns nil if key is empty.
 func (s *linearState) sharing(key string) (ids []uuid.UUID) {
-	for _, t := range s.tasks {
-		if key != "" && t.key == key && t.pending() {
-			ids = append(ids, t.id)
+	for _, t := range s.Tasks {
+		if key != "" && t.Key == key && t.Pending() {
+			ids = append(ids, t.ID)
 		}
 	}
 	return ids
@@ -242,14 +243,14 @@ func (s *linearState) sharing(key string) (ids []uuid.UUID) {
 
 // onTask models a deterministic call on one task. It applies do to each state that maintenance may have produced; do returns the call's
 // result.
-func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linearState) []linearOutcome {
+func onTask(id uuid.UUID, do func(*linearState, *ModelTask) string) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		var key string
-		if t := s.task(id); t != nil {
-			key = t.key
+		if t := s.Task(id); t != nil {
+			key = t.Key
 		}
 		for _, c := range s.possible(append(s.sharing(key), id)...) {
-			all = append(all, linearOutcome{do(c, c.task(id)), c})
+			all = append(all, linearOutcome{do(c, c.Task(id)), c})
 		}
 		return all
 	}
@@ -257,8 +258,8 @@ func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linear
 
 // retried models a manual retry that found the task's key free, was rejected, or got no reply.
 func retried(id uuid.UUID) func(*linearState) []linearOutcome {
-	return onTask(id, func(s *linearState, t *modelTask) string {
-		code, _, holder := s.retry(t)
+	return onTask(id, func(s *linearState, t *ModelTask) string {
+		code, _, holder := s.Retry(t)
 		return retryResult(code, holder)
 	})
 }
@@ -266,28 +267,28 @@ func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 // retriedBeside models a manual retry that names another task as the key's holder. It takes effect in two steps, because the retry does not
 // lock the holder, which can therefore end before the retry commits (L7). First the other task holds the key, and then the task is revived.
 func retriedBeside(id uuid.UUID) (holder, revival func(*linearState) []linearOutcome) {
-	holder = onTask(id, func(s *linearState, t *modelTask) string {
-		if t == nil || s.holder(t.key) == nil || s.holder(t.key) == t {
+	holder = onTask(id, func(s *linearState, t *ModelTask) string {
+		if t == nil || s.Holder(t.Key) == nil || s.Holder(t.Key) == t {
 			return "no other holder"
 		}
-		return retryResult("", &s.holder(t.key).id)
+		return retryResult("", &s.Holder(t.Key).ID)
 	})
-	revival = onTask(id, func(s *linearState, t *modelTask) string {
-		code, _, _ := s.retry(t)
+	revival = onTask(id, func(s *linearState, t *ModelTask) string {
+		code, _, _ := s.Retry(t)
 		return retryResult(code, nil)
 	})
 	return holder, revival
 }
 
 // claimed models a claim that atomically took the tasks with the given IDs.
-func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutcome {
+func claimed(ids []uuid.UUID, lease *ModelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		for _, c := range s.possible(ids...) {
 			var lines []string
 			for _, id := range ids {
-				if t := c.task(id); t != nil && t.status == gen.TaskStatusReady {
-					t.claim(lease)
-					lines = append(lines, t.line())
+				if t := c.Task(id); t != nil && t.Status == gen.TaskStatusReady {
+					t.Claim(lease)
+					lines = append(lines, line(t))
 				}
 			}
 			all = append(all, linearOutcome{readResult(lines), c})
@@ -298,15 +299,15 @@ func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutc
 
 // maybeClaimed models a claim that got no reply. The test claims at most two tasks at a time, so any one or two READY tasks may have been
 // claimed.
-func maybeClaimed(lease *modelLease) func(*linearState) []linearOutcome {
+func maybeClaimed(lease *ModelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
-		for i, first := range s.tasks {
-			for j, second := range s.tasks[:i+1] {
-				if first.status == gen.TaskStatusReady && second.status == gen.TaskStatusReady {
+		for i, first := range s.Tasks {
+			for j, second := range s.Tasks[:i+1] {
+				if first.Status == gen.TaskStatusReady && second.Status == gen.TaskStatusReady {
 					c := s.clone()
-					c.tasks[i].claim(lease)
+					c.Tasks[i].Claim(lease)
 					if j < i {
-						c.tasks[j].claim(lease)
+						c.Tasks[j].Claim(lease)
 					}
 					all = append(all, linearOutcome{after: c})
 				}
@@ -325,7 +326,7 @@ func (s *linearState) windowStates(name string) (all []*linearState) {
 	}
 	if exists && s.during.to >= end.from {
 		c := s.clone()
-		delete(c.windows, name)
+		delete(c.Windows, name)
 		delete(c.windowEnds, name)
 		all = append(all, c)
 	}
@@ -336,10 +337,10 @@ func (s *linearState) windowStates(name string) (all []*linearState) {
 func windowForgotten(name string) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		c := s.clone()
-		delete(c.windows, name)
+		delete(c.Windows, name)
 		delete(c.windowEnds, name)
 		for _, found := range append(s.windowStates(name), s) {
-			all = append(all, linearOutcome{strconv.FormatBool(found.windows[name] != nil), c})
+			all = append(all, linearOutcome{strconv.FormatBool(found.Windows[name] != nil), c})
 		}
 		return all
 	}
@@ -347,27 +348,27 @@ func windowForgotten(name string) func(*linearState) []linearOutcome {
 
 // enqueued models an enqueue whose window, if it opens one, has the given length. If the enqueue creates a task, the task may have any of
 // the IDs that ids returns.
-func enqueued(r modelRequest, length time.Duration, ids func() []uuid.UUID) func(*linearState) []linearOutcome {
+func enqueued(r ModelRequest, length time.Duration, ids func() []uuid.UUID) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
-		for _, found := range s.windowStates(r.window) {
+		for _, found := range s.windowStates(r.Window) {
 			var first uuid.UUID
-			open := found.windows[r.window]
+			open := found.Windows[r.Window]
 			if open != nil {
-				first = open.task
+				first = open.Task
 			}
-			for _, c := range found.possible(append(s.sharing(r.key()), first)...) {
-				if r.window != "" && open == nil {
-					c.windowEnds[r.window] = linearSpan{s.during.from + length, min(s.during.to, linearNever-length) + length}
+			for _, c := range found.possible(append(s.sharing(r.Key()), first)...) {
+				if r.Window != "" && open == nil {
+					c.windowEnds[r.Window] = linearSpan{s.during.from + length, min(s.during.to, linearNever-length) + length}
 				}
-				want := c.enqueue(r, length)
-				if !want.created {
-					all = append(all, linearOutcome{reusedResult(want, c.task(want.task)), c})
+				want := c.Enqueue(r, length)
+				if !want.Created {
+					all = append(all, linearOutcome{reusedResult(want, c.Task(want.Task)), c})
 					continue
 				}
 				for _, id := range ids() {
-					if c.task(id) == nil {
+					if c.Task(id) == nil {
 						made := c.clone()
-						made.created(r, id, time.Time{})
+						made.Created(r, id, time.Time{})
 						all = append(all, linearOutcome{"CREATED task " + id.String(), made})
 					}
 				}
@@ -377,16 +378,16 @@ func enqueued(r modelRequest, length time.Duration, ids func() []uuid.UUID) func
 	}
 }
 
-func reusedResult(a modelReceipt, t *modelTask) string {
+func reusedResult(a ModelReceipt, t *ModelTask) string {
 	switch {
-	case a.code == "PQ002":
-		return fmt.Sprintf("PQ002 task %s, held by task %s", a.conflict, a.holder)
-	case a.code != "":
-		return fmt.Sprintf("%s task %s", a.code, a.conflict)
+	case a.Code == "PQ002":
+		return fmt.Sprintf("PQ002 task %s, held by task %s", a.Conflict, a.Holder)
+	case a.Code != "":
+		return fmt.Sprintf("%s task %s", a.Code, a.Conflict)
 	case t == nil:
-		t = &modelTask{}
+		t = &ModelTask{}
 	}
-	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.match, a.task, t.status, t.attempt, a.drift)
+	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.Match, a.Task, t.Status, t.Attempt, a.Drift)
 }
 
 // modelRead models a read of all the key's tasks. found maps the ID of each task that the read returned to its description (see
@@ -396,21 +397,21 @@ func modelRead(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		c := s.clone()
 		var lines []string
-		for _, t := range slices.Clone(c.tasks) {
-			if t.leaseMayBeExpired() && found[t.id] != t.line() {
-				t.reap()
+		for _, t := range slices.Clone(c.Tasks) {
+			if leaseMayBeExpired(t) && found[t.ID] != line(t) {
+				t.Reap()
 			}
-			if !t.pending() && found[t.id] == "" {
-				c.forget(t.id)
+			if !t.Pending() && found[t.ID] == "" {
+				c.forget(t.ID)
 				continue
 			}
-			lines = append(lines, t.line())
+			lines = append(lines, line(t))
 		}
 		return []linearOutcome{{readResult(lines), c}}
 	}
 }
 
-func (t *modelTask) line() string { return linearTask(t.id, t.status, t.attempt, t.leaseNumber) }
+func line(t *ModelTask) string { return linearTask(t.ID, t.Status, t.Attempt, t.LeaseNumber) }
 
 func readResult(lines []string) string {
 	if len(lines) == 0 {

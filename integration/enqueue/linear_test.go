@@ -1,10 +1,9 @@
-package integration_test
+package enqueue_test
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -17,23 +16,22 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-var long = flag.Int("long", 1, "how many times longer those tests run that look for rare faults; 50 take some minutes")
-
 // A10, A14, C2, L6, L10: many sessions enqueue singly, coalesced and in batches, and claim, complete, fail, retry, discard, reap and prune,
 // while their backends are killed. For every key, some sequential order of the calls must explain all results.
 func TestLinearizable(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t)
-	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
-	for range 2 * *long {
-		h := newLinearHistory(t, linearLifecycle, e.newNamespace().ns, pool, e.pool)
+	e := NewEnv(t)
+	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(linearSessions))
+	for range 2 * *Long {
+		h := newLinearHistory(t, linearLifecycle, e.NewNamespace().NS, pool, e.Pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {
 				return nil
@@ -51,10 +49,10 @@ func TestLinearizable(t *testing.T) {
 func TestLinearizable_BothKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
-	for range slow.Size(3, 12) * *long {
-		h := newLinearHistory(t, linearBothKeys, e.newNamespace().ns, pool, e.pool)
+	e := NewEnv(t)
+	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(linearSessions))
+	for range slow.Size(3, 12) * *Long {
+		h := newLinearHistory(t, linearBothKeys, e.NewNamespace().NS, pool, e.Pool)
 		h.run(t.Context(), func(context.Context, int) error { return nil })
 		ran := time.Since(h.begin)
 		h.finish(t)
@@ -67,7 +65,7 @@ func TestLinearizable_BothKeys(t *testing.T) {
 func TestLinearizable_Restarts(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	server, conn := startOwnServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
+	server, conn := StartOwnServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
 	if err := mutation.FromEnv(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +79,7 @@ func TestLinearizable_Restarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(pool.Close)
-	for n := range *long {
+	for n := range *Long {
 		h := newLinearHistory(t, linearLifecycle, fmt.Sprint("ns", n), pool, pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%50 != 25 {
@@ -103,7 +101,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	// Find the earliest reply at which the history stops being linearizable. Binary search works because, once a prefix of the history is
 	// not linearizable, no longer prefix is.
 	n, _ := slices.BinarySearchFunc(history, porcupine.Illegal, func(last porcupine.Operation, _ porcupine.CheckResult) int {
-		if cut := historyUntil(history, last.Return); porcupine.CheckOperationsTimeout(readsFirst(cut), cut, waitTimeout) == porcupine.Illegal {
+		if cut := historyUntil(history, last.Return); porcupine.CheckOperationsTimeout(readsFirst(cut), cut, WaitTimeout) == porcupine.Illegal {
 			return 1
 		}
 		return -1
@@ -113,7 +111,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	}
 	last := history[n]
 	cut := historyUntil(history, last.Return)
-	_, info := porcupine.CheckOperationsVerbose(readsFirst(cut), cut, waitTimeout)
+	_, info := porcupine.CheckOperationsVerbose(readsFirst(cut), cut, WaitTimeout)
 	file, err := os.CreateTemp("", "pgqueue-history-*.html") //nolint:usetesting // it is for after the test
 	if err == nil {
 		err = errors.Join(porcupine.Visualize(readsFirst(cut), info, file), file.Close())
@@ -123,7 +121,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 		return ""
 	}
 	cut = historyUntil(slices.Concat(history[:n], history[n+1:]), last.Return)
-	_, info = porcupine.CheckOperationsVerbose(readsFirst(cut), cut, waitTimeout)
+	_, info = porcupine.CheckOperationsVerbose(readsFirst(cut), cut, WaitTimeout)
 	const shown = 12
 	state := linearizable.Init()
 	var lines []string
@@ -166,7 +164,7 @@ func TestLinearizableFindsFaults(t *testing.T) {
 	var history []porcupine.Operation
 	for i := range 3 {
 		id := uuid.New()
-		n := enqueueNote(k, "", modelRequest{active: "k", payload: "1", max: 1}, 0, gen.Receipt{Disposition: gen.DispositionCreated, TaskID: &id})
+		n := enqueueNote(k, "", ModelRequest{Active: "k", Payload: "1", Max: 1}, 0, gen.Receipt{Disposition: gen.DispositionCreated, TaskID: &id})
 		history = append(history, porcupine.Operation{ClientId: i, Call: int64(10 * i), Return: int64(10*i + 15), Input: &linearCall{what: n.what, result: n.answer, outcomes: n.outcomes}})
 	}
 	if porcupine.CheckOperations(linearizable, history[:1]) != true || porcupine.CheckOperations(linearizable, history) {

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/interleave"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,54 +18,54 @@ import (
 func TestA13_DuplicateBlocksNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
+	e := NewEnv(t)
+	for _, level := range Levels {
 		t.Run(level, func(t *testing.T) {
-			e := e.newNamespace()
-			worker := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
-			producer := e.session(t, level)
+			e := e.NewNamespace()
+			worker := e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
+			producer := e.Session(t, level)
 			// round creates a task, and enqueues a duplicate of it in a transaction of the producer session. While that transaction is
 			// open, round calls the function "happen", which acts on the task from another session.
 			round := func(name string, happen func(id uuid.UUID, lease uuid.UUID)) {
 				t.Helper()
-				key := e.active(name)
-				id := e.create(t, key)
-				exec(t, producer, "begin")
-				wantReused(t, enqueue(t, producer, key), id, gen.DuplicateMatchActive)
-				happen(id, e.lease(t, time.Hour))
-				exec(t, producer, "commit")
-				exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text", e.ns)
+				key := e.Active(name)
+				id := e.Create(t, key)
+				Exec(t, producer, "begin")
+				WantReused(t, Enqueue(t, producer, key), id, gen.DuplicateMatchActive)
+				happen(id, e.Lease(t, time.Hour))
+				Exec(t, producer, "commit")
+				Exec(t, e.Pool, "delete from pgqueue.task where namespace = $1::text", e.NS)
 			}
 			round("claim, renew, complete, prune", func(id, lease uuid.UUID) {
-				task := e.claim(t, worker, lease, id)
-				if _, err := gen.RenewLease(t.Context(), worker, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil {
+				task := e.Claim(t, worker, lease, id)
+				if _, err := gen.RenewLease(t.Context(), worker, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.NS}); err != nil {
 					t.Fatal(err)
 				}
-				e.complete(t, worker, task)
-				if pruned := e.prune(t, worker); pruned.Tasks != 1 {
-					t.Errorf("pruned %s", show(pruned))
+				e.Complete(t, worker, task)
+				if pruned := e.Prune(t, worker); pruned.Tasks != 1 {
+					t.Errorf("pruned %s", Show(pruned))
 				}
 			})
 			round("fail", func(id, lease uuid.UUID) {
-				e.fail(t, worker, e.claim(t, worker, lease, id), gen.TaskStatusReady)
+				e.Fail(t, worker, e.Claim(t, worker, lease, id), gen.TaskStatusReady)
 			})
 			round("reap", func(id, lease uuid.UUID) {
-				e.claim(t, worker, lease, id)
-				e.expireLeases(t)
-				if reaped := e.reap(t, worker); reaped.Requeued != 1 {
-					t.Errorf("reaped %s", show(reaped))
+				e.Claim(t, worker, lease, id)
+				e.ExpireLeases(t)
+				if reaped := e.Reap(t, worker); reaped.Requeued != 1 {
+					t.Errorf("reaped %s", Show(reaped))
 				}
 			})
 			round("discard, release", func(id, _ uuid.UUID) {
-				e.leaveStale(t, func() { e.discard(t, worker, id) })
-				released, err := gen.ReleaseStale(t.Context(), worker, gen.ReleaseStaleParams{Namespace: &e.ns})
+				e.LeaveStale(t, func() { e.Discard(t, worker, id) })
+				released, err := gen.ReleaseStale(t.Context(), worker, gen.ReleaseStaleParams{Namespace: &e.NS})
 				if err != nil || released == 0 {
 					t.Errorf("released %d, %v", released, err)
 				}
 			})
 			round("discard, take over", func(id, _ uuid.UUID) {
-				e.leaveStale(t, func() { e.discard(t, worker, id) })
-				wantCreated(t, enqueue(t, worker, e.active("discard, take over")))
+				e.LeaveStale(t, func() { e.Discard(t, worker, id) })
+				WantCreated(t, Enqueue(t, worker, e.Active("discard, take over")))
 			})
 		})
 	}
@@ -74,24 +75,24 @@ func TestA13_DuplicateBlocksNothing(t *testing.T) {
 func TestA13_HolderUpdateDoesNotBlockDuplicates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	id := e.create(t, e.active("k"))
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
-	worker := e.session(t, readCommitted)
-	exec(t, worker, "begin")
-	e.complete(t, worker, task)
-	for _, level := range levels {
-		producer := e.session(t, level, pgtest.RuntimeParam("lock_timeout", "1ms"))
-		got := enqueue(t, producer, e.active("k"))
-		wantReused(t, got, id, gen.DuplicateMatchActive)
+	e := NewEnv(t)
+	id := e.Create(t, e.Active("k"))
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
+	worker := e.Session(t, ReadCommitted)
+	Exec(t, worker, "begin")
+	e.Complete(t, worker, task)
+	for _, level := range Levels {
+		producer := e.Session(t, level, pgtest.RuntimeParam("lock_timeout", "1ms"))
+		got := Enqueue(t, producer, e.Active("k"))
+		WantReused(t, got, id, gen.DuplicateMatchActive)
 		if got.Status != gen.TaskStatusRunning {
 			t.Errorf("the status is %s", got.Status)
 		}
 	}
-	batch := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "1min"))
-	wantReused(t, e.enqueueMany(t, batch, e.actives("k"))[0], id, gen.DuplicateMatchActive)
-	exec(t, worker, "commit")
-	e.create(t, e.active("k"))
+	batch := e.Session(t, ReadCommitted, pgtest.RuntimeParam("statement_timeout", "1min"))
+	WantReused(t, e.EnqueueMany(t, batch, e.Actives("k"))[0], id, gen.DuplicateMatchActive)
+	Exec(t, worker, "commit")
+	e.Create(t, e.Active("k"))
 }
 
 const (
@@ -130,12 +131,12 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 			keeps := func(want bool) func(testing.TB, *interleave.State) {
 				return func(t testing.TB, s *interleave.State) {
 					t.Helper()
-					kept := value[bool](t, s.Conn, "select task_id = '"+oldHolder+"' from pgqueue.unique_lock")
+					kept := Value[bool](t, s.Conn, "select task_id = '"+oldHolder+"' from pgqueue.unique_lock")
 					if kept != want {
 						t.Errorf("the old holder has the key: %v, want %v", kept, want)
 					}
 					if name == "retry" { // A direct UPDATE skips the key bookkeeping of pgqueue.retry, so it can violate the invariants.
-						checkInvariants(t, s.Conn)
+						CheckInvariants(t, s.Conn)
 					}
 				}
 			}
@@ -187,23 +188,23 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	id := e.create(t, e.active("k"))
-	e.leaveStale(t, func() { e.settle(t, id, gen.TaskStatusFailed) })
-	operator, producer := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, operator, "begin")
-	e.retry(t, operator, id)
-	exec(t, producer, "begin")
-	done := e.startBlockedEnqueue(t, producer, e.active("k"))
-	exec(t, operator, "commit")
-	got := wait(t, done)
-	if got.err != nil {
-		t.Fatal(got.err)
+	e := NewEnv(t)
+	id := e.Create(t, e.Active("k"))
+	e.LeaveStale(t, func() { e.Settle(t, id, gen.TaskStatusFailed) })
+	operator, producer := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, operator, "begin")
+	e.Retry(t, operator, id)
+	Exec(t, producer, "begin")
+	done := e.StartBlockedEnqueue(t, producer, e.Active("k"))
+	Exec(t, operator, "commit")
+	got := Wait(t, done)
+	if got.Err != nil {
+		t.Fatal(got.Err)
 	}
-	wantReused(t, got.receipt, id, gen.DuplicateMatchActive)
-	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id))
-	exec(t, producer, "commit")
-	e.create(t, e.active("k"))
+	WantReused(t, got.Receipt, id, gen.DuplicateMatchActive)
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), id))
+	Exec(t, producer, "commit")
+	e.Create(t, e.Active("k"))
 }
 
 // A14: a worker completes a LOST task while an uncommitted enqueue is transferring that task's key to a new task. The completion waits for
@@ -211,31 +212,31 @@ func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 func TestA14_LateOutcomeRacesTakeover(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	old := e.create(t, e.active("k"))
-	e.lastAttempt(t, old)
-	execution := e.claim(t, e.pool, e.lease(t, time.Hour), old)
-	e.expireLeases(t)
-	e.leaveStale(t, func() { e.reap(t, e.pool) })
+	e := NewEnv(t)
+	old := e.Create(t, e.Active("k"))
+	e.LastAttempt(t, old)
+	execution := e.Claim(t, e.Pool, e.Lease(t, time.Hour), old)
+	e.ExpireLeases(t)
+	e.LeaveStale(t, func() { e.Reap(t, e.Pool) })
 
-	producer, worker := e.session(t, readCommitted), e.session(t, readCommitted)
-	exec(t, producer, "begin")
-	next := wantCreated(t, enqueue(t, producer, e.active("k")))
+	producer, worker := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, producer, "begin")
+	next := WantCreated(t, Enqueue(t, producer, e.Active("k")))
 	done := make(chan error, 1)
 	go func() {
-		_, err := gen.Complete(t.Context(), worker, gen.CompleteParams{TaskID: old, LeaseNumber: execution.LeaseNumber, Namespace: &e.ns})
+		_, err := gen.Complete(t.Context(), worker, gen.CompleteParams{TaskID: old, LeaseNumber: execution.LeaseNumber, Namespace: &e.NS})
 		done <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, worker.PgConn().PID())
-	exec(t, producer, "commit")
-	if err := wait(t, done); err != nil {
+	pgtest.WaitBlocked(t, e.Pool, worker.PgConn().PID())
+	Exec(t, producer, "commit")
+	if err := Wait(t, done); err != nil {
 		t.Fatal(err)
 	}
-	if status := e.task(t, old).Status; status != gen.TaskStatusSuccessful {
+	if status := e.Task(t, old).Status; status != gen.TaskStatusSuccessful {
 		t.Errorf("the old row is %s", status)
 	}
-	if holder := e.keyHolder(t); holder != next {
+	if holder := e.KeyHolder(t); holder != next {
 		t.Errorf("the key points to %s, want %s", holder, next)
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }

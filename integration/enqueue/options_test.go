@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -10,63 +10,47 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func errorOf[T any](_ T, err error) error { return err }
-
-func noError(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// wantInvalid expects ErrInvalidArgument, from the client or the server, with the given text.
-func wantInvalid(t testing.TB, err error, text string) {
-	t.Helper()
-	if !errors.Is(err, pgqueue.ErrInvalidArgument) || !strings.Contains(err.Error(), text) {
-		t.Errorf("the error is %v, want ErrInvalidArgument with %q", err, text)
-	}
-}
-
 func TestOnDuplicateOverridesDeclaredType(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, c := range []struct {
 		declared string
 		given    *string
 		want     gen.Disposition
 	}{
-		{"REUSE", ptr("LATEST"), gen.DispositionReplaced},
-		{"LATEST", ptr("REUSE"), gen.DispositionReused},
+		{"REUSE", Ptr("LATEST"), gen.DispositionReplaced},
+		{"LATEST", Ptr("REUSE"), gen.DispositionReused},
 		{"LATEST", nil, gen.DispositionReplaced},
-		{"LATEST", ptr("BY_PAYLOAD"), gen.DispositionReplaced},
-		{"LATEST", ptr("nonsense"), ""},
+		{"LATEST", Ptr("BY_PAYLOAD"), gen.DispositionReplaced},
+		{"LATEST", Ptr("nonsense"), ""},
 	} {
-		e := e.newNamespace()
-		e.declare(t, gen.DeclareTaskParams{TaskName: "send", OnDuplicate: &c.declared})
-		r := e.typed("send", "1")
-		e.create(t, r)
+		e := e.NewNamespace()
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "send", OnDuplicate: &c.declared})
+		r := e.Typed("send", "1")
+		e.Create(t, r)
 		r.OnDuplicate = c.given
-		if got := tryEnqueue(t, e.pool, r); got.Disposition != c.want {
-			t.Errorf("declared %s, given %s: %s, want %q", c.declared, show(c.given), show(got), c.want)
+		if got := TryEnqueue(t, e.Pool, r); got.Disposition != c.want {
+			t.Errorf("declared %s, given %s: %s, want %q", c.declared, Show(c.given), Show(got), c.want)
 		}
 	}
-	r := e.active("k")
-	r.OnDuplicate = ptr("BY_PAYLOAD")
-	wantRejection(t, tryEnqueue(t, e.pool, r), "22023")
+	r := e.Active("k")
+	r.OnDuplicate = Ptr("BY_PAYLOAD")
+	WantRejection(t, TryEnqueue(t, e.Pool, r), "22023")
 }
 
 func TestUniquePayloadWithWindowKey(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for latest, duplicate := range map[bool]pgqueue.Disposition{false: pgqueue.Reused, true: pgqueue.Replaced} {
-		e := e.newNamespace()
-		client, send := e.client(t), pgqueue.Define("send", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: latest})
-		old := e.window("old", time.Hour) // a request without the active key that UniquePayload adds, as older clients sent it
+		e := e.NewNamespace()
+		client, send := e.Client(t), pgqueue.Define("send", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: latest})
+		old := e.Window("old", time.Hour) // a request without the active key that UniquePayload adds, as older clients sent it
 		old.Payload = json.RawMessage("1")
-		e.create(t, old)
+		e.Create(t, old)
 		for _, c := range []struct {
 			key  string
 			want pgqueue.Disposition
@@ -81,25 +65,25 @@ func TestUniquePayloadWithWindowKey(t *testing.T) {
 
 func TestD4_RegisterKeepsDeclaredLimits(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "part", ResourceKeys: []string{"tenant:{$.n}"}, MaxPayloadBytes: ptr(10)})
-	noError(t, e.client(t).Register(t.Context(), pgqueue.Define("part", pgqueue.TaskOptions[job]{Queue: "parts"})))
-	if task := e.task(t, e.create(t, e.typed("part", `{"n": 1}`))); show(task.ResourceKeys) != `["tenant:1"]` || task.Queue != "parts" {
-		t.Errorf("after Register: %s", show(task))
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "part", ResourceKeys: []string{"tenant:{$.n}"}, MaxPayloadBytes: Ptr(10)})
+	NoError(t, e.Client(t).Register(t.Context(), pgqueue.Define("part", pgqueue.TaskOptions[Job]{Queue: "parts"})))
+	if task := e.Task(t, e.Create(t, e.Typed("part", `{"n": 1}`))); Show(task.ResourceKeys) != `["tenant:1"]` || task.Queue != "parts" {
+		t.Errorf("after Register: %s", Show(task))
 	}
-	large := e.typed("part", `{"n": 123456789}`)
-	wantRejection(t, tryEnqueue(t, e.pool, large), "22023")
-	e.declare(t, gen.DeclareTaskParams{TaskName: "part"})
-	if task := e.task(t, e.create(t, large)); task.ResourceKeys != nil {
-		t.Errorf("declare_task alone must replace everything: %s", show(task))
+	large := e.Typed("part", `{"n": 123456789}`)
+	WantRejection(t, TryEnqueue(t, e.Pool, large), "22023")
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "part"})
+	if task := e.Task(t, e.Create(t, large)); task.ResourceKeys != nil {
+		t.Errorf("declare_task alone must replace everything: %s", Show(task))
 	}
 }
 
 // Every method of Client whose options have a Namespace field rejects a namespace other than the client's. Diagnose is the exception.
 func TestOptionsNamespace(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	client, tested := e.client(t), 0
+	e := NewEnv(t)
+	client, tested := e.Client(t), 0
 	for method, call := range reflect.ValueOf(client).Methods() {
 		kind := call.Type()
 		if kind.NumIn() != 2 || kind.In(1).Kind() != reflect.Struct || method.Name == "Diagnose" {
@@ -111,7 +95,7 @@ func TestOptionsNamespace(t *testing.T) {
 			continue
 		}
 		tested++
-		for name, rejected := range map[string]bool{"other": true, e.ns: false} {
+		for name, rejected := range map[string]bool{"other": true, e.NS: false} {
 			namespace.Set(reflect.ValueOf(&name))
 			results := call.Call([]reflect.Value{reflect.ValueOf(t.Context()), options})
 			if got := fmt.Sprint(results[len(results)-1]); strings.Contains(got, "Namespace") != rejected {
@@ -122,30 +106,30 @@ func TestOptionsNamespace(t *testing.T) {
 	if tested < 7 {
 		t.Errorf("only %d methods were tested", tested)
 	}
-	wantInvalid(t, errorOf(client.PreviewPrune(t.Context(), pgqueue.PruneOptions{After: &pgqueue.TaskID{1}})), "After")
+	WantInvalid(t, ErrorOf(client.PreviewPrune(t.Context(), pgqueue.PruneOptions{After: &pgqueue.TaskID{1}})), "After")
 }
 
 func TestB2_ContinuePastItemsThatTheClientRejects(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	client := e.client(t)
+	e := NewEnv(t)
+	client := e.Client(t)
 	requests := []pgqueue.Request{{TaskName: "t", ActiveKey: "\x00"}, {TaskName: "t"}}
 	if _, err := client.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{}); !errors.Is(err, pgqueue.ErrInvalidKey) {
 		t.Errorf("without ContinueOnConflict: %v", err)
 	}
 	got, err := client.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{ContinueOnConflict: true})
-	if err != nil || !errors.Is(got[0].Err, pgqueue.ErrInvalidKey) || !got[1].Created() || e.tasks(t) != 1 {
-		t.Errorf("outcomes %+v, %v, %d tasks", got, err, e.tasks(t))
+	if err != nil || !errors.Is(got[0].Err, pgqueue.ErrInvalidKey) || !got[1].Created() || e.Tasks(t) != 1 {
+		t.Errorf("outcomes %+v, %v, %d tasks", got, err, e.Tasks(t))
 	}
 }
 
 func TestAwaitNamesRetention(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	client := e.client(t)
-	noError(t, client.SetRetention(t.Context(), pgqueue.RetentionOptions{Retention: new(time.Duration)}))
-	id := e.create(t, e.active("k"))
-	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id))
+	e := NewEnv(t)
+	client := e.Client(t)
+	NoError(t, client.SetRetention(t.Context(), pgqueue.RetentionOptions{Retention: new(time.Duration)}))
+	id := e.Create(t, e.Active("k"))
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), id))
 	if _, err := client.Await(t.Context(), id); !errors.Is(err, pgqueue.ErrUnknownTask) || !strings.Contains(err.Error(), "retention of 0") {
 		t.Errorf("Await: %v", err)
 	}
@@ -153,8 +137,8 @@ func TestAwaitNamesRetention(t *testing.T) {
 
 func TestScheduleArguments(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.declare_task('big', on_duplicate => 'LATEST', max_payload_bytes => 2000000)")
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.declare_task('big', on_duplicate => 'LATEST', max_payload_bytes => 2000000)")
 	const one = `{"name": "s", "task": {"task_name": "t"}, "cron": "@daily"}`
 	for call, want := range map[string]string{
 		`declare_schedule('s', '{"task_name": "t", "after": [1]}', '@daily')`:                                              "after",
@@ -168,8 +152,8 @@ func TestScheduleArguments(t *testing.T) {
 		`declare_schedules('o', '[` + one + `,` + one + `]')`:                                                              "",
 		`declare_schedules('o', '[` + one + `,` + strings.Replace(one, "daily", "hourly", 1) + `]')`:                       `the name "s"`,
 	} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(wantError(t, err, "22023").Message, want) {
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(WantError(t, err, "22023").Message, want) {
 			t.Errorf("%s: %v, want %q", call, err, want)
 		}
 	}
@@ -177,26 +161,26 @@ func TestScheduleArguments(t *testing.T) {
 
 func TestStoredCronOverTheLimitKeepsRunning(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	exec(t, e.pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', '1 * * * *', namespace => $1::text)`, e.ns)
-	exec(t, e.pool, "update pgqueue.schedule set cron = repeat('1,', 600) || cron")
-	clock.forward(t, time.Hour)
-	exec(t, e.pool, "select pgqueue.run_schedules(namespace => $1::text)", e.ns)
-	if n := e.tasks(t); n != 1 {
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	Exec(t, e.Pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', '1 * * * *', namespace => $1::text)`, e.NS)
+	Exec(t, e.Pool, "update pgqueue.schedule set cron = repeat('1,', 600) || cron")
+	clock.Forward(t, time.Hour)
+	Exec(t, e.Pool, "select pgqueue.run_schedules(namespace => $1::text)", e.NS)
+	if n := e.Tasks(t); n != 1 {
 		t.Errorf("%d tasks, want 1", n)
 	}
 }
 
 func TestScheduleIntervalIgnoresSessionTimeZone(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	beforeDST := time.Date(2030, time.March, 30, 12, 0, 0, 0, time.UTC)
-	clock.stop(t, beforeDST)
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "begin")
-	exec(t, conn, "set local timezone = 'Europe/Berlin'")
-	next := value[time.Time](t, conn, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '1 day')`)
+	clock.Stop(t, beforeDST)
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "begin")
+	Exec(t, conn, "set local timezone = 'Europe/Berlin'")
+	next := Value[time.Time](t, conn, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '1 day')`)
 	if got := next.Sub(beforeDST); got != 24*time.Hour {
 		t.Errorf("the next run is in %s, want 24h", got)
 	}

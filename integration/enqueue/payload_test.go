@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // P1, Case60: a payload or metadata that jsonb cannot store is rejected with the server's own error, before anything is written.
 func TestP1_WhatJSONBCannotHold(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, test := range map[string]struct{ json, state, says string }{
 		"U+0000":                {`{"a": "b\u0000c"}`, "22P05", `\u0000 cannot be converted to text`},
 		"U+0000 in a key":       {`{"a\u0000": 1}`, "22P05", `\u0000 cannot be converted to text`},
@@ -28,28 +29,28 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 		"raw NUL":               {"\"\x00\"", "22021", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			payload, metadata := e.active("k"), e.active("k")
+			payload, metadata := e.Active("k"), e.Active("k")
 			payload.Payload, metadata.Metadata = json.RawMessage(test.json), json.RawMessage(test.json)
-			for _, r := range []request{payload, metadata} {
-				_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
+			for _, r := range []Request{payload, metadata} {
+				_, err := gen.EnqueueUnique(t.Context(), e.Pool, r)
 				if test.state == "22021" {
 					wantEncodingError(t, err)
 					continue
 				}
-				failed := wantError(t, err, test.state)
+				failed := WantError(t, err, test.state)
 				if text := failed.Message + " " + failed.Detail; !strings.Contains(text, test.says) {
 					t.Errorf("the error is %s, want %q in it", text, test.says)
 				}
 			}
 		})
 	}
-	if n := e.rows(t); n != 0 {
+	if n := e.Rows(t); n != 0 {
 		t.Errorf("%d rows were written", n)
 	}
 	// A pair of surrogates is one character.
-	r := e.active("k")
+	r := e.Active("k")
 	r.Payload = json.RawMessage(`"\ud83d\ude00"`)
-	if got := e.task(t, e.create(t, r)).Payload; string(got) != `"😀"` {
+	if got := e.Task(t, e.Create(t, r)).Payload; string(got) != `"😀"` {
 		t.Errorf("the payload is %s", got)
 	}
 }
@@ -59,8 +60,8 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 func TestP1_Size(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	if err := gen.DeclareTask(t.Context(), e.pool, gen.DeclareTaskParams{TaskName: "small", MaxPayloadBytes: ptr(100), Namespace: &e.ns}); err != nil {
+	e := NewEnv(t)
+	if err := gen.DeclareTask(t.Context(), e.Pool, gen.DeclareTaskParams{TaskName: "small", MaxPayloadBytes: Ptr(100), Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
 	text := func(bytes int) string { return `"` + strings.Repeat("a", bytes-2) + `"` }
@@ -81,24 +82,24 @@ func TestP1_Size(t *testing.T) {
 		"spaces too many":   {"small", `{"a":[` + strings.Repeat("1,", 31) + `1]}`, 103, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			e.ns = "ns1"
-			r := e.active(name)
+			e := e.NewNamespace()
+			e.NS = "ns1"
+			r := e.Active(name)
 			r.TaskName, r.Payload = test.task, json.RawMessage(test.payload)
 			if test.limit == 0 {
-				e.create(t, r)
+				e.Create(t, r)
 				return
 			}
-			before := e.rows(t)
-			_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
-			failed := wantError(t, err, "22023")
-			got := tryEnqueue(t, e.pool, r)
-			wantRejection(t, got, "22023")
+			before := e.Rows(t)
+			_, err := gen.EnqueueUnique(t.Context(), e.Pool, r)
+			failed := WantError(t, err, "22023")
+			got := TryEnqueue(t, e.Pool, r)
+			WantRejection(t, got, "22023")
 			want := fmt.Sprintf("payload has %d bytes, at most %d are allowed", test.size, test.limit)
 			if !strings.Contains(failed.Message, want) || !strings.Contains(*got.ErrorMessage, want) {
 				t.Errorf("the errors are %s and %s, want %s", failed.Message, *got.ErrorMessage, want)
 			}
-			if after := e.rows(t); after != before {
+			if after := e.Rows(t); after != before {
 				t.Errorf("%d rows were written", after-before)
 			}
 		})
@@ -110,12 +111,12 @@ func TestP1_Size(t *testing.T) {
 func TestP1_NumbersWrittenOut(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.declare_task('whole', active_key_selector => '$', namespace => $1)", e.ns)
-	exec(t, e.pool, "select pgqueue.declare_task('large', max_payload_bytes => 200000000, namespace => $1)", e.ns)
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("running")))
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.declare_task('whole', active_key_selector => '$', namespace => $1)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.declare_task('large', max_payload_bytes => 200000000, namespace => $1)", e.NS)
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), e.Create(t, e.Active("running")))
 	numbers := "[" + strings.Repeat("1e131000,", 7900) + "1]"
-	before := e.rows(t)
+	before := e.Rows(t)
 	for _, call := range []string{
 		"enqueue('t', $1::jsonb, namespace => $2)",
 		"enqueue('t', '1', metadata => $1::jsonb, namespace => $2)",
@@ -130,16 +131,16 @@ func TestP1_NumbersWrittenOut(t *testing.T) {
 		"complete($3::uuid, $4::integer, $1::jsonb, $2)",
 		"set_progress($3::uuid, $4::integer, $1::jsonb, $2)",
 	} {
-		args := []any{numbers, e.ns, task.ID.String(), task.LeaseNumber}
+		args := []any{numbers, e.NS, task.ID.String(), task.LeaseNumber}
 		if !strings.Contains(call, "$3") {
 			args = args[:2]
 		}
-		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call, args...)
-		if failed := wantError(t, err, "22023"); len(failed.Message) > 200 {
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call, args...)
+		if failed := WantError(t, err, "22023"); len(failed.Message) > 200 {
 			t.Errorf("%s: the message has %d bytes", call, len(failed.Message))
 		}
 	}
-	if after := e.rows(t); after != before {
+	if after := e.Rows(t); after != before {
 		t.Errorf("%d rows were written", after-before)
 	}
 }
@@ -148,16 +149,16 @@ func TestP1_NumbersWrittenOut(t *testing.T) {
 // error message, because only the message shows that the value was rejected before it was converted to text.
 func TestP1_ZerosWrittenOut(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	zeros := func(zero string) string { return "[" + strings.Repeat(zero+",", 1000) + "1]" }
 	for _, call := range []string{"enqueue('t', $1::jsonb, namespace => $2)", "open_lease('w', details => $1::jsonb, namespace => $2)"} {
 		for _, zero := range []string{"0e-16383", "-0.0e-2000", `{"a": [0e-16383]}`} {
-			_, err := e.pool.Exec(t.Context(), "select pgqueue."+call, zeros(zero), e.ns)
-			wantInvalidArgument(t, err, "with its numbers written out")
+			_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call, zeros(zero), e.NS)
+			WantInvalidArgument(t, err, "with its numbers written out")
 		}
 	}
 	for _, zero := range []string{"0", "0e131000", "0e-1000"} {
-		exec(t, e.pool, "select pgqueue.enqueue('t', $1::jsonb, namespace => $2)", zeros(zero), e.ns)
+		Exec(t, e.Pool, "select pgqueue.enqueue('t', $1::jsonb, namespace => $2)", zeros(zero), e.NS)
 	}
 }
 
@@ -165,8 +166,8 @@ func TestP1_ZerosWrittenOut(t *testing.T) {
 func TestP2_DigitsAreKept(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
 	for payload, want := range map[string]string{
 		`1.0`:                                 "1.0",
 		`[1.10, 0.00, 100]`:                   "[1.10, 0.00, 100]",
@@ -177,12 +178,12 @@ func TestP2_DigitsAreKept(t *testing.T) {
 		`{"b":1,"aa":2,"a":[null,true,"\/"]}`: `{"a": [null, true, "/"], "b": 1, "aa": 2}`,
 		`null`:                                "null",
 	} {
-		r := request{TaskName: "send", Payload: json.RawMessage(payload), Namespace: &e.ns}
-		id := e.create(t, r)
-		if got := e.task(t, id).Payload; string(got) != want {
+		r := Request{TaskName: "send", Payload: json.RawMessage(payload), Namespace: &e.NS}
+		id := e.Create(t, r)
+		if got := e.Task(t, id).Payload; string(got) != want {
 			t.Errorf("%s is stored as %s, want %s", payload, got, want)
 		}
-		if got := e.claim(t, e.pool, lease, id).Payload; string(got) != want {
+		if got := e.Claim(t, e.Pool, lease, id).Payload; string(got) != want {
 			t.Errorf("%s reaches the handler as %s, want %s", payload, got, want)
 		}
 	}

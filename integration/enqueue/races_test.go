@@ -1,10 +1,9 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,15 +13,16 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // traffic runs producers and workers that contend for a few keys.
 type traffic struct {
-	e       *env
+	e       *Env
 	keys    int
 	calls   int // the minimum number of enqueues per producer; producers then continue until raced returns true
-	request func(key int) request
+	request func(key int) Request
 
 	mu      sync.Mutex
 	created map[uuid.UUID]int // maps the ID of each created task to the number of its key
@@ -37,21 +37,21 @@ type traffic struct {
 func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, level := range levels {
+	for _, level := range Levels {
 		for _, kind := range []string{"active", "window and active"} {
 			t.Run(level+"/"+kind, func(t *testing.T) {
-				if kind != "active" && level != readCommitted || level == repeatableRead {
+				if kind != "active" && level != ReadCommitted || level == RepeatableRead {
 					slow.Long(t)
 				}
 				t.Parallel()
-				e := newEnv(t)
+				e := NewEnv(t)
 				tr := &traffic{e: e, keys: 10, calls: 40, created: map[uuid.UUID]int{}, reused: map[uuid.UUID]int{}}
-				tr.request = func(key int) request { return e.active(fmt.Sprint(key)) }
+				tr.request = func(key int) Request { return e.Active(fmt.Sprint(key)) }
 				if kind != "active" {
 					// The windows are short, so that they expire during the test.
-					tr.request = func(key int) request {
-						r := e.window(fmt.Sprint(key), orOnCitus(3*time.Millisecond, time.Second))
-						r.ActiveKey = ptr(fmt.Sprint(key))
+					tr.request = func(key int) Request {
+						r := e.Window(fmt.Sprint(key), OrOnCitus(3*time.Millisecond, time.Second))
+						r.ActiveKey = Ptr(fmt.Sprint(key))
 						return r
 					}
 				}
@@ -65,11 +65,11 @@ func (tr *traffic) run(t *testing.T, level string) {
 	t.Helper()
 	var producers, workers sync.WaitGroup
 	for range 16 {
-		conn := tr.e.session(t, level)
+		conn := tr.e.Session(t, level)
 		producers.Go(func() { tr.produce(t, conn, level) })
 	}
 	for i := range 3 {
-		conn := tr.e.session(t, readCommitted)
+		conn := tr.e.Session(t, ReadCommitted)
 		workers.Go(func() { tr.work(t, conn, i) })
 	}
 	producers.Wait()
@@ -78,7 +78,7 @@ func (tr *traffic) run(t *testing.T, level string) {
 	if t.Failed() {
 		return
 	}
-	checkInvariants(t, tr.e.pool)
+	CheckInvariants(t, tr.e.Pool)
 
 	calls := len(tr.created) + tr.races
 	for id, times := range tr.reused {
@@ -90,10 +90,10 @@ func (tr *traffic) run(t *testing.T, level string) {
 	if calls != tr.asked {
 		t.Errorf("%d answers to %d calls", calls, tr.asked)
 	}
-	if n := tr.e.tasks(t); n != len(tr.created) {
+	if n := tr.e.Tasks(t); n != len(tr.created) {
 		t.Errorf("%d tasks are stored, %d were created", n, len(tr.created))
 	}
-	if level == readCommitted && tr.races > 0 {
+	if level == ReadCommitted && tr.races > 0 {
 		t.Errorf("%d races at READ COMMITTED", tr.races)
 	}
 	if !tr.raced() {
@@ -109,17 +109,17 @@ func (tr *traffic) raced() bool {
 }
 
 func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
-	deadline := time.Now().Add(waitTimeout)
+	deadline := time.Now().Add(WaitTimeout)
 	for n := 0; n < tr.calls || !tr.raced() && time.Now().Before(deadline); n++ {
 		key := rand.IntN(tr.keys)
 		got, err := gen.EnqueueUnique(t.Context(), conn, tr.request(key))
 		tr.mu.Lock()
 		tr.asked++
 		switch {
-		case err != nil && level != readCommitted && isRace(err):
+		case err != nil && level != ReadCommitted && IsRace(err):
 			tr.races++
 		case err != nil || got.TaskID == nil:
-			t.Errorf("key %d: %s, %v", key, show(got), err)
+			t.Errorf("key %d: %s, %v", key, Show(got), err)
 		case got.Disposition == gen.DispositionCreated:
 			tr.created[*got.TaskID] = key
 		default:
@@ -129,31 +129,24 @@ func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
 	}
 }
 
-// isRace reports whether err is a serialization failure, raised either by the enqueue or, at SERIALIZABLE, by the commit.
-func isRace(err error) bool {
-	state, ok := err.(interface{ SQLState() string })
-	// Citus may detect the conflict only at commit, and then reports it with its own message.
-	return ok && (state.SQLState() == "40001" || strings.Contains(err.Error(), "could not commit transaction for shard"))
-}
-
 func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 	ctx := context.WithoutCancel(t.Context())
-	lease, err := gen.OpenLease(ctx, conn, gen.OpenLeaseParams{Worker: fmt.Sprint(number), Length: ptr(time.Hour), Namespace: &tr.e.ns})
+	lease, err := gen.OpenLease(ctx, conn, gen.OpenLeaseParams{Worker: fmt.Sprint(number), Length: Ptr(time.Hour), Namespace: &tr.e.NS})
 	if err != nil {
 		t.Error(err)
 		return
 	}
 	for !tr.over.Load() {
-		claimed, err := gen.Claim(ctx, conn, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(3), Namespace: &tr.e.ns})
+		claimed, err := gen.Claim(ctx, conn, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(3), Namespace: &tr.e.NS})
 		if err != nil {
 			t.Error(err)
 			return
 		}
 		for i, task := range claimed {
 			if (i+number)%2 == 0 {
-				_, err = gen.Complete(ctx, conn, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &tr.e.ns})
+				_, err = gen.Complete(ctx, conn, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &tr.e.NS})
 			} else {
-				_, err = gen.Fail(ctx, conn, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Discard: ptr(true), Namespace: &tr.e.ns})
+				_, err = gen.Fail(ctx, conn, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Discard: Ptr(true), Namespace: &tr.e.NS})
 			}
 			if err != nil {
 				t.Error(err)
@@ -161,7 +154,7 @@ func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 			}
 		}
 		if number == 0 {
-			if _, err := gen.ReleaseStale(ctx, conn, gen.ReleaseStaleParams{MaxKeys: ptr(3), Namespace: &tr.e.ns}); err != nil {
+			if _, err := gen.ReleaseStale(ctx, conn, gen.ReleaseStaleParams{MaxKeys: Ptr(3), Namespace: &tr.e.NS}); err != nil {
 				t.Error(err)
 				return
 			}
@@ -173,18 +166,18 @@ func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const keys = 4
 	for i := range keys { // Create settled tasks first, so that the operators have tasks to retry even if they run before the producers.
-		id := e.create(t, e.active(fmt.Sprint(i)))
-		e.leaveStale(t, func() { e.discard(t, e.pool, id) })
+		id := e.Create(t, e.Active(fmt.Sprint(i)))
+		e.LeaveStale(t, func() { e.Discard(t, e.Pool, id) })
 	}
 	var all sync.WaitGroup
 	for producer := range 6 {
-		conn := e.session(t, readCommitted)
+		conn := e.Session(t, ReadCommitted)
 		all.Go(func() {
 			for i := range 60 {
-				if _, err := gen.EnqueueUnique(t.Context(), conn, e.active(fmt.Sprint((i+producer)%keys))); err != nil {
+				if _, err := gen.EnqueueUnique(t.Context(), conn, e.Active(fmt.Sprint((i+producer)%keys))); err != nil {
 					t.Error(err)
 					return
 				}
@@ -192,7 +185,7 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 		})
 	}
 	for range 3 {
-		conn := e.session(t, readCommitted)
+		conn := e.Session(t, ReadCommitted)
 		all.Go(func() {
 			for range 60 {
 				// Pick a random task. Discard it if it is READY, and retry it otherwise. Ignore PQ009 (invalid state), which is raised if
@@ -201,8 +194,8 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 					declare v_id uuid; v_status pgqueue.task_status;
 					begin
 						select id, status into v_id, v_status from pgqueue.task order by random() limit 1;
-						if v_status = 'READY' then perform pgqueue.discard(v_id, '`+e.ns+`');
-						elsif v_id is not null then perform pgqueue.retry(v_id, '`+e.ns+`'); end if;
+						if v_status = 'READY' then perform pgqueue.discard(v_id, '`+e.NS+`');
+						elsif v_id is not null then perform pgqueue.retry(v_id, '`+e.NS+`'); end if;
 					exception when sqlstate 'PQ009' then null;
 					end $$`); err != nil {
 					t.Error(err)
@@ -212,8 +205,8 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 		})
 	}
 	all.Wait()
-	checkInvariants(t, e.pool)
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.task where lease_number > 0"); n == 0 {
+	CheckInvariants(t, e.Pool)
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task where lease_number > 0"); n == 0 {
 		t.Error("nothing was retried")
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -21,30 +22,30 @@ type requestPath struct {
 	rejects []string
 }
 
-func requestPaths(ctx context.Context, e *env) map[string]requestPath {
+func requestPaths(ctx context.Context, e *Env) map[string]requestPath {
 	daily := pgqueue.ScheduleOptions{Name: "s", Cron: "@daily"}
 	unschedulable := []string{"GroupID", "RunAfter", "ScheduledAt", "ExpiresAt"}
 	return map[string]requestPath{
-		"Enqueue":   {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.Enqueue(ctx, r)) }},
-		"EnqueueTx": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.EnqueueTx(ctx, e.pool, r)) }},
-		"OpenGroup": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.OpenGroup(ctx, r)) }},
+		"Enqueue":   {send: func(c *pgqueue.Client, r pgqueue.Request) error { return ErrorOf(c.Enqueue(ctx, r)) }},
+		"EnqueueTx": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return ErrorOf(c.EnqueueTx(ctx, e.Pool, r)) }},
+		"OpenGroup": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return ErrorOf(c.OpenGroup(ctx, r)) }},
 		"EnqueueMany": {rejects: []string{"NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errorOf(c.EnqueueMany(ctx, []pgqueue.Request{r}, pgqueue.BatchOptions{}))
+			return ErrorOf(c.EnqueueMany(ctx, []pgqueue.Request{r}, pgqueue.BatchOptions{}))
 		}},
 		"EnqueueGraph": {rejects: []string{"NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errorOf(c.EnqueueGraph(ctx, pgqueue.Chain(r), pgqueue.GraphOptions{}))
+			return ErrorOf(c.EnqueueGraph(ctx, pgqueue.Chain(r), pgqueue.GraphOptions{}))
 		}},
 		"EnqueueGroup last": {send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errorOf(c.EnqueueGroup(ctx, r, []pgqueue.Request{{TaskName: "other"}}, pgqueue.GroupOptions{}))
+			return ErrorOf(c.EnqueueGroup(ctx, r, []pgqueue.Request{{TaskName: "other"}}, pgqueue.GroupOptions{}))
 		}},
 		"EnqueueGroup member": {rejects: []string{"GroupID", "NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errorOf(c.EnqueueGroup(ctx, pgqueue.Request{TaskName: "other"}, []pgqueue.Request{r}, pgqueue.GroupOptions{}))
+			return ErrorOf(c.EnqueueGroup(ctx, pgqueue.Request{TaskName: "other"}, []pgqueue.Request{r}, pgqueue.GroupOptions{}))
 		}},
 		"Schedule": {rejects: unschedulable, send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errors.Join(errorOf(c.Schedule(ctx, r.Schedule(daily))), errorOf(c.RunScheduleNow(ctx, daily.Name)))
+			return errors.Join(ErrorOf(c.Schedule(ctx, r.Schedule(daily))), ErrorOf(c.RunScheduleNow(ctx, daily.Name)))
 		}},
 		"Schedules": {rejects: unschedulable, send: func(c *pgqueue.Client, r pgqueue.Request) error {
-			return errors.Join(c.Schedules(ctx, "owner", r.Schedule(daily)), errorOf(c.RunScheduleNow(ctx, daily.Name)))
+			return errors.Join(c.Schedules(ctx, "owner", r.Schedule(daily)), ErrorOf(c.RunScheduleNow(ctx, daily.Name)))
 		}},
 	}
 }
@@ -61,10 +62,10 @@ var requestSamples = map[string]pgqueue.Request{
 	"DelayAtMost":      {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
 	"GroupID":          {GroupID: pgqueue.TaskID{1}}, // a placeholder, which the test replaces with the ID of an open group
 	"Queue":            {Queue: "q"},
-	"Priority":         {Priority: ptr(5)},
-	"RunAfter":         {RunAfter: noon.Add(time.Hour + 999)},
+	"Priority":         {Priority: Ptr(5)},
+	"RunAfter":         {RunAfter: Noon.Add(time.Hour + 999)},
 	"Delay":            {Delay: time.Hour},
-	"ScheduledAt":      {ScheduledAt: noon.Add(time.Hour + 999)},
+	"ScheduledAt":      {ScheduledAt: Noon.Add(time.Hour + 999)},
 	"MaxAttempts":      {MaxAttempts: 3},
 	"Backoff":          {Backoff: time.Minute},
 	"MaxBackoff":       {MaxBackoff: time.Minute},
@@ -74,7 +75,7 @@ var requestSamples = map[string]pgqueue.Request{
 	"FairnessKey":      {FairnessKey: "tenant:1"},
 	"SequenceKey":      {SequenceKey: "s"},
 	"ContinueSequence": {SequenceKey: "s", ContinueSequence: true},
-	"ExpiresAt":        {ExpiresAt: noon.Add(time.Hour + 999)},
+	"ExpiresAt":        {ExpiresAt: Noon.Add(time.Hour + 999)},
 	"ExpiresAfter":     {ExpiresAfter: time.Hour, Delay: time.Minute},
 	"WindowKeyOnly":    {WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}, // does not change the stored task; see TestW10_AWindowCanCompareOnlyItsKey
 	"Metadata":         {Metadata: json.RawMessage(`{"m": 1}`)},
@@ -86,31 +87,31 @@ var requestSamples = map[string]pgqueue.Request{
 func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	paths := requestPaths(t.Context(), e)
 	// effect sends a request twice, a minute apart, in a new namespace. It returns a string that describes the stored tasks.
 	effect := func(path string, r pgqueue.Request) (string, error) {
-		e := e.newNamespace()
-		client := e.client(t)
+		e := e.NewNamespace()
+		client := e.Client(t)
 		if r.TaskName == "" {
 			r.TaskName = "t"
 		}
 		if r.GroupID != (pgqueue.TaskID{}) {
 			group, err := client.OpenGroup(t.Context(), pgqueue.Request{TaskName: "other"})
-			noError(t, err)
+			NoError(t, err)
 			r.GroupID = group.TaskID
 		}
-		for _, now := range []time.Time{noon, noon.Add(time.Minute)} {
-			clock.stop(t, now)
+		for _, now := range []time.Time{Noon, Noon.Add(time.Minute)} {
+			clock.Stop(t, now)
 			if err := paths[path].send(client, r); err != nil {
 				return "", err
 			}
 		}
 		members, err := client.GroupResults(t.Context(), r.GroupID)
-		return show(len(members)) + value[string](t, e.pool, `
+		return Show(len(members)) + Value[string](t, e.Pool, `
 			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key, 'sequence', k.sequence_key, 'expiry', k.expires_at) order by t.id)::text
 			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
-			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // omit the key that Unique derives, because it differs between namespaces
+			e.NS, map[bool]string{true: "active_key"}[r.Unique]), err // omit the key that Unique derives, because it differs between namespaces
 	}
 	for field := range reflect.TypeFor[pgqueue.Request]().Fields() {
 		if !field.IsExported() {
@@ -118,7 +119,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		sample := requestSamples[field.Name]
 		want, err := effect("Enqueue", sample)
-		noError(t, err)
+		NoError(t, err)
 		without := sample
 		reflect.ValueOf(&without).Elem().FieldByIndex(field.Index).SetZero()
 		if got, err := effect("Enqueue", without); err == nil && got == want && field.Name != "NoWait" && field.Name != "WindowKeyOnly" {
@@ -139,17 +140,17 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 
 func TestA16_NoWaitOnEveryPath(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	other := e.session(t, readCommitted)
-	exec(t, other, "begin")
-	enqueue(t, other, e.active("k"))
+	e := NewEnv(t)
+	other := e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Enqueue(t, other, e.Active("k"))
 	for name, path := range requestPaths(t.Context(), e) {
 		// Skip the schedule paths too. They send the request with RunScheduleNow, an operator's action that ignores NoWait. A schedule does
 		// not need NoWait, because its regular runs never wait for a lock.
 		if slices.Contains(path.rejects, "NoWait") || strings.HasPrefix(name, "Schedule") {
 			continue
 		}
-		if err := path.send(e.client(t), pgqueue.Request{TaskName: "send", ActiveKey: "k", NoWait: true}); !errors.Is(err, pgqueue.ErrRace) {
+		if err := path.send(e.Client(t), pgqueue.Request{TaskName: "send", ActiveKey: "k", NoWait: true}); !errors.Is(err, pgqueue.ErrRace) {
 			t.Errorf("%s: %v, want ErrRace", name, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
@@ -20,59 +21,59 @@ import (
 func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	both := e.window("both", time.Hour)
-	both.ActiveKey = ptr("both")
-	requests := map[string]request{
-		"active":  e.active("k"),
-		"derived": {TaskName: "derived", Payload: json.RawMessage(`{"a": 1}`), Namespace: &e.ns},
-		"window":  e.window("w", time.Hour),
+	e := NewEnv(t, pgtest.Private())
+	both := e.Window("both", time.Hour)
+	both.ActiveKey = Ptr("both")
+	requests := map[string]Request{
+		"active":  e.Active("k"),
+		"derived": {TaskName: "derived", Payload: json.RawMessage(`{"a": 1}`), Namespace: &e.NS},
+		"window":  e.Window("w", time.Hour),
 		"both":    both,
 	}
 	for _, r := range requests {
-		e.create(t, r)
+		e.Create(t, r)
 	}
 	// Mark the queue as having a waiting worker. Otherwise no enqueue would send a notification, not even one that creates a task.
-	exec(t, e.pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, 'default', now() + interval '1 hour')`, e.ns)
-	listener := e.session(t, readCommitted)
-	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
+	Exec(t, e.Pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, 'default', now() + interval '1 hour')`, e.NS)
+	listener := e.Session(t, ReadCommitted)
+	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
 
-	producer := e.session(t, readCommitted)
-	limited := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1min"))
+	producer := e.Session(t, ReadCommitted)
+	limited := e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "1min"))
 	for name, r := range requests {
-		exec(t, producer, "begin")
+		Exec(t, producer, "begin")
 		for range 20 {
-			if got := enqueue(t, producer, r); got.Disposition != gen.DispositionReused {
-				t.Fatalf("%s: %s", name, show(got))
+			if got := Enqueue(t, producer, r); got.Disposition != gen.DispositionReused {
+				t.Fatalf("%s: %s", name, Show(got))
 			}
-			tryEnqueue(t, producer, r)
+			TryEnqueue(t, producer, r)
 		}
-		if id := value[string](t, producer, "select coalesce(pg_current_xact_id_if_assigned()::text, '')"); id != "" {
+		if id := Value[string](t, producer, "select coalesce(pg_current_xact_id_if_assigned()::text, '')"); id != "" {
 			t.Errorf("%s: the duplicate took transaction id %s", name, id)
 		}
-		if n := value[int64](t, producer, `select sum(n_tup_ins + n_tup_upd + n_tup_del)::bigint
+		if n := Value[int64](t, producer, `select sum(n_tup_ins + n_tup_upd + n_tup_del)::bigint
 			from pg_stat_xact_user_tables where schemaname = 'pgqueue'`); n != 0 {
 			t.Errorf("%s: %d row versions written", name, n)
 		}
-		exec(t, producer, "commit")
+		Exec(t, producer, "commit")
 
-		exec(t, limited, "begin")
-		enqueue(t, limited, r)
-		if id := value[string](t, limited, "select coalesce(pg_current_xact_id_if_assigned()::text, '')"); id != "" {
+		Exec(t, limited, "begin")
+		Enqueue(t, limited, r)
+		if id := Value[string](t, limited, "select coalesce(pg_current_xact_id_if_assigned()::text, '')"); id != "" {
 			t.Errorf("%s, with lock_timeout: the duplicate took transaction id %s", name, id)
 		}
-		exec(t, limited, "commit")
+		Exec(t, limited, "commit")
 	}
-	if n := value[int](t, e.pool, "select count(*) from pg_catalog.pg_sequences where schemaname = 'pgqueue'"); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pg_catalog.pg_sequences where schemaname = 'pgqueue'"); n != 0 {
 		t.Errorf("the schema has %d sequences", n)
 	}
 
 	// Check that the duplicate enqueues above sent no notification. Notifications arrive in commit order, so any that they sent would
 	// arrive before the 'sentinel' notification sent here. Then enqueue a new key, to show that an enqueue that creates a task does notify.
-	fresh := e.active("fresh")
-	fresh.Queue = ptr("default")
-	exec(t, producer, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.ns)
-	enqueue(t, producer, fresh)
+	fresh := e.Active("fresh")
+	fresh.Queue = Ptr("default")
+	Exec(t, producer, "select pg_notify($1::text, 'sentinel')", "pgqueue:"+e.NS)
+	Enqueue(t, producer, fresh)
 	for _, want := range []string{"sentinel", "default"} {
 		got, err := listener.WaitForNotification(t.Context())
 		if err != nil || got.Payload != want {
@@ -86,7 +87,7 @@ func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 // The check is skipped if the tests use an external server (pgqueuetest.ServerEnv) that has no log file readable from SQL.
 func checkLogIsSilent(t *testing.T, session *pgx.Conn) {
 	t.Helper()
-	if value[string](t, session, "select coalesce(pg_current_logfile(), '')") == "" {
+	if Value[string](t, session, "select coalesce(pg_current_logfile(), '')") == "" {
 		if os.Getenv(pgqueuetest.ServerEnv) == "" {
 			t.Error("the server keeps no log")
 		}
@@ -96,8 +97,8 @@ func checkLogIsSilent(t *testing.T, session *pgx.Conn) {
 	if _, err := session.Exec(t.Context(), "select 1 / 0"); err == nil {
 		t.Fatal("no error")
 	}
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(10 * time.Millisecond) {
-		lines := value[[]string](t, session, `select array(
+	for deadline := time.Now().Add(WaitTimeout); ; time.Sleep(10 * time.Millisecond) {
+		lines := Value[[]string](t, session, `select array(
 			select line from string_to_table(encode(pg_read_binary_file(pg_current_logfile()), 'escape'), E'\n') as line
 			where position(format('[%s]', pg_backend_pid()) in line) > 0 and line not like '%STATEMENT:%')`)
 		if len(lines) > 0 && strings.Contains(lines[len(lines)-1], "division by zero") {

@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"crypto/sha256"
@@ -11,72 +11,58 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
-
-// wantRejectedOnAllPaths checks that every way to enqueue rejects the request with the same code and writes nothing.
-func (e *env) wantRejectedOnAllPaths(t *testing.T, r request, code string) gen.Receipt {
-	t.Helper()
-	rows := e.rows(t)
-	for _, way := range enqueueMethods() {
-		if got := rejectionCode(way.call(t.Context(), e.pool, r)); got != code {
-			t.Errorf("%s %s by %s: %q, want %q", r.TaskName, r.Payload, way.name, got, code)
-		}
-	}
-	if after := e.rows(t); after != rows {
-		t.Errorf("%s %s: %d rows were written", r.TaskName, r.Payload, after-rows)
-	}
-	return tryEnqueue(t, e.pool, r)
-}
 
 // D2: an explicit key must equal the declared key, and an explicit window must have the declared length.
 func TestD2_KeyMismatch(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	hour := time.Hour
-	e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "whole", ActiveKeySelector: ptr("$")})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("$.id"), WindowLength: &hour})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "required", WindowKeyRequired: ptr(true), WindowLength: &hour})
-	payloadKey, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{TaskName: "whole", Payload: json.RawMessage(`{"id": "a"}`), Namespace: &e.ns})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: Ptr("$.id")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "whole", ActiveKeySelector: Ptr("$")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: Ptr("$.id"), WindowLength: &hour})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "required", WindowKeyRequired: Ptr(true), WindowLength: &hour})
+	payloadKey, err := gen.UniqueKey(t.Context(), e.Pool, gen.UniqueKeyParams{TaskName: "whole", Payload: json.RawMessage(`{"id": "a"}`), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
 		task   string
-		change func(r *request)
+		change func(r *Request)
 		what   string // the field that the PQ003 error must name, or "" if the request is accepted
 	}{
-		"same active":          {"active", func(r *request) { r.ActiveKey = ptr("a") }, ""},
-		"other active":         {"active", func(r *request) { r.ActiveKey = ptr("b") }, "active_key"},
-		"active in other case": {"active", func(r *request) { r.ActiveKey = ptr("A") }, "active_key"},
-		"same derived":         {"whole", func(r *request) { r.ActiveKey = &payloadKey }, ""},
-		"other derived":        {"whole", func(r *request) { r.ActiveKey = ptr("a") }, "active_key"},
-		"same window":          {"window", func(r *request) { r.WindowKey, r.WindowLength = ptr("a"), ptr(60*time.Minute) }, ""},
-		"window, length alone": {"window", func(r *request) { r.WindowLength = &hour }, ""},
-		"window, key alone":    {"window", func(r *request) { r.WindowKey = ptr("a") }, ""},
-		"other window":         {"window", func(r *request) { r.WindowKey = ptr("b") }, "window_key"},
-		"other length":         {"window", func(r *request) { r.WindowLength = ptr(hour - time.Millisecond) }, "window_length"},
-		"required, its length": {"required", func(r *request) { r.WindowKey, r.WindowLength = ptr("x"), &hour }, ""},
-		"required, no length":  {"required", func(r *request) { r.WindowKey = ptr("x") }, ""},
-		"required, other":      {"required", func(r *request) { r.WindowKey, r.WindowLength = ptr("x"), ptr(2*hour) }, "window_length"},
-		"another kind":         {"active", func(r *request) { r.WindowKey, r.WindowLength = ptr("w"), &hour }, ""},
+		"same active":          {"active", func(r *Request) { r.ActiveKey = Ptr("a") }, ""},
+		"other active":         {"active", func(r *Request) { r.ActiveKey = Ptr("b") }, "active_key"},
+		"active in other case": {"active", func(r *Request) { r.ActiveKey = Ptr("A") }, "active_key"},
+		"same derived":         {"whole", func(r *Request) { r.ActiveKey = &payloadKey }, ""},
+		"other derived":        {"whole", func(r *Request) { r.ActiveKey = Ptr("a") }, "active_key"},
+		"same window":          {"window", func(r *Request) { r.WindowKey, r.WindowLength = Ptr("a"), Ptr(60*time.Minute) }, ""},
+		"window, length alone": {"window", func(r *Request) { r.WindowLength = &hour }, ""},
+		"window, key alone":    {"window", func(r *Request) { r.WindowKey = Ptr("a") }, ""},
+		"other window":         {"window", func(r *Request) { r.WindowKey = Ptr("b") }, "window_key"},
+		"other length":         {"window", func(r *Request) { r.WindowLength = Ptr(hour - time.Millisecond) }, "window_length"},
+		"required, its length": {"required", func(r *Request) { r.WindowKey, r.WindowLength = Ptr("x"), &hour }, ""},
+		"required, no length":  {"required", func(r *Request) { r.WindowKey = Ptr("x") }, ""},
+		"required, other":      {"required", func(r *Request) { r.WindowKey, r.WindowLength = Ptr("x"), Ptr(2*hour) }, "window_length"},
+		"another kind":         {"active", func(r *Request) { r.WindowKey, r.WindowLength = Ptr("w"), &hour }, ""},
 	} {
-		r := e.typed(c.task, `{"id": "a"}`)
+		r := e.Typed(c.task, `{"id": "a"}`)
 		c.change(&r)
 		if c.what == "" {
-			if got := tryEnqueue(t, e.pool, r); got.ErrorCode != nil {
-				t.Errorf("%s: %s", name, show(got))
+			if got := TryEnqueue(t, e.Pool, r); got.ErrorCode != nil {
+				t.Errorf("%s: %s", name, Show(got))
 			}
 			continue
 		}
 		var detail struct{ What, Given, Declared string }
-		got := e.wantRejectedOnAllPaths(t, r, "PQ003")
+		got := e.WantRejectedOnAllPaths(t, r, "PQ003")
 		if err := json.Unmarshal(got.ErrorDetail, &detail); err != nil || detail.What != c.what || detail.Given == detail.Declared ||
 			!strings.HasPrefix(*got.ErrorMessage, "uniqueness_key_mismatch: "+c.what) {
-			t.Errorf("%s: %s", name, show(got))
+			t.Errorf("%s: %s", name, Show(got))
 		}
 	}
 }
@@ -86,7 +72,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 func TestD3_SelectorFindsNoKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for selector, payloads := range map[string]map[string]string{
 		`$.id`:                 {`{}`: "PQ004", `{"id": null}`: "PQ004", `null`: "PQ004", `"text"`: "PQ004", `[]`: "PQ004", `[{"id": 1}, {"id": 2}]`: "PQ005"},
 		`strict $.id`:          {`{}`: "PQ005", `[]`: "PQ005", `{"id": null}`: "PQ004"},
@@ -101,16 +87,16 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 		for _, kind := range []string{"active_key", "window_key"} {
 			declared := gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: &selector}
 			if kind == "window_key" {
-				declared = gen.DeclareTaskParams{TaskName: "send", WindowKeySelector: &selector, WindowLength: ptr(time.Hour)}
+				declared = gen.DeclareTaskParams{TaskName: "send", WindowKeySelector: &selector, WindowLength: Ptr(time.Hour)}
 			}
-			e.declare(t, declared)
+			e.Declare(t, declared)
 			for payload, code := range payloads {
-				got := e.wantRejectedOnAllPaths(t, e.typed("send", payload), code)
+				got := e.WantRejectedOnAllPaths(t, e.Typed("send", payload), code)
 				if got.ErrorCode == nil || *got.ErrorCode != code {
-					t.Errorf("%s of %s: %s", selector, payload, show(got))
+					t.Errorf("%s of %s: %s", selector, payload, Show(got))
 					continue
 				}
-				if what := member(t, got.ErrorDetail, "what"); what != kind {
+				if what := Member(t, got.ErrorDetail, "what"); what != kind {
 					t.Errorf("%s of %s is about %s, want %s", selector, payload, what, kind)
 				}
 				prefix := map[string]string{"PQ004": "uniqueness_required: ", "PQ005": "key_selector_failed: "}[code]
@@ -129,9 +115,9 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 func TestD1_K4_SelectedValues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("$.id"), WindowLength: ptr(time.Hour)})
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: Ptr("$.id")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: Ptr("$.id"), WindowLength: Ptr(time.Hour)})
 	hash := func(canonical string) string {
 		sum := sha256.Sum256([]byte(canonical))
 		return hex.EncodeToString(sum[:])
@@ -141,87 +127,87 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 		`12345678901234567890`: "12345678901234567890", `true`: "true", `false`: "false", `"true"`: "true",
 		`{"b": 2, "a": 1}`: hash(`{"a": 1, "b": 2}`), `{}`: hash(`{}`), `[1, [2]]`: "", `"` + strings.Repeat("k", 512) + `"`: strings.Repeat("k", 512),
 	} {
-		e := e.newNamespace()
-		e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("strict $.id")})
-		e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("strict $.id"), WindowLength: ptr(time.Hour)})
+		e := e.NewNamespace()
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: Ptr("strict $.id")})
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: Ptr("strict $.id"), WindowLength: Ptr(time.Hour)})
 		payload := `{"id": ` + value + `, "x": 1}`
 		if value == `[1, [2]]` {
 			want = hash(`[1, [2]]`)
 		}
-		made := tryEnqueue(t, e.pool, e.typed("active", payload))
-		task := e.task(t, wantCreated(t, made))
+		made := TryEnqueue(t, e.Pool, e.Typed("active", payload))
+		task := e.Task(t, WantCreated(t, made))
 		if task.ActiveKey == nil || *task.ActiveKey != want {
-			t.Errorf("%s makes the key %s, want %s", value, show(task.ActiveKey), want)
+			t.Errorf("%s makes the key %s, want %s", value, Show(task.ActiveKey), want)
 			continue
 		}
 		// A key that is passed explicitly matches a key with the same text that the type's selector derives from the payload.
-		given := e.typed("active", payload)
+		given := e.Typed("active", payload)
 		given.ActiveKey = &want
-		wantReused(t, e.enqueue(t, given), task.ID, gen.DuplicateMatchActive)
-		wantReused(t, e.enqueue(t, e.typed("active", `{"id": `+value+`}`)), task.ID, gen.DuplicateMatchActive)
+		WantReused(t, e.Enqueue(t, given), task.ID, gen.DuplicateMatchActive)
+		WantReused(t, e.Enqueue(t, e.Typed("active", `{"id": `+value+`}`)), task.ID, gen.DuplicateMatchActive)
 
-		id := e.create(t, e.typed("window", payload))
-		stored := e.text(t, "select window_key::text from pgqueue.unique_window where namespace = $1::text")
+		id := e.Create(t, e.Typed("window", payload))
+		stored := text(t, e, "select window_key::text from pgqueue.unique_window where namespace = $1::text")
 		if stored != want {
 			t.Errorf("%s makes the window key %s, want %s", value, stored, want)
 		}
-		wantReused(t, e.enqueue(t, e.typed("window", payload)), id, gen.DuplicateMatchWindow)
-		wantRejection(t, tryEnqueue(t, e.pool, e.typed("window", `{"id": `+value+`}`)), "PQ001")
+		WantReused(t, e.Enqueue(t, e.Typed("window", payload)), id, gen.DuplicateMatchWindow)
+		WantRejection(t, TryEnqueue(t, e.Pool, e.Typed("window", `{"id": `+value+`}`)), "PQ001")
 	}
 	for value, rule := range map[string]string{`""`: "empty", `"` + strings.Repeat("é", 257) + `"`: "too_long", `"a\nb"`: "control_character"} {
 		for _, name := range []string{"active", "window"} {
-			got := e.wantRejectedOnAllPaths(t, e.typed(name, `{"id": `+value+`}`), "PQ006")
-			if member(t, got.ErrorDetail, "rule") != rule || member(t, got.ErrorDetail, "key_kind") != name+"_key" {
-				t.Errorf("%s of %s: %s", value, name, show(got))
+			got := e.WantRejectedOnAllPaths(t, e.Typed(name, `{"id": `+value+`}`), "PQ006")
+			if Member(t, got.ErrorDetail, "rule") != rule || Member(t, got.ErrorDetail, "key_kind") != name+"_key" {
+				t.Errorf("%s of %s: %s", value, name, Show(got))
 			}
 		}
 	}
 }
 
 // text runs a query with the namespace as $1, and returns its single text value.
-func (e *env) text(t *testing.T, sql string) string {
+func text(t *testing.T, e *Env, sql string) string {
 	t.Helper()
-	return value[string](t, e.pool, sql, e.ns)
+	return Value[string](t, e.Pool, sql, e.NS)
 }
 
 // D1: declarations are validated, and a rejected declaration leaves the old one in place.
 func TestD1_CheckedWhenDeclared(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: Ptr("$.id")})
 	hour := time.Hour
 	for name, c := range map[string]struct {
 		code, message string
 		p             gen.DeclareTaskParams
 	}{
-		"no path":         {"22023", `active_key_selector "id" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("id")}},
-		"empty path":      {"22023", `active_key_selector "" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("")}},
-		"open bracket":    {"22023", `window_key_selector "$.a[" is not a valid SQL/JSON path`, gen.DeclareTaskParams{WindowKeySelector: ptr("$.a["), WindowLength: &hour}},
-		"no window":       {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeySelector: ptr("$.id")}},
-		"required only":   {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true)}},
+		"no path":         {"22023", `active_key_selector "id" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: Ptr("id")}},
+		"empty path":      {"22023", `active_key_selector "" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: Ptr("")}},
+		"open bracket":    {"22023", `window_key_selector "$.a[" is not a valid SQL/JSON path`, gen.DeclareTaskParams{WindowKeySelector: Ptr("$.a["), WindowLength: &hour}},
+		"no window":       {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeySelector: Ptr("$.id")}},
+		"required only":   {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: Ptr(true)}},
 		"no window key":   {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowLength: &hour}},
-		"empty window":    {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true), WindowLength: ptr(time.Duration(0))}},
-		"negative window": {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true), WindowLength: ptr(-hour)}},
-		"long window":     {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true), WindowLength: ptr(3650*24*hour + time.Millisecond)}},
-		"fine window":     {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true), WindowLength: ptr(hour + time.Microsecond)}},
-		"priority":        {"22023", "priority is 101", gen.DeclareTaskParams{Priority: ptr(101)}},
-		"attempts":        {"22023", "max_attempts is 0", gen.DeclareTaskParams{MaxAttempts: ptr(0)}},
-		"backoff":         {"22023", "backoff is -", gen.DeclareTaskParams{Backoff: ptr(-hour)}},
-		"queue":           {"22023", "queue is empty", gen.DeclareTaskParams{Queue: ptr("")}},
-		"payload":         {"22023", "max_payload_bytes is 0", gen.DeclareTaskParams{MaxPayloadBytes: ptr(0)}},
+		"empty window":    {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: Ptr(true), WindowLength: Ptr(time.Duration(0))}},
+		"negative window": {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: Ptr(true), WindowLength: Ptr(-hour)}},
+		"long window":     {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: Ptr(true), WindowLength: Ptr(3650*24*hour + time.Millisecond)}},
+		"fine window":     {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: Ptr(true), WindowLength: Ptr(hour + time.Microsecond)}},
+		"priority":        {"22023", "priority is 101", gen.DeclareTaskParams{Priority: Ptr(101)}},
+		"attempts":        {"22023", "max_attempts is 0", gen.DeclareTaskParams{MaxAttempts: Ptr(0)}},
+		"backoff":         {"22023", "backoff is -", gen.DeclareTaskParams{Backoff: Ptr(-hour)}},
+		"queue":           {"22023", "queue is empty", gen.DeclareTaskParams{Queue: Ptr("")}},
+		"payload":         {"22023", "max_payload_bytes is 0", gen.DeclareTaskParams{MaxPayloadBytes: Ptr(0)}},
 	} {
-		c.p.TaskName, c.p.Namespace = "send", &e.ns
-		failed := wantError(t, gen.DeclareTask(t.Context(), e.pool, c.p), c.code)
+		c.p.TaskName, c.p.Namespace = "send", &e.NS
+		failed := WantError(t, gen.DeclareTask(t.Context(), e.Pool, c.p), c.code)
 		if !strings.Contains(failed.Message, c.message) {
 			t.Errorf("%s: the message is %s", name, failed.Message)
 		}
 	}
-	_, err := e.pool.Exec(t.Context(), "select pgqueue.declare_task(null, namespace => $1::text)", e.ns)
-	wantError(t, err, "22004")
-	_, err = e.pool.Exec(t.Context(), "select pgqueue.declare_task('send', window_key_required => true, window_length => '1 month', namespace => $1::text)", e.ns)
-	wantError(t, err, "PQ007")
-	wantRejection(t, tryEnqueue(t, e.pool, e.typed("send", `{}`)), "PQ004")
-	if n := e.text(t, "select count(*)::text from pgqueue.task_type where namespace = $1::text"); n != "1" {
+	_, err := e.Pool.Exec(t.Context(), "select pgqueue.declare_task(null, namespace => $1::text)", e.NS)
+	WantError(t, err, "22004")
+	_, err = e.Pool.Exec(t.Context(), "select pgqueue.declare_task('send', window_key_required => true, window_length => '1 month', namespace => $1::text)", e.NS)
+	WantError(t, err, "PQ007")
+	WantRejection(t, TryEnqueue(t, e.Pool, e.Typed("send", `{}`)), "PQ004")
+	if n := text(t, e, "select count(*)::text from pgqueue.task_type where namespace = $1::text"); n != "1" {
 		t.Errorf("%s types are declared", n)
 	}
 }
@@ -230,49 +216,49 @@ func TestD1_CheckedWhenDeclared(t *testing.T) {
 // request with the same key still reuses that task.
 func TestD1_Redeclare(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	plain := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`))
-	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
-	byID := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`)) // A20: not a duplicate, because the first task has no key
-	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
+	e := NewEnv(t)
+	plain := e.Create(t, e.Typed("send", `{"id": "a", "no": "b"}`))
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: Ptr("$.id")})
+	byID := e.Create(t, e.Typed("send", `{"id": "a", "no": "b"}`)) // A20: not a duplicate, because the first task has no key
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: Ptr("$.id"), WindowKeySelector: Ptr("$.no"), WindowLength: Ptr(time.Hour)})
 	// C1: the new window key is recorded for the existing holder.
-	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchActive)
-	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchBoth)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "send"})
-	r := e.typed("send", `{"id": "a", "no": "b"}`)
+	WantReused(t, e.Enqueue(t, e.Typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchActive)
+	WantReused(t, e.Enqueue(t, e.Typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchBoth)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "send"})
+	r := e.Typed("send", `{"id": "a", "no": "b"}`)
 	for range 2 {
-		got, err := gen.Enqueue(t.Context(), e.pool, gen.EnqueueParams(r))
+		got, err := gen.Enqueue(t.Context(), e.Pool, gen.EnqueueParams(r))
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantCreated(t, got)
+		WantCreated(t, got)
 	}
-	r.ActiveKey = ptr("a")
-	wantReused(t, e.enqueue(t, r), byID, gen.DuplicateMatchActive)
+	r.ActiveKey = Ptr("a")
+	WantReused(t, e.Enqueue(t, r), byID, gen.DuplicateMatchActive)
 	for _, id := range []uuid.UUID{plain, byID} {
-		if task := e.task(t, id); task.Status != gen.TaskStatusReady {
+		if task := e.Task(t, id); task.Status != gen.TaskStatusReady {
 			t.Errorf("task %s is %s", id, task.Status)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // D1: declare_task rejects a change of active_key_selector while pending tasks hold keys from the old selector. The new selector could
 // produce the same key from another field, and unrelated tasks would then count as duplicates.
 func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	by := func(selector string) gen.DeclareTaskParams {
-		return gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: &selector, Namespace: &e.ns}
+		return gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: &selector, Namespace: &e.NS}
 	}
-	e.declare(t, by("$.id"))
-	id := wantCreated(t, e.enqueue(t, e.typed("send", `{"id": 5}`)))
-	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
-	e.declare(t, by("$.id")) // repeating the current selector is allowed
-	e.declare(t, by("$"))    // "$" is allowed too: a hash of the whole payload cannot collide with the old keys
-	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
-	e.discard(t, e.pool, id)
-	e.declare(t, by("$.doc"))
+	e.Declare(t, by("$.id"))
+	id := WantCreated(t, e.Enqueue(t, e.Typed("send", `{"id": 5}`)))
+	WantError(t, gen.DeclareTask(t.Context(), e.Pool, by("$.doc")), "PQ009")
+	e.Declare(t, by("$.id")) // repeating the current selector is allowed
+	e.Declare(t, by("$"))    // "$" is allowed too: a hash of the whole payload cannot collide with the old keys
+	WantError(t, gen.DeclareTask(t.Context(), e.Pool, by("$.doc")), "PQ009")
+	e.Discard(t, e.Pool, id)
+	e.Declare(t, by("$.doc"))
 }
 
 // D3: a selector, the JSON path that derives a key from the payload, is evaluated only once per enqueue. This holds at every isolation
@@ -280,38 +266,38 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 func TestD3_SelectorsRunOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, "create sequence public.ran")
-	exec(t, e.pool, "alter function pgqueue._declared_key rename to _declared_key_itself")
-	exec(t, e.pool, `create function pgqueue._declared_key(a text, b text, d jsonpath, e jsonb, f text, out key text, out refusal pgqueue.receipt)
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "create sequence public.ran")
+	Exec(t, e.Pool, "alter function pgqueue._declared_key rename to _declared_key_itself")
+	Exec(t, e.Pool, `create function pgqueue._declared_key(a text, b text, d jsonpath, e jsonb, f text, out key text, out refusal pgqueue.receipt)
 		returns record language plpgsql as $$
 		declare v record; begin
 			perform nextval('public.ran') where d is not null;
 			v := pgqueue._declared_key_itself(a, b, d, e, f);
 			key := v.key; refusal := v.refusal;
 		end $$`)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: Ptr("$.id"), WindowKeySelector: Ptr("$.no"), WindowLength: Ptr(time.Hour)})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: Ptr("$.id")})
 	ran := func(what string, want int, call func()) {
 		t.Helper()
-		exec(t, e.pool, "select setval('public.ran', 1)")
+		Exec(t, e.Pool, "select setval('public.ran', 1)")
 		call()
-		if got := value[int](t, e.pool, "select last_value - 1 from public.ran"); got != want {
+		if got := Value[int](t, e.Pool, "select last_value - 1 from public.ran"); got != want {
 			t.Errorf("%s: selectors ran %d times, want %d", what, got, want)
 		}
 	}
-	for _, level := range levels {
+	for _, level := range Levels {
 		for _, option := range []pgtest.ConnOption{pgtest.RuntimeParam("lock_timeout", "0"), pgtest.RuntimeParam("lock_timeout", "1min")} {
-			e := e.newNamespace()
-			e.declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
-			e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
-			conn := e.session(t, level, option)
+			e := e.NewNamespace()
+			e.Declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: Ptr("$.id"), WindowKeySelector: Ptr("$.no"), WindowLength: Ptr(time.Hour)})
+			e.Declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: Ptr("$.id")})
+			conn := e.Session(t, level, option)
 			for _, what := range []string{"created", "reused"} {
-				ran(level+" both "+what, 2, func() { tryEnqueue(t, conn, e.typed("both", `{"id": 1, "no": 2}`)) })
-				ran(level+" active "+what, 1, func() { tryEnqueue(t, conn, e.typed("active", `{"id": 1}`)) })
+				ran(level+" both "+what, 2, func() { TryEnqueue(t, conn, e.Typed("both", `{"id": 1, "no": 2}`)) })
+				ran(level+" active "+what, 1, func() { TryEnqueue(t, conn, e.Typed("active", `{"id": 1}`)) })
 			}
-			batch := []batchItem{{request: e.typed("active", `{"id": 1}`)}, {request: e.typed("active", `{"id": 2}`)}, {request: e.typed("both", `{"id": 2, "no": 3}`)}}
-			ran(level+" batch", 4, func() { e.enqueueMany(t, conn, batch) })
+			batch := []BatchItem{{Request: e.Typed("active", `{"id": 1}`)}, {Request: e.Typed("active", `{"id": 2}`)}, {Request: e.Typed("both", `{"id": 2, "no": 3}`)}}
+			ran(level+" batch", 4, func() { e.EnqueueMany(t, conn, batch) })
 		}
 	}
 }

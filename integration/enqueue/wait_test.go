@@ -1,4 +1,4 @@
-package integration_test
+package enqueue_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/interleave"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -31,10 +32,10 @@ func twoProducers(setup ...string) interleave.Spec {
 			if _, both := s.Results["a goes on"]; both && s.Results["b enqueues"].Err != nil {
 				want = 0
 			}
-			if n := value[int](t, s.Conn, "select count(*) from pgqueue.task where status in ('READY', 'RUNNING')"); n != want {
+			if n := Value[int](t, s.Conn, "select count(*) from pgqueue.task where status in ('READY', 'RUNNING')"); n != want {
 				t.Errorf("%d pending tasks, want %d", n, want)
 			}
-			checkInvariants(t, s.Conn)
+			CheckInvariants(t, s.Conn)
 		},
 	}
 }
@@ -130,64 +131,64 @@ func TestA18_TwoTakeovers(t *testing.T) {
 // the message includes PostgreSQL's lock timeout message. With wait => false, it fails with 40001 immediately.
 func TestA16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
+	NotOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
+	e := NewEnv(t)
+	for _, level := range Levels {
 		for _, name := range []string{"free", "settled", "window"} {
 			t.Run(level+"/"+name, func(t *testing.T) {
-				e := e.newNamespace()
-				r := e.active("k")
+				e := e.NewNamespace()
+				r := e.Active("k")
 				switch name {
 				case "settled":
-					id := e.create(t, r)
-					e.leaveStale(t, func() { e.discard(t, e.pool, id) })
+					id := e.Create(t, r)
+					e.LeaveStale(t, func() { e.Discard(t, e.Pool, id) })
 				case "window":
-					r = e.window("k", time.Hour)
+					r = e.Window("k", time.Hour)
 				}
-				rows := e.rows(t)
-				first := e.session(t, readCommitted)
-				exec(t, first, "begin")
-				wantCreated(t, enqueue(t, first, r))
+				rows := e.Rows(t)
+				first := e.Session(t, ReadCommitted)
+				Exec(t, first, "begin")
+				WantCreated(t, Enqueue(t, first, r))
 
-				limited := e.session(t, level, pgtest.RuntimeParam("lock_timeout", "50ms"))
+				limited := e.Session(t, level, pgtest.RuntimeParam("lock_timeout", "50ms"))
 				_, err := gen.EnqueueUnique(t.Context(), limited, r)
-				failed := wantRace(t, err, "lock_timeout")
-				if text := "canceling statement due to lock timeout"; !strings.Contains(failed.Message, text) || member(t, []byte(failed.Detail), "error") != text {
+				failed := WantRace(t, err, "lock_timeout")
+				if text := "canceling statement due to lock timeout"; !strings.Contains(failed.Message, text) || Member(t, []byte(failed.Detail), "error") != text {
 					t.Errorf("the error is %s, %s; want the server's own text in it", failed.Message, failed.Detail)
 				}
-				exec(t, limited, "begin")
-				got := tryEnqueue(t, limited, r)
-				wantRejection(t, got, "40001")
-				if cause := member(t, got.ErrorDetail, "cause"); cause != "lock_timeout" {
+				Exec(t, limited, "begin")
+				got := TryEnqueue(t, limited, r)
+				WantRejection(t, got, "40001")
+				if cause := Member(t, got.ErrorDetail, "cause"); cause != "lock_timeout" {
 					t.Errorf("the cause is %s", cause)
 				}
-				exec(t, limited, "commit")
+				Exec(t, limited, "commit")
 
 				// This session starts without a lock_timeout, so only the option wait => false keeps the first enqueue from blocking. The
 				// session then sets a lock_timeout, which enqueues with that option must leave unchanged.
-				nonBlocking := e.session(t, level)
-				r.Wait = ptr(false)
+				nonBlocking := e.Session(t, level)
+				r.Wait = Ptr(false)
 				_, err = gen.EnqueueUnique(t.Context(), nonBlocking, r)
-				wantRace(t, err, "busy")
-				exec(t, nonBlocking, "begin")
-				exec(t, nonBlocking, "set local lock_timeout = '7s'")
-				got = tryEnqueue(t, nonBlocking, r)
-				wantRejection(t, got, "40001")
-				free := e.active("another key")
-				free.Wait = ptr(false)
-				enqueue(t, nonBlocking, free)
-				if bound := value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "7s" {
+				WantRace(t, err, "busy")
+				Exec(t, nonBlocking, "begin")
+				Exec(t, nonBlocking, "set local lock_timeout = '7s'")
+				got = TryEnqueue(t, nonBlocking, r)
+				WantRejection(t, got, "40001")
+				free := e.Active("another key")
+				free.Wait = Ptr(false)
+				Enqueue(t, nonBlocking, free)
+				if bound := Value[string](t, nonBlocking, "select current_setting('lock_timeout')"); bound != "7s" {
 					t.Errorf("lock_timeout became %s", bound)
 				}
-				exec(t, nonBlocking, "rollback")
+				Exec(t, nonBlocking, "rollback")
 
-				exec(t, first, "rollback")
-				if n := e.rows(t); n != rows {
+				Exec(t, first, "rollback")
+				if n := e.Rows(t); n != rows {
 					t.Errorf("%d rows are left, want %d", n, rows)
 				}
-				wantCreated(t, enqueue(t, limited, r))
-				e.checkNamespace(t)
+				WantCreated(t, Enqueue(t, limited, r))
+				e.CheckNamespace(t)
 			})
 		}
 	}
@@ -197,19 +198,19 @@ func TestA16_BoundedWaits(t *testing.T) {
 // writes nothing.
 func TestA16_CancelledWait(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	first := e.session(t, readCommitted)
-	exec(t, first, "begin")
-	wantCreated(t, enqueue(t, first, e.active("k")))
-	second := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "50ms"))
-	_, err := gen.EnqueueUnique(t.Context(), second, e.active("k"))
-	wantError(t, err, "57014")
-	third := e.session(t, readCommitted)
-	done := e.startBlockedEnqueue(t, third, e.active("k"))
-	exec(t, e.pool, "select pg_cancel_backend($1::int)", int(third.PgConn().PID()))
-	wantError(t, wait(t, done).err, "57014")
-	exec(t, first, "rollback")
-	if n := e.rows(t); n != 0 {
+	e := NewEnv(t)
+	first := e.Session(t, ReadCommitted)
+	Exec(t, first, "begin")
+	WantCreated(t, Enqueue(t, first, e.Active("k")))
+	second := e.Session(t, ReadCommitted, pgtest.RuntimeParam("statement_timeout", "50ms"))
+	_, err := gen.EnqueueUnique(t.Context(), second, e.Active("k"))
+	WantError(t, err, "57014")
+	third := e.Session(t, ReadCommitted)
+	done := e.StartBlockedEnqueue(t, third, e.Active("k"))
+	Exec(t, e.Pool, "select pg_cancel_backend($1::int)", int(third.PgConn().PID()))
+	WantError(t, Wait(t, done).Err, "57014")
+	Exec(t, first, "rollback")
+	if n := e.Rows(t); n != 0 {
 		t.Errorf("%d rows are left", n)
 	}
 }
@@ -217,30 +218,30 @@ func TestA16_CancelledWait(t *testing.T) {
 // A16, Case07: a duplicate waits for an enqueue in a prepared transaction as it does for one in an open transaction, even after the
 // preparing session has disconnected.
 func TestA16_PreparedTransaction(t *testing.T) {
-	notOnCitus(t, "it prepares a transaction itself")
+	NotOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, end := range []string{"commit prepared", "rollback prepared"} {
-		e := e.newNamespace()
-		name := "'" + e.db.Name + end + "'"
-		first := e.session(t, readCommitted)
-		exec(t, first, "begin")
-		id := wantCreated(t, enqueue(t, first, e.active("k")))
-		exec(t, first, "prepare transaction "+name)
+		e := e.NewNamespace()
+		name := "'" + e.DB.Name + end + "'"
+		first := e.Session(t, ReadCommitted)
+		Exec(t, first, "begin")
+		id := WantCreated(t, Enqueue(t, first, e.Active("k")))
+		Exec(t, first, "prepare transaction "+name)
 		first.Close(t.Context())
 
-		done := e.startBlockedEnqueue(t, e.session(t, readCommitted), e.active("k"))
-		exec(t, e.pool, end+" "+name)
-		got := wait(t, done)
-		if got.err != nil {
-			t.Fatal(got.err)
+		done := e.StartBlockedEnqueue(t, e.Session(t, ReadCommitted), e.Active("k"))
+		Exec(t, e.Pool, end+" "+name)
+		got := Wait(t, done)
+		if got.Err != nil {
+			t.Fatal(got.Err)
 		}
 		if end == "commit prepared" {
-			wantReused(t, got.receipt, id, gen.DuplicateMatchActive)
+			WantReused(t, got.Receipt, id, gen.DuplicateMatchActive)
 		} else {
-			wantCreated(t, got.receipt)
+			WantCreated(t, got.Receipt)
 		}
-		e.checkNamespace(t)
+		e.CheckNamespace(t)
 	}
 }
 
@@ -250,29 +251,29 @@ func TestA16_PreparedTransaction(t *testing.T) {
 func TestA16_CreatedAfterTheWait(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for name, r := range map[string]request{"active": e.active("k"), "both": e.both("k", "w")} {
+	e := NewEnv(t)
+	for name, r := range map[string]Request{"active": e.Active("k"), "both": both(e, "k", "w")} {
 		t.Run(name, func(t *testing.T) {
-			lease := e.lease(t, time.Hour)
-			first := e.session(t, readCommitted)
-			exec(t, first, "begin")
-			other := wantCreated(t, enqueue(t, first, e.active("k")))
-			done := e.startBlockedEnqueue(t, e.session(t, readCommitted), r)
-			e.complete(t, first, e.claim(t, first, lease, other))
-			exec(t, first, "commit")
-			got := wait(t, done)
-			if got.err != nil {
-				t.Fatal(got.err)
+			lease := e.Lease(t, time.Hour)
+			first := e.Session(t, ReadCommitted)
+			Exec(t, first, "begin")
+			other := WantCreated(t, Enqueue(t, first, e.Active("k")))
+			done := e.StartBlockedEnqueue(t, e.Session(t, ReadCommitted), r)
+			e.Complete(t, first, e.Claim(t, first, lease, other))
+			Exec(t, first, "commit")
+			got := Wait(t, done)
+			if got.Err != nil {
+				t.Fatal(got.Err)
 			}
-			created, ended := e.task(t, wantCreated(t, got.receipt)), *e.task(t, other).FinishedAt
-			if created.CreatedAt.Before(ended) || !got.receipt.CreatedAt.Equal(created.CreatedAt) {
-				t.Errorf("created at %s, receipt %s, the other ended at %s", created.CreatedAt, got.receipt.CreatedAt, ended)
+			created, ended := e.Task(t, WantCreated(t, got.Receipt)), *e.Task(t, other).FinishedAt
+			if created.CreatedAt.Before(ended) || !got.Receipt.CreatedAt.Equal(created.CreatedAt) {
+				t.Errorf("created at %s, receipt %s, the other ended at %s", created.CreatedAt, got.Receipt.CreatedAt, ended)
 			}
 			if seconds, nanoseconds := created.ID.Time().UnixTime(); time.Unix(seconds, nanoseconds).Before(ended.Truncate(time.Millisecond)) {
 				t.Errorf("the id %s is older than %s", created.ID, ended)
 			}
-			checkInvariants(t, e.pool)
-			e.discard(t, e.pool, created.ID)
+			CheckInvariants(t, e.Pool)
+			e.Discard(t, e.Pool, created.ID)
 		})
 	}
 }
@@ -282,15 +283,15 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const sessions = 8
-	calls := orOnCitus(3000, 300)
-	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(sessions))
+	calls := OrOnCitus(3000, 300)
+	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(sessions))
 	rejected := make([]int, sessions)
-	runCallers(sessions, func(session int) {
+	RunCallers(sessions, func(session int) {
 		for i := range calls {
-			r := e.active(fmt.Sprint(session, " ", i))
-			r.Wait = ptr(false)
+			r := e.Active(fmt.Sprint(session, " ", i))
+			r.Wait = Ptr(false)
 			got, err := gen.TryEnqueueUnique(t.Context(), pool, gen.TryEnqueueUniqueParams(r))
 			if err != nil {
 				t.Error(err)
@@ -312,30 +313,30 @@ func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
 func TestA16_TableLock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	holder, bounded := e.session(t, readCommitted), e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "50ms"))
-	exec(t, holder, "begin")
-	exec(t, holder, "lock table pgqueue.unique_lock in share mode")
+	e := NewEnv(t)
+	holder, bounded := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "50ms"))
+	Exec(t, holder, "begin")
+	Exec(t, holder, "lock table pgqueue.unique_lock in share mode")
 	for _, wait := range []bool{true, false} {
-		r := e.active("k")
+		r := e.Active("k")
 		r.Wait = &wait
-		wantRejection(t, tryEnqueue(t, bounded, r), "55P03")
-		for _, item := range []request{r, e.both("k", "w")} {
-			p := e.batch([]batchItem{{request: item}})
+		WantRejection(t, TryEnqueue(t, bounded, r), "55P03")
+		for _, item := range []Request{r, both(e, "k", "w")} {
+			p := e.Batch([]BatchItem{{Request: item}})
 			p.Wait = &wait
 			_, err := gen.EnqueueMany(t.Context(), bounded, p)
-			wantError(t, err, "55P03")
+			WantError(t, err, "55P03")
 		}
 	}
-	exec(t, holder, "rollback")
-	if n := e.rows(t); n != 0 {
+	Exec(t, holder, "rollback")
+	if n := e.Rows(t); n != 0 {
 		t.Errorf("%d rows are left", n)
 	}
 }
 
 // both returns a request with the given active key and window key.
-func (e *env) both(active, window string) request {
-	r := e.window(window, time.Hour)
+func both(e *Env, active, window string) Request {
+	r := e.Window(window, time.Hour)
 	r.ActiveKey = &active
 	return r
 }

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -19,10 +20,10 @@ import (
 func TestV1_Await(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
-	double := pgqueue.Define("double", pgqueue.TaskOptions[job]{UniquePayload: true, MaxAttempts: 1})
-	pgqueue.Handle(w, double, func(_ context.Context, task *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker()
+	double := pgqueue.Define("double", pgqueue.TaskOptions[Job]{UniquePayload: true, MaxAttempts: 1})
+	pgqueue.Handle(w, double, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == 0 {
 			return errors.New("there is nothing to double")
 		}
@@ -30,14 +31,14 @@ func TestV1_Await(t *testing.T) {
 	})
 	enqueue := func(n int) pgqueue.TaskID {
 		t.Helper()
-		receipt, err := double.Enqueue(t.Context(), h.Client, job{n})
+		receipt, err := double.Enqueue(t.Context(), h.Client, Job{N: n})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return receipt.TaskID
 	}
 	ids := []pgqueue.TaskID{enqueue(21), enqueue(21)}
-	startWorker(t, w)
+	StartWorker(t, w)
 	for _, id := range append(ids, ids[0]) {
 		if got, err := pgqueue.Await[int](t.Context(), h.Client, id); got != 42 || err != nil {
 			t.Errorf("got %d, %v", got, err)
@@ -53,7 +54,7 @@ func TestV1_Await(t *testing.T) {
 	if _, err := h.Await(t.Context(), uuid.New()); !errors.Is(err, pgqueue.ErrUnknownTask) {
 		t.Errorf("a task that never was: %v", err)
 	}
-	later, err := double.Enqueue(t.Context(), h.Client, job{1}, pgqueue.WithDelay(time.Hour))
+	later, err := double.Enqueue(t.Context(), h.Client, Job{N: 1}, pgqueue.WithDelay(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,21 +68,21 @@ func TestV1_Await(t *testing.T) {
 // V3: a client polls all awaited tasks in one query, and holds no connection between polls.
 func TestV3_OneQueryForAll(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it calls functions in a query over the tables")
+	NotOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	const tasks = 500
 	requests := make([]pgqueue.Request, tasks)
 	for i := range requests {
-		requests[i].TaskName = plainJob.Name()
+		requests[i].TaskName = PlainJob.Name()
 		requests[i].Payload = []byte("{}")
 	}
 	outcomes, err := h.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	pool := h.db.Pool(t)
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	pool := h.DB.Pool(t)
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,8 +95,8 @@ func TestV3_OneQueryForAll(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, func() bool { return pool.Stat().AcquireCount() >= before+4 }, func() string { return "the client does not poll" })
-	h.exec(t, "select pgqueue.discard(id) from pgqueue.task")
+	Eventually(t, func() bool { return pool.Stat().AcquireCount() >= before+4 }, func() string { return "the client does not poll" })
+	h.Exec(t, "select pgqueue.discard(id) from pgqueue.task")
 	awaiting.Wait()
 	if queries, limit := pool.Stat().AcquireCount()-before, int64(time.Since(began)/(50*time.Millisecond))+1; queries > limit {
 		t.Errorf("it asked %d times, want at most %d", queries, limit)

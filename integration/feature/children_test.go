@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -18,23 +19,23 @@ const (
 )
 
 // runParents runs each case with a new parent, in one database.
-func runParents(t *testing.T, cases map[string]func(*parentEnv, clock)) {
+func runParents(t *testing.T, cases map[string]func(*ParentEnv, Clock)) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
-			p := e.newParentEnv(t)
+			p := e.NewParentEnv(t)
 			run(p, clock)
-			p.sweepSteps()
-			p.checkNamespace(t)
+			sweepSteps(p.StepEnv)
+			p.CheckNamespace(t)
 		})
 	}
 }
 
 func TestE12_E16_ChildrenInSQL(t *testing.T) {
 	slow.Test(t)
-	runParents(t, map[string]func(*parentEnv, clock){
+	runParents(t, map[string]func(*ParentEnv, Clock){
 		"E12 once":                     spawnsOnce,
 		"E12 concurrent calls":         spawnsOnceConcurrently,
 		"E12 bad arguments":            rejectsBadChildren,
@@ -58,348 +59,348 @@ func TestE12_E16_ChildrenInSQL(t *testing.T) {
 	})
 }
 
-func spawnsOnce(p *parentEnv, _ clock) {
-	session := p.session(p.t, readCommitted)
-	exec(p.t, session, "begin")
-	p.spawn(session, "", "")
-	exec(p.t, session, "rollback")
-	p.wantSteps("")
+func spawnsOnce(p *ParentEnv, _ Clock) {
+	session := p.Session(p.T, ReadCommitted)
+	Exec(p.T, session, "begin")
+	p.Spawn(session, "", "")
+	Exec(p.T, session, "rollback")
+	p.WantSteps("")
 
-	if got := p.spawn(p.pool, "", sharedKey, sharedKey); got != "CREATED CREATED REUSED" {
-		p.t.Error(got)
+	if got := p.Spawn(p.Pool, "", sharedKey, sharedKey); got != "CREATED CREATED REUSED" {
+		p.T.Error(got)
 	}
-	first, stale := p.children, *p.stepEnv
-	p.must(p.pool, "select pgqueue.fail(@, 'boom', retry_after => '0', namespace => $1)")
-	p.resume()
-	if got := p.spawn(p.pool, ""); got != "REUSED REUSED REUSED" || !slices.Equal(p.children, first) || p.tasks(p.t) != 3 {
-		p.t.Errorf("the second call returns %s %s, the first %s", got, p.children, first)
+	first, stale := p.Children, *p.StepEnv
+	p.Must(p.Pool, "select pgqueue.fail(@, 'boom', retry_after => '0', namespace => $1)")
+	p.Resume()
+	if got := p.Spawn(p.Pool, ""); got != "REUSED REUSED REUSED" || !slices.Equal(p.Children, first) || p.Tasks(p.T) != 3 {
+		p.T.Errorf("the second call returns %s %s, the first %s", got, p.Children, first)
 	}
 	for _, call := range []string{
 		`spawn_children(@, 'new', '[{"task_name": "child"}]'`, "spawn_children(@, 'kids', '[]'", "await_children(@, 'w', 'kids', '0'",
 		"await_children(@, 'w', 'unknown', '0'",
 	} {
-		wantError(p.t, stale.sql(p.pool, "select pgqueue."+call+", namespace => $1)"), "PQ011")
+		WantError(p.T, stale.SQL(p.Pool, "select pgqueue."+call+", namespace => $1)"), "PQ011")
 	}
-	p.succeed(p.pool, 1)
-	p.wantChildren("", "READY, SUCCESSFUL 20, SUCCESSFUL 20")
+	succeed(p, p.Pool, 1)
+	wantChildren(p, "", "READY, SUCCESSFUL 20, SUCCESSFUL 20")
 }
 
-func spawnsOnceConcurrently(p *parentEnv, _ clock) {
-	first, second := p.session(p.t, readCommitted), p.session(p.t, readCommitted)
-	exec(p.t, first, "begin")
-	p.spawn(first, "")
+func spawnsOnceConcurrently(p *ParentEnv, _ Clock) {
+	first, second := p.Session(p.T, ReadCommitted), p.Session(p.T, ReadCommitted)
+	Exec(p.T, first, "begin")
+	p.Spawn(first, "")
 	done := make(chan error, 1)
 	go func() {
-		_, err := p.trySpawn(second, "")
+		_, err := p.TrySpawn(second, "")
 		done <- err
 	}()
-	pgtest.WaitBlocked(p.t, p.pool, second.PgConn().PID())
-	exec(p.t, first, "commit")
-	if err := wait(p.t, done); err != nil || p.tasks(p.t) != 2 {
-		p.t.Errorf("%d tasks, %v", p.tasks(p.t), err)
+	pgtest.WaitBlocked(p.T, p.Pool, second.PgConn().PID())
+	Exec(p.T, first, "commit")
+	if err := Wait(p.T, done); err != nil || p.Tasks(p.T) != 2 {
+		p.T.Errorf("%d tasks, %v", p.Tasks(p.T), err)
 	}
 }
 
-func rejectsBadChildren(p *parentEnv, _ clock) {
-	p.must(p.pool, "select pgqueue.save_step(@, 'step', namespace => $1), pgqueue.spawn_children(@, 'none', '[]', namespace => $1)")
-	p.must(p.pool, "select pgqueue.await_children(@, 'wait', 'none', '0', namespace => $1)")
+func rejectsBadChildren(p *ParentEnv, _ Clock) {
+	p.Must(p.Pool, "select pgqueue.save_step(@, 'step', namespace => $1), pgqueue.spawn_children(@, 'none', '[]', namespace => $1)")
+	p.Must(p.Pool, "select pgqueue.await_children(@, 'wait', 'none', '0', namespace => $1)")
 	for _, call := range []string{
 		"spawn_children(@, 'a', null", "spawn_children(@, 'a', '{}'", "spawn_children(@, '', '[]'", "spawn_children(@, 'step', '[]'",
-		"spawn_children(@, 'a', '" + childItems("", `"after": [1]`) + "'", "spawn_children(@, 'a', '" + childItems("", `"priority": 101`) + "'",
+		"spawn_children(@, 'a', '" + ChildItems("", `"after": [1]`) + "'", "spawn_children(@, 'a', '" + ChildItems("", `"priority": 101`) + "'",
 		`spawn_children(@, 'a', '[{"task_name": "send", "active_key": "k"}]'`,
 		`spawn_children(@, 'a', to_jsonb(array_fill('{"task_name": "child"}'::jsonb, '{10001}'))`,
 		"await_children(@, 'a', 'step', '0'", "await_children(@, 'a', null, '0'", "await_children(@, 'a', 'none', '-1 second'",
 		"await_children(@, 'none', 'none', '0'", "await_children(@, 'wait', 'none', '0', 'FIRST'", "save_step(@, 'none'", "sleep(@, 'wait', '0'",
-		"list_children('" + p.claimed.ID.String() + "', 'none'",
+		"list_children('" + p.Claimed.ID.String() + "', 'none'",
 	} {
-		wantError(p.t, p.sql(p.pool, "select pgqueue."+call+", namespace => $1)"), "22023")
+		WantError(p.T, p.SQL(p.Pool, "select pgqueue."+call+", namespace => $1)"), "22023")
 	}
-	p.want("select string_agg(name, ' ') from pgqueue.list_steps(#, $1)", "step none wait")
-	if n := p.tasks(p.t); n != 1 {
-		p.t.Errorf("%d tasks", n)
+	wantStepQuery(p.StepEnv, "select string_agg(name, ' ') from pgqueue.list_steps(#, $1)", "step none wait")
+	if n := p.Tasks(p.T); n != 1 {
+		p.T.Errorf("%d tasks", n)
 	}
 }
 
-func spawningNeedsBothGrants(p *parentEnv, _ clock) {
-	worker, producer := p.role(p.t, "worker"), p.role(p.t, "producer")
-	p.grant(p.t, gen.RoleKindWorker, worker)
-	p.grant(p.t, gen.RoleKindProducer, producer)
+func spawningNeedsBothGrants(p *ParentEnv, _ Clock) {
+	worker, producer := p.Role(p.T, "worker"), p.Role(p.T, "producer")
+	p.Grant(p.T, gen.RoleKindWorker, worker)
+	p.Grant(p.T, gen.RoleKindProducer, producer)
 	denied := func(role string) {
-		p.t.Helper()
-		_, err := p.trySpawn(p.as(p.t, role), "")
-		wantError(p.t, err, "42501")
+		p.T.Helper()
+		_, err := p.TrySpawn(p.As(p.T, role), "")
+		WantError(p.T, err, "42501")
 	}
 	denied(worker)
 	denied(producer)
-	p.grant(p.t, gen.RoleKindProducer, worker, "elsewhere")
+	p.Grant(p.T, gen.RoleKindProducer, worker, "elsewhere")
 	denied(worker)
-	p.grant(p.t, gen.RoleKindProducer, worker, p.ns)
-	p.spawn(p.as(p.t, worker), "")
+	p.Grant(p.T, gen.RoleKindProducer, worker, p.NS)
+	p.Spawn(p.As(p.T, worker), "")
 
-	other := p.newStepEnv(p.t)
-	p.grant(p.t, gen.RoleKindReader, producer, other.ns)
-	if got, err := gen.ListNamespaces(p.t.Context(), p.as(p.t, producer)); err != nil || !slices.Equal(got, []string{other.ns}) {
-		p.t.Errorf("a reader of %s lists the namespaces %q, %v", other.ns, got, err)
+	other := p.NewStepEnv(p.T)
+	p.Grant(p.T, gen.RoleKindReader, producer, other.NS)
+	if got, err := gen.ListNamespaces(p.T.Context(), p.As(p.T, producer)); err != nil || !slices.Equal(got, []string{other.NS}) {
+		p.T.Errorf("a reader of %s lists the namespaces %q, %v", other.NS, got, err)
 	}
 }
 
-func waitsForAllChildren(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "", "")
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	p.want("select waits_for::text from pgqueue.explain_task(#, $1)", `{"children ALL"}`)
-	p.want("select waits_for from pgqueue.run_now(array[#]::uuid[], namespace => $1)", "children ALL")
-	p.succeed(p.pool, 2)
-	p.failChild(0)
-	p.sweepSteps()
-	p.wantNotDue()
-	p.discard(p.t, p.pool, p.children[1])
-	p.resume() // claims the parent, which must be due even though no maintenance has run since the discard
-	p.await(p.pool, "ALL", "DONE")
-	p.wantChildren("ALL", "FAILED boom, DISCARDED, SUCCESSFUL 30")
-	if p.claimed.Attempt != 1 {
-		p.t.Errorf("attempt %d", p.claimed.Attempt)
+func waitsForAllChildren(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "", "")
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	wantStepQuery(p.StepEnv, "select waits_for::text from pgqueue.explain_task(#, $1)", `{"children ALL"}`)
+	wantStepQuery(p.StepEnv, "select waits_for from pgqueue.run_now(array[#]::uuid[], namespace => $1)", "children ALL")
+	succeed(p, p.Pool, 2)
+	failChild(p, 0)
+	sweepSteps(p.StepEnv)
+	wantNotDue(p.StepEnv)
+	p.Discard(p.T, p.Pool, p.Children[1])
+	p.Resume() // claims the parent, which must be due even though no maintenance has run since the discard
+	await(p, p.Pool, "ALL", "DONE")
+	wantChildren(p, "ALL", "FAILED boom, DISCARDED, SUCCESSFUL 30")
+	if p.Claimed.Attempt != 1 {
+		p.T.Errorf("attempt %d", p.Claimed.Attempt)
 	}
 }
 
-func waitsForNoChildren(p *parentEnv, _ clock) {
-	p.spawn(p.pool)
+func waitsForNoChildren(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool)
 	for _, until := range []gen.ChildCondition{"ALL", "FIRST", "FIRST_SUCCESS"} {
-		p.await(p.pool, until, "DONE")
-		p.wantChildren(string(until), "")
+		await(p, p.Pool, until, "DONE")
+		wantChildren(p, string(until), "")
 	}
 }
 
-func lastChildrenEndConcurrently(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "")
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	open := p.session(p.t, readCommitted)
-	exec(p.t, open, "begin")
-	p.succeed(open, 0)
-	p.succeed(p.pool, 1)
-	p.sweepSteps()
-	p.wantNotDue()
-	exec(p.t, open, "commit")
-	p.sweepSteps()
-	p.resume()
+func lastChildrenEndConcurrently(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "")
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	open := p.Session(p.T, ReadCommitted)
+	Exec(p.T, open, "begin")
+	succeed(p, open, 0)
+	succeed(p, p.Pool, 1)
+	sweepSteps(p.StepEnv)
+	wantNotDue(p.StepEnv)
+	Exec(p.T, open, "commit")
+	sweepSteps(p.StepEnv)
+	p.Resume()
 }
 
-func keepsTheFirstChild(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "", "", "")
-	p.await(p.pool, "FIRST", "WAITING")
-	p.suspend(p.pool)
-	p.failChild(1)
-	p.resume()
-	p.await(p.pool, "FIRST", "DONE")
-	p.await(p.pool, "FIRST_SUCCESS", "WAITING")
-	p.suspend(p.pool)
-	p.sweepSteps()
-	p.wantNotDue()
-	p.succeed(p.pool, 2)
-	p.succeed(p.pool, 0)
-	p.retry(p.t, p.pool, p.children[1])
-	p.succeed(p.pool, 1)
-	p.resume()
-	p.await(p.pool, "FIRST", "DONE")
-	p.await(p.pool, "FIRST_SUCCESS", "DONE")
-	p.wantChildren("FIRST", "READY, FAILED boom first, READY, READY")
-	p.wantChildren("FIRST_SUCCESS", "SUCCESSFUL 10, SUCCESSFUL 20, SUCCESSFUL 30 first, READY")
+func keepsTheFirstChild(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "", "", "")
+	await(p, p.Pool, "FIRST", "WAITING")
+	p.Suspend(p.Pool)
+	failChild(p, 1)
+	p.Resume()
+	await(p, p.Pool, "FIRST", "DONE")
+	await(p, p.Pool, "FIRST_SUCCESS", "WAITING")
+	p.Suspend(p.Pool)
+	sweepSteps(p.StepEnv)
+	wantNotDue(p.StepEnv)
+	succeed(p, p.Pool, 2)
+	succeed(p, p.Pool, 0)
+	p.Retry(p.T, p.Pool, p.Children[1])
+	succeed(p, p.Pool, 1)
+	p.Resume()
+	await(p, p.Pool, "FIRST", "DONE")
+	await(p, p.Pool, "FIRST_SUCCESS", "DONE")
+	wantChildren(p, "FIRST", "READY, FAILED boom first, READY, READY")
+	wantChildren(p, "FIRST_SUCCESS", "SUCCESSFUL 10, SUCCESSFUL 20, SUCCESSFUL 30 first, READY")
 }
 
-func keepsTheTimeout(p *parentEnv, clock clock) {
-	p.spawn(p.pool, "", "")
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	p.succeed(p.pool, 0)
-	clock.forward(p.t, time.Hour)
-	p.resume()
-	p.await(p.pool, "ALL", "TIMED_OUT")
-	p.want("select pgqueue.delete_step_errors(@, '{ALL,kids}', $1)::text", "1")
-	p.await(p.pool, "ALL", "TIMED_OUT") // the reopened wait keeps its original deadline, so it times out again
-	p.succeed(p.pool, 1)
-	p.want("select pgqueue.delete_step_errors(@, null, $1)::text", "0")
-	p.await(p.pool, "ALL", "TIMED_OUT")
-	p.wantChildren("ALL", "SUCCESSFUL 10, READY")
-	p.want("select pgqueue.delete_step_errors(@, '{ALL}', $1)::text", "1")
-	p.await(p.pool, "ALL", "DONE")
-	p.wantChildren("ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
+func keepsTheTimeout(p *ParentEnv, clock Clock) {
+	p.Spawn(p.Pool, "", "")
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	succeed(p, p.Pool, 0)
+	clock.Forward(p.T, time.Hour)
+	p.Resume()
+	await(p, p.Pool, "ALL", "TIMED_OUT")
+	wantStepQuery(p.StepEnv, "select pgqueue.delete_step_errors(@, '{ALL,kids}', $1)::text", "1")
+	await(p, p.Pool, "ALL", "TIMED_OUT") // the reopened wait keeps its original deadline, so it times out again
+	succeed(p, p.Pool, 1)
+	wantStepQuery(p.StepEnv, "select pgqueue.delete_step_errors(@, null, $1)::text", "0")
+	await(p, p.Pool, "ALL", "TIMED_OUT")
+	wantChildren(p, "ALL", "SUCCESSFUL 10, READY")
+	wantStepQuery(p.StepEnv, "select pgqueue.delete_step_errors(@, '{ALL}', $1)::text", "1")
+	await(p, p.Pool, "ALL", "DONE")
+	wantChildren(p, "ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
 }
 
-func restartsTheTimeoutOfAReopenedWait(p *parentEnv, clock clock) {
-	p.spawn(p.pool, "")
-	p.failChild(0)
-	p.await(p.pool, "ALL", "DONE")
-	p.want("select (steps -> 'ALL' -> 'result')::text from pgqueue.get_checkpoint(@, $1)", "null")
-	p.want("select count(result)::text from pgqueue.list_steps(#, $1) where name = 'ALL'", "0")
-	p.must(p.pool, "select pgqueue.delete_step_errors(@, '{ALL}', $1)")
-	clock.forward(p.t, 2*time.Hour)
-	p.retry(p.t, p.pool, p.children[0])
-	p.await(p.pool, "ALL", "WAITING")
-	clock.forward(p.t, time.Hour)
-	p.await(p.pool, "ALL", "TIMED_OUT")
+func restartsTheTimeoutOfAReopenedWait(p *ParentEnv, clock Clock) {
+	p.Spawn(p.Pool, "")
+	failChild(p, 0)
+	await(p, p.Pool, "ALL", "DONE")
+	wantStepQuery(p.StepEnv, "select (steps -> 'ALL' -> 'result')::text from pgqueue.get_checkpoint(@, $1)", "null")
+	wantStepQuery(p.StepEnv, "select count(result)::text from pgqueue.list_steps(#, $1) where name = 'ALL'", "0")
+	p.Must(p.Pool, "select pgqueue.delete_step_errors(@, '{ALL}', $1)")
+	clock.Forward(p.T, 2*time.Hour)
+	p.Retry(p.T, p.Pool, p.Children[0])
+	await(p, p.Pool, "ALL", "WAITING")
+	clock.Forward(p.T, time.Hour)
+	await(p, p.Pool, "ALL", "TIMED_OUT")
 }
 
 // sharesAChild checks that two parents that share a child through an active key both receive its result. The child is already running when
 // the second parent spawns it. The retention is 0, so the child's task row is deleted as soon as it finishes.
-func sharesAChild(p *parentEnv, _ clock) {
-	p.must(p.pool, "select pgqueue.set_retention('0', namespace => $1)")
-	id := value[string](p.t, p.pool, "select task_id::text from pgqueue.enqueue('child', queue => 'a', active_key => 'shared', namespace => $1)", p.ns)
-	parents := []*parentEnv{p, p.sibling()}
-	p.spawn(p.pool, sharedKey)
-	child := p.startChild(0)
+func sharesAChild(p *ParentEnv, _ Clock) {
+	p.Must(p.Pool, "select pgqueue.set_retention('0', namespace => $1)")
+	id := Value[string](p.T, p.Pool, "select task_id::text from pgqueue.enqueue('child', queue => 'a', active_key => 'shared', namespace => $1)", p.NS)
+	parents := []*ParentEnv{p, sibling(p)}
+	p.Spawn(p.Pool, sharedKey)
+	child := startChild(p, 0)
 	for _, parent := range parents {
-		if parent.spawn(p.pool, sharedKey); parent.children[0].String() != id {
-			p.t.Fatalf("the child is %s, want %s", parent.children[0], id)
+		if parent.Spawn(p.Pool, sharedKey); parent.Children[0].String() != id {
+			p.T.Fatalf("the child is %s, want %s", parent.Children[0], id)
 		}
-		parent.await(p.pool, "ALL", "WAITING")
-		parent.suspend(p.pool)
+		await(parent, p.Pool, "ALL", "WAITING")
+		parent.Suspend(p.Pool)
 	}
-	p.sweepSteps()
-	exec(p.t, p.pool, "select pgqueue.complete($2, $3, '7', $1)", p.ns, id, child.LeaseNumber)
-	p.sweepSteps()
-	p.want("select count(*)::text from pgqueue.claim('"+p.leaseID.String()+"', max_tasks => 5, namespace => $1)", "2")
+	sweepSteps(p.StepEnv)
+	Exec(p.T, p.Pool, "select pgqueue.complete($2, $3, '7', $1)", p.NS, id, child.LeaseNumber)
+	sweepSteps(p.StepEnv)
+	wantStepQuery(p.StepEnv, "select count(*)::text from pgqueue.claim('"+p.LeaseID.String()+"', max_tasks => 5, namespace => $1)", "2")
 	for _, parent := range parents {
-		parent.claimed.LeaseNumber++
-		parent.await(p.pool, "ALL", "DONE")
-		parent.wantChildren("ALL", "SUCCESSFUL 7")
-		p.complete(p.t, p.pool, parent.claimed)
+		parent.Claimed.LeaseNumber++
+		await(parent, p.Pool, "ALL", "DONE")
+		wantChildren(parent, "ALL", "SUCCESSFUL 7")
+		p.Complete(p.T, p.Pool, parent.Claimed)
 	}
-	p.wantNoChildRows()
+	wantNoChildRows(p)
 }
 
-func adoptsAFinishedChild(p *parentEnv, _ clock) {
-	p.spawn(p.pool, sharedWindow)
-	p.succeed(p.pool, 0)
-	p.complete(p.t, p.pool, p.claimed)
+func adoptsAFinishedChild(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, sharedWindow)
+	succeed(p, p.Pool, 0)
+	p.Complete(p.T, p.Pool, p.Claimed)
 	for _, want := range []string{"SUCCESSFUL 10", "SUCCESSFUL lost"} {
-		later := p.sibling()
-		later.spawn(p.pool, sharedWindow)
-		later.await(p.pool, "ALL", "DONE")
-		later.wantChildren("ALL", want)
-		p.complete(p.t, p.pool, later.claimed)
-		p.prune(p.t, p.pool)
+		later := sibling(p)
+		later.Spawn(p.Pool, sharedWindow)
+		await(later, p.Pool, "ALL", "DONE")
+		wantChildren(later, "ALL", want)
+		p.Complete(p.T, p.Pool, later.Claimed)
+		p.Prune(p.T, p.Pool)
 	}
 }
 
 // followsASupersededChild checks that a parent gets the result of the task that replaces its child. Child 0 reuses a running task. Child 1
 // has the same active key with on_duplicate LATEST, so it is a new task, which replaces child 0 when child 0 snoozes. Both children must
 // then report the new task's result.
-func followsASupersededChild(p *parentEnv, _ clock) {
-	other := p.sibling()
-	other.spawn(p.pool, sharedKey)
-	running := other.startChild(0)
-	if got := p.spawn(p.pool, sharedKey, sharedLatest); got != "REUSED CREATED" {
-		p.t.Fatal(got)
+func followsASupersededChild(p *ParentEnv, _ Clock) {
+	other := sibling(p)
+	other.Spawn(p.Pool, sharedKey)
+	running := startChild(other, 0)
+	if got := p.Spawn(p.Pool, sharedKey, sharedLatest); got != "REUSED CREATED" {
+		p.T.Fatal(got)
 	}
-	p.await(p.pool, "FIRST", "WAITING")
-	p.suspend(p.pool)
-	exec(p.t, p.pool, "select pgqueue.snooze($2, $3, '0', $1)", p.ns, running.ID.String(), running.LeaseNumber)
-	p.sweepSteps()
-	p.wantNotDue()
-	p.succeed(p.pool, 1)
-	p.resume()
-	p.await(p.pool, "FIRST", "DONE")
-	p.wantChildren("FIRST", "SUCCESSFUL 20 first, SUCCESSFUL 20")
-	other.wantChildren("", "SUCCESSFUL 20")
+	await(p, p.Pool, "FIRST", "WAITING")
+	p.Suspend(p.Pool)
+	Exec(p.T, p.Pool, "select pgqueue.snooze($2, $3, '0', $1)", p.NS, running.ID.String(), running.LeaseNumber)
+	sweepSteps(p.StepEnv)
+	wantNotDue(p.StepEnv)
+	succeed(p, p.Pool, 1)
+	p.Resume()
+	await(p, p.Pool, "FIRST", "DONE")
+	wantChildren(p, "FIRST", "SUCCESSFUL 20 first, SUCCESSFUL 20")
+	wantChildren(other, "", "SUCCESSFUL 20")
 }
 
-func separatesChildrenFromMembers(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "")
-	p.want("select count(*)::text from pgqueue.group_results(#, $1)", "0")
-	p.want("select string_agg(cardinality(members)::text, ' ') from pgqueue.group_graph(#, namespace => $1)", "2 0 0")
-	p.want("select string_agg(name, ' ') from pgqueue.group_graph('"+p.children[0].String()+"', namespace => $1)", "child send child")
+func separatesChildrenFromMembers(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "")
+	wantStepQuery(p.StepEnv, "select count(*)::text from pgqueue.group_results(#, $1)", "0")
+	wantStepQuery(p.StepEnv, "select string_agg(cardinality(members)::text, ' ') from pgqueue.group_graph(#, namespace => $1)", "2 0 0")
+	wantStepQuery(p.StepEnv, "select string_agg(name, ' ') from pgqueue.group_graph('"+p.Children[0].String()+"', namespace => $1)", "child send child")
 }
 
-func keepsOutcomesWithoutRetention(p *parentEnv, _ clock) {
-	p.must(p.pool, "select pgqueue.set_retention('0', '0', task_name => 'child', namespace => $1)")
-	p.spawn(p.pool, "", "")
-	p.failChild(1)
-	p.succeed(p.pool, 0)
-	p.must(p.pool, "select pgqueue.prune(namespace => $1)")
-	p.want("select count(*)::text from pgqueue.preview_prune(namespace => $1)", "0")
-	if n := p.tasks(p.t); n != 3 {
-		p.t.Errorf("%d tasks are left beside a pending parent", n)
+func keepsOutcomesWithoutRetention(p *ParentEnv, _ Clock) {
+	p.Must(p.Pool, "select pgqueue.set_retention('0', '0', task_name => 'child', namespace => $1)")
+	p.Spawn(p.Pool, "", "")
+	failChild(p, 1)
+	succeed(p, p.Pool, 0)
+	p.Must(p.Pool, "select pgqueue.prune(namespace => $1)")
+	wantStepQuery(p.StepEnv, "select count(*)::text from pgqueue.preview_prune(namespace => $1)", "0")
+	if n := p.Tasks(p.T); n != 3 {
+		p.T.Errorf("%d tasks are left beside a pending parent", n)
 	}
-	p.must(p.pool, "select pgqueue.fail(@, 'boom', discard => true, namespace => $1)")
-	p.must(p.pool, "select pgqueue.prune(namespace => $1)")
-	if n := p.tasks(p.t); n != 1 {
-		p.t.Errorf("%d tasks are left beside a discarded parent", n)
+	p.Must(p.Pool, "select pgqueue.fail(@, 'boom', discard => true, namespace => $1)")
+	p.Must(p.Pool, "select pgqueue.prune(namespace => $1)")
+	if n := p.Tasks(p.T); n != 1 {
+		p.T.Errorf("%d tasks are left beside a discarded parent", n)
 	}
-	p.retry(p.t, p.pool, p.claimed.ID)
-	p.resume()
-	p.await(p.pool, "FIRST", "DONE")
-	p.wantChildren("FIRST", "SUCCESSFUL 10, FAILED boom first")
+	p.Retry(p.T, p.Pool, p.Claimed.ID)
+	p.Resume()
+	await(p, p.Pool, "FIRST", "DONE")
+	wantChildren(p, "FIRST", "SUCCESSFUL 10, FAILED boom first")
 }
 
-func prunesFormerChildren(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "")
-	p.succeed(p.pool, 0)
-	p.suspend(p.pool)
-	before := p.prune(p.t, p.pool)
-	p.must(p.pool, "select pgqueue.enqueue('send', active_key => 'k', on_duplicate => 'LATEST', namespace => $1)")
-	if after := p.prune(p.t, p.pool); before.Tasks != 0 || after.Tasks != 1 {
-		p.t.Errorf("pruned %d tasks before the parent started over, and %d after", before.Tasks, after.Tasks)
+func prunesFormerChildren(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "")
+	succeed(p, p.Pool, 0)
+	p.Suspend(p.Pool)
+	before := p.Prune(p.T, p.Pool)
+	p.Must(p.Pool, "select pgqueue.enqueue('send', active_key => 'k', on_duplicate => 'LATEST', namespace => $1)")
+	if after := p.Prune(p.T, p.Pool); before.Tasks != 0 || after.Tasks != 1 {
+		p.T.Errorf("pruned %d tasks before the parent started over, and %d after", before.Tasks, after.Tasks)
 	}
 }
 
-func noticesADeletedChild(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "")
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	exec(p.t, p.pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", p.ns, p.children[0].String())
-	p.must(p.pool, "select pgqueue.maintain(namespace => $1)")
-	p.resume()
-	p.await(p.pool, "ALL", "DONE")
-	p.wantChildren("ALL", "deleted")
+func noticesADeletedChild(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "")
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	Exec(p.T, p.Pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", p.NS, p.Children[0].String())
+	p.Must(p.Pool, "select pgqueue.maintain(namespace => $1)")
+	p.Resume()
+	await(p, p.Pool, "ALL", "DONE")
+	wantChildren(p, "ALL", "deleted")
 }
 
-func survivesCancelAndRetry(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "")
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	p.want("select pgqueue.cancel(#, namespace => $1)::text", "DISCARDED")
-	p.succeed(p.pool, 0)
-	p.sweepSteps()
-	p.wantNotDue()
-	p.retry(p.t, p.pool, p.claimed.ID)
-	p.resume()
-	p.await(p.pool, "ALL", "WAITING")
-	p.suspend(p.pool)
-	p.succeed(p.pool, 1)
-	p.resume()
-	p.await(p.pool, "ALL", "DONE")
-	p.wantChildren("ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
+func survivesCancelAndRetry(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "")
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	wantStepQuery(p.StepEnv, "select pgqueue.cancel(#, namespace => $1)::text", "DISCARDED")
+	succeed(p, p.Pool, 0)
+	sweepSteps(p.StepEnv)
+	wantNotDue(p.StepEnv)
+	p.Retry(p.T, p.Pool, p.Claimed.ID)
+	p.Resume()
+	await(p, p.Pool, "ALL", "WAITING")
+	p.Suspend(p.Pool)
+	succeed(p, p.Pool, 1)
+	p.Resume()
+	await(p, p.Pool, "ALL", "DONE")
+	wantChildren(p, "ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
 }
 
-func spawnsAgainAfterStartOver(p *parentEnv, _ clock) {
-	p.spawn(p.pool, sharedKey, "")
+func spawnsAgainAfterStartOver(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, sharedKey, "")
 	for _, startOver := range []string{
 		"pgqueue.cancel(#, namespace => $1), pgqueue.retry(#, $1, start_over => true)",
 		"pgqueue.enqueue('send', active_key => 'k', on_duplicate => 'LATEST', namespace => $1)",
 	} {
-		p.await(p.pool, "ALL", "WAITING")
-		p.suspend(p.pool)
-		p.must(p.pool, "select "+strings.ReplaceAll(startOver, "#", "'"+p.claimed.ID.String()+"'"))
-		p.wantNoChildRows()
-		p.resume()
-		if got := p.spawn(p.pool, sharedKey, ""); got != "REUSED CREATED" {
-			p.t.Errorf("after %s: %s", startOver, got)
+		await(p, p.Pool, "ALL", "WAITING")
+		p.Suspend(p.Pool)
+		p.Must(p.Pool, "select "+strings.ReplaceAll(startOver, "#", "'"+p.Claimed.ID.String()+"'"))
+		wantNoChildRows(p)
+		p.Resume()
+		if got := p.Spawn(p.Pool, sharedKey, ""); got != "REUSED CREATED" {
+			p.T.Errorf("after %s: %s", startOver, got)
 		}
 	}
 }
 
-func deletesChildRowsBesideAnOutcome(p *parentEnv, _ clock) {
-	p.spawn(p.pool, "", "")
-	p.complete(p.t, p.pool, p.claimed)
-	open := p.session(p.t, readCommitted)
-	exec(p.t, open, "begin")
-	p.succeed(open, 0)
-	p.prune(p.t, p.pool)
-	exec(p.t, open, "commit")
-	p.succeed(p.pool, 1)
-	p.sweepSteps()
-	p.wantNoChildRows()
+func deletesChildRowsBesideAnOutcome(p *ParentEnv, _ Clock) {
+	p.Spawn(p.Pool, "", "")
+	p.Complete(p.T, p.Pool, p.Claimed)
+	open := p.Session(p.T, ReadCommitted)
+	Exec(p.T, open, "begin")
+	succeed(p, open, 0)
+	p.Prune(p.T, p.Pool)
+	Exec(p.T, open, "commit")
+	succeed(p, p.Pool, 1)
+	sweepSteps(p.StepEnv)
+	wantNoChildRows(p)
 }
 
 // One transaction completes a child, while another makes its parent wait for it and snooze. The test interleaves their statements in
@@ -407,26 +408,26 @@ func deletesChildRowsBesideAnOutcome(p *parentEnv, _ clock) {
 func TestE13_ChildEndsAtEveryPoint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range []string{readCommitted, repeatableRead} {
-		parent, child := e.session(t, level), e.session(t, level)
+	e := NewEnv(t)
+	for _, level := range []string{ReadCommitted, RepeatableRead} {
+		parent, child := e.Session(t, level), e.Session(t, level)
 		// Each letter is one statement. The parent calls await_children (w), snoozes (s) and commits (c). The child completes (e) and
 		// commits (x).
 		for _, order := range []string{"wexsc", "wesxc", "wescx", "wsexc", "wsecx", "wscex"} {
 			t.Run(level+" "+order, func(t *testing.T) {
-				p := e.newParentEnv(t)
-				p.spawn(p.pool, "")
-				exec(t, parent, "begin")
-				exec(t, child, "begin")
+				p := e.NewParentEnv(t)
+				p.Spawn(p.Pool, "")
+				Exec(t, parent, "begin")
+				Exec(t, child, "begin")
 				for _, action := range order {
 					map[rune]func(){
-						'w': func() { p.await(parent, "ALL", "WAITING") }, 's': func() { p.suspend(parent) }, 'c': func() { exec(t, parent, "commit") },
-						'e': func() { p.succeed(child, 0) }, 'x': func() { exec(t, child, "commit") },
+						'w': func() { await(p, parent, "ALL", "WAITING") }, 's': func() { p.Suspend(parent) }, 'c': func() { Exec(t, parent, "commit") },
+						'e': func() { succeed(p, child, 0) }, 'x': func() { Exec(t, child, "commit") },
 					}[action]()
-					p.sweepSteps()
+					sweepSteps(p.StepEnv)
 				}
-				p.resume()
-				p.await(p.pool, "ALL", "DONE")
+				p.Resume()
+				await(p, p.Pool, "ALL", "DONE")
 			})
 		}
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
@@ -51,13 +52,13 @@ func countLeaves(ctx context.Context, task *pgqueue.Task[tree]) error {
 	return task.SetResult(leaves)
 }
 
-func (e *env) childClient(t *testing.T, config pgqueue.Config) *pgqueue.Client {
+func childClient(t *testing.T, e *Env, config pgqueue.Config) *pgqueue.Client {
 	t.Helper()
-	config.Namespace = e.ns
+	config.Namespace = e.NS
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	client, err := pgqueue.NewClient(t.Context(), e.pool, config)
+	client, err := pgqueue.NewClient(t.Context(), e.Pool, config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,12 +67,12 @@ func (e *env) childClient(t *testing.T, config pgqueue.Config) *pgqueue.Client {
 
 // A parent does not occupy a worker's slot while it waits for its children, so a worker with a concurrency of 1 can run whole trees of
 // tasks.
-// To run the test at full size: go test ./integration -run TestE13_ParentsHoldNoSlot -parents 1000 -fan-out 4.
+// To run the test at full size: go test ./integration/feature -run TestE13_ParentsHoldNoSlot -parents 1000 -fan-out 4.
 func TestE13_ParentsHoldNoSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	client := e.childClient(t, pgqueue.Config{})
+	e := NewEnv(t)
+	client := childClient(t, e, pgqueue.Config{})
 	roots := append(slices.Repeat([]tree{{1, 10}}, *treeParents), tree{5, *treeFanOut})
 	receipts, err := treeTask.EnqueueMany(t.Context(), client, roots)
 	if err != nil {
@@ -87,25 +88,25 @@ func TestE13_ParentsHoldNoSlot(t *testing.T) {
 			leaves *= root.FanOut
 			tasks += leaves
 		}
-		if got := e.task(t, receipts[i].TaskID); got.Status != pgqueue.Successful || string(got.Result) != show(leaves) {
-			t.Fatalf("%s, want %d leaves", show(got), leaves)
+		if got := e.Task(t, receipts[i].TaskID); got.Status != pgqueue.Successful || string(got.Result) != Show(leaves) {
+			t.Fatalf("%s, want %d leaves", Show(got), leaves)
 		}
 	}
-	if got := e.tasks(t); got != tasks {
+	if got := e.Tasks(t); got != tasks {
 		t.Errorf("%d tasks, want %d", got, tasks)
 	}
-	e.checkNamespace(t)
+	e.CheckNamespace(t)
 }
 
 func TestE12_E17_ChildrenInGo(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for name, run := range map[string]func(*testing.T, *env){
+	e := NewEnv(t)
+	for name, run := range map[string]func(*testing.T, *Env){
 		"retried child": retriedChildRepairsItsParent, "busy key": spawnWaitsForABusyKey, "lost result": lostResultIsAnError,
 		"Await": awaitInAHandlerWarnsOnce,
 	} {
-		t.Run(name, func(t *testing.T) { run(t, e.newNamespace()) })
+		t.Run(name, func(t *testing.T) { run(t, e.NewNamespace()) })
 	}
 }
 
@@ -153,8 +154,8 @@ func lastOfParent(t *testing.T, client *pgqueue.Client, worker *pgqueue.Worker) 
 	return last
 }
 
-func retriedChildRepairsItsParent(t *testing.T, e *env) {
-	client := e.childClient(t, pgqueue.Config{Middleware: []pgqueue.Middleware{{Enqueue: func(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
+func retriedChildRepairsItsParent(t *testing.T, e *Env) {
+	client := childClient(t, e, pgqueue.Config{Middleware: []pgqueue.Middleware{{Enqueue: func(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
 		return func(ctx context.Context, requests []pgqueue.Request) ([]pgqueue.Outcome, error) {
 			requests[0].Metadata = []byte("7")
 			return next(ctx, requests)
@@ -167,16 +168,16 @@ func retriedChildRepairsItsParent(t *testing.T, e *env) {
 	if failed.Status != pgqueue.Failed || !strings.Contains(failed.Err.Error(), "is FAILED: broken") {
 		t.Fatalf("%+v", failed)
 	}
-	child := pgqueuetest.RequireEnqueued(t, pgqueuetest.InNamespace(e.pool, e.ns), childJob)
+	child := pgqueuetest.RequireEnqueued(t, pgqueuetest.InNamespace(e.Pool, e.NS), childJob)
 	if string(child.Metadata) != "7" {
 		t.Errorf("the middleware did not see the child: its metadata is %s", child.Metadata)
 	}
 	broken.Store(false)
-	e.retry(t, e.pool, failed.TaskID)
-	e.retry(t, e.pool, child.ID)
+	e.Retry(t, e.Pool, failed.TaskID)
+	e.Retry(t, e.Pool, child.ID)
 	pgqueuetest.Drain(t, worker)
-	if got := e.task(t, failed.TaskID); string(got.Result) != "42" || e.tasks(t) != 2 {
-		t.Errorf("%s, with %d tasks", show(got), e.tasks(t))
+	if got := e.Task(t, failed.TaskID); string(got.Result) != "42" || e.Tasks(t) != 2 {
+		t.Errorf("%s, with %d tasks", Show(got), e.Tasks(t))
 	}
 }
 
@@ -195,41 +196,41 @@ func (o *onSecondSpawn) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data p
 
 func (*onSecondSpawn) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-func spawnWaitsForABusyKey(t *testing.T, e *env) {
-	holder := e.session(t, readCommitted)
-	exec(t, holder, "begin")
-	exec(t, holder, "select pgqueue.enqueue('child', '4', active_key => 'shared', delay => '1 hour', namespace => $1)", e.ns)
+func spawnWaitsForABusyKey(t *testing.T, e *Env) {
+	holder := e.Session(t, ReadCommitted)
+	Exec(t, holder, "begin")
+	Exec(t, holder, "select pgqueue.enqueue('child', '4', active_key => 'shared', delay => '1 hour', namespace => $1)", e.NS)
 	tracer := &onSecondSpawn{act: func() {
 		if _, err := holder.Exec(t.Context(), "commit"); err != nil {
 			t.Error(err)
 		}
 	}}
-	e.pool = e.db.Pool(t, atLevel(readCommitted), func(c *pgxpool.Config) { c.ConnConfig.Tracer = tracer })
-	client := e.childClient(t, pgqueue.Config{})
-	if o := lastOfParent(t, client, family(client, new(atomic.Bool), pgqueue.WithActiveKey("shared"))); !o.Snoozed || e.tasks(t) != 2 {
-		t.Errorf("%+v, with %d tasks", o, e.tasks(t))
+	e.Pool = e.DB.Pool(t, AtLevel(ReadCommitted), func(c *pgxpool.Config) { c.ConnConfig.Tracer = tracer })
+	client := childClient(t, e, pgqueue.Config{})
+	if o := lastOfParent(t, client, family(client, new(atomic.Bool), pgqueue.WithActiveKey("shared"))); !o.Snoozed || e.Tasks(t) != 2 {
+		t.Errorf("%+v, with %d tasks", o, e.Tasks(t))
 	}
 }
 
-func lostResultIsAnError(t *testing.T, e *env) {
-	client := e.childClient(t, pgqueue.Config{})
+func lostResultIsAnError(t *testing.T, e *Env) {
+	client := childClient(t, e, pgqueue.Config{})
 	worker := family(client, new(atomic.Bool), pgqueue.WithWindowKey("shared", time.Hour))
 	for range 2 {
 		if o := lastOfParent(t, client, worker); string(o.Result) != "42" {
 			t.Fatalf("%+v", o)
 		}
 	}
-	e.prune(t, e.pool)
+	e.Prune(t, e.Pool)
 	if o := lastOfParent(t, client, worker); o.Status != pgqueue.Failed || !strings.Contains(o.Err.Error(), "keep its retention") {
 		t.Errorf("%+v", o)
 	}
 }
 
-func awaitInAHandlerWarnsOnce(t *testing.T, e *env) {
+func awaitInAHandlerWarnsOnce(t *testing.T, e *Env) {
 	var log strings.Builder
-	client := e.childClient(t, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
-	finished := e.create(t, e.active("finished"))
-	e.discard(t, e.pool, finished)
+	client := childClient(t, e, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	finished := e.Create(t, e.Active("finished"))
+	e.Discard(t, e.Pool, finished)
 	await := func(ctx context.Context, _ *pgqueue.Task[int]) error {
 		_, err := client.Await(ctx, finished)
 		return err
@@ -253,22 +254,22 @@ func awaitInAHandlerWarnsOnce(t *testing.T, e *env) {
 func TestChildrenInCLIAndUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cli, e := newCLIEnv(t, cliBinary(t))
-	p := &parentEnv{stepEnv: &stepEnv{env: e, t: t, leaseID: e.lease(t, time.Hour)}}
-	p.claimed.ID = e.create(t, e.active("k"))
-	p.resume()
-	p.spawn(e.pool, make([]string, 22)...)
-	p.await(e.pool, "ALL", "WAITING")
-	p.suspend(e.pool)
-	p.succeed(e.pool, 0)
-	exec(t, e.pool, "select pgqueue.fail($2, 1, '<broken>', namespace => $1)", e.ns, p.startChild(21).ID.String())
-	id, failed := p.claimed.ID.String(), p.children[21].String()
-	wantInOutput(t, cli.run(t, "", "task", id), "waits for     its children (ALL)", `Children "kids" spawned`, `Wait for children "ALL" began`,
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	p := &ParentEnv{StepEnv: &StepEnv{Env: e, T: t, LeaseID: e.Lease(t, time.Hour)}}
+	p.Claimed.ID = e.Create(t, e.Active("k"))
+	p.Resume()
+	p.Spawn(e.Pool, make([]string, 22)...)
+	await(p, e.Pool, "ALL", "WAITING")
+	p.Suspend(e.Pool)
+	succeed(p, e.Pool, 0)
+	Exec(t, e.Pool, "select pgqueue.fail($2, 1, '<broken>', namespace => $1)", e.NS, startChild(p, 21).ID.String())
+	id, failed := p.Claimed.ID.String(), p.Children[21].String()
+	WantInOutput(t, cli.Run(t, "", "task", id), "waits for     its children (ALL)", `Children "kids" spawned`, `Wait for children "ALL" began`,
 		`"kids": 1 FAILED, 20 READY, 1 SUCCESSFUL`, failed+" FAILED child", "<broken>", "and 2 more")
-	wantInOutput(t, cli.run(t, "", "task", id, "--json"), `"children"`, p.children[0].String(), `"ordinal"`)
-	wantInOutput(t, cli.run(t, "", "run-now", id), "UNCHANGED", "waits for its children")
-	ui := e.ui(t, pgqueueui.Options{})
-	ui.get(t, "/tasks/"+id, http.StatusOK, "Waits for its children (ALL) until", "2 of 22 finished", "tasks/"+failed, "&lt;broken&gt;", "And 2 more",
+	WantInOutput(t, cli.Run(t, "", "task", id, "--json"), `"children"`, p.Children[0].String(), `"ordinal"`)
+	WantInOutput(t, cli.Run(t, "", "run-now", id), "UNCHANGED", "waits for its children")
+	ui := e.UI(t, pgqueueui.Options{})
+	ui.Get(t, "/tasks/"+id, http.StatusOK, "Waits for its children (ALL) until", "2 of 22 finished", "tasks/"+failed, "&lt;broken&gt;", "And 2 more",
 		`aria-labelledby="children-0" class="FAILED"`)
-	ui.get(t, "/tasks/"+failed, http.StatusOK, `<dt>Child of</dt><dd>send <a href="tasks/`+id)
+	ui.Get(t, "/tasks/"+failed, http.StatusOK, `<dt>Child of</dt><dd>send <a href="tasks/`+id)
 }

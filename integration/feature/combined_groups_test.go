@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -19,59 +20,59 @@ const (
 func TestG12_RetryKeepsDependencies(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	failed := func(t *testing.T, e *env, items string) []uuid.UUID {
+	failed := func(t *testing.T, e *Env, items string) []uuid.UUID {
 		t.Helper()
-		ids := e.enqueueItems(t, items)
-		e.fail(t, e.pool, e.wantDue(t, ids[0])[0], gen.TaskStatusFailed)
+		ids := e.EnqueueItems(t, items)
+		e.Fail(t, e.Pool, e.WantDue(t, ids[0])[0], gen.TaskStatusFailed)
 		return ids
 	}
-	scenarios(t, map[string]func(*testing.T, *env){
-		"start time": func(t *testing.T, e *env) {
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"start time": func(t *testing.T, e *Env) {
 			ids := failed(t, e, `[{"task_name": "export", "max_attempts": 1},
 				{"task_name": "delete", "delay": "30 days", "after": [1]}, {"task_name": "delete", "delay": "30 days", "after": [1]}]`)
-			e.retry(t, e.pool, ids[2])
-			e.retry(t, e.pool, ids[0])
-			e.complete(t, e.pool, e.wantDue(t, ids[0])[0])
-			e.wantDue(t)
-			if free := e.claimableNames(t); free != "delete delete" {
+			e.Retry(t, e.Pool, ids[2])
+			e.Retry(t, e.Pool, ids[0])
+			e.Complete(t, e.Pool, e.WantDue(t, ids[0])[0])
+			e.WantDue(t)
+			if free := claimableNames(t, e); free != "delete delete" {
 				t.Errorf("%q wait only for their time", free)
 			}
 		},
-		"retries in reverse order": func(t *testing.T, e *env) {
+		"retries in reverse order": func(t *testing.T, e *Env) {
 			ids := failed(t, e, failingChain)
 			for i := 2; i > 0; i-- {
-				e.retry(t, e.pool, ids[i])
-				e.wake(t)
-				e.wantDue(t)
-				if said := e.stuckFindings(t); !strings.Contains(said, "member "+ids[i-1].String()) {
+				e.Retry(t, e.Pool, ids[i])
+				e.Wake(t)
+				e.WantDue(t)
+				if said := e.StuckFindings(t); !strings.Contains(said, "member "+ids[i-1].String()) {
 					t.Errorf("diagnose says %q", said)
 				}
 			}
-			e.retry(t, e.pool, ids[0])
+			e.Retry(t, e.Pool, ids[0])
 			for _, id := range ids {
-				e.complete(t, e.pool, e.wantDue(t, id)[0])
+				e.Complete(t, e.Pool, e.WantDue(t, id)[0])
 			}
 		},
-		"ignore_members skips members but no approval": func(t *testing.T, e *env) {
-			ids, approval := failed(t, e, failingChain), e.openGroup(t, `{"task_name": "deploy"}`)
-			e.discard(t, e.pool, approval)
+		"ignore_members skips members but no approval": func(t *testing.T, e *Env) {
+			ids, approval := failed(t, e, failingChain), e.OpenGroup(t, `{"task_name": "deploy"}`)
+			e.Discard(t, e.Pool, approval)
 			for _, id := range []uuid.UUID{ids[1], approval} {
-				exec(t, e.pool, "select pgqueue.retry($1, $2, ignore_members => true)", id, e.ns)
+				Exec(t, e.Pool, "select pgqueue.retry($1, $2, ignore_members => true)", id, e.NS)
 			}
-			e.complete(t, e.pool, e.wantDue(t, ids[1])[0])
-			e.wantDue(t, ids[2])
+			e.Complete(t, e.Pool, e.WantDue(t, ids[1])[0])
+			e.WantDue(t, ids[2])
 		},
-		"late success": func(t *testing.T, e *env) {
-			ids := e.enqueueItems(t, failingChain)
-			lost := e.wantDue(t, ids[0])[0]
-			e.expireLeases(t)
-			e.reap(t, e.pool)
-			if text := value[string](t, e.pool, "select error from pgqueue.list_settled(array[$1::uuid], $2)", ids[1], e.ns); text != "member "+ids[0].String()+" did not succeed" {
+		"late success": func(t *testing.T, e *Env) {
+			ids := e.EnqueueItems(t, failingChain)
+			lost := e.WantDue(t, ids[0])[0]
+			e.ExpireLeases(t)
+			e.Reap(t, e.Pool)
+			if text := Value[string](t, e.Pool, "select error from pgqueue.list_settled(array[$1::uuid], $2)", ids[1], e.NS); text != "member "+ids[0].String()+" did not succeed" {
 				t.Errorf("the error is %q", text)
 			}
-			e.complete(t, e.pool, lost)
-			e.complete(t, e.pool, e.wantDue(t, ids[1])[0])
-			e.wantDue(t, ids[2])
+			e.Complete(t, e.Pool, lost)
+			e.Complete(t, e.Pool, e.WantDue(t, ids[1])[0])
+			e.WantDue(t, ids[2])
 		},
 	})
 }
@@ -80,62 +81,62 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 func TestG9_OutcomesOutliveMembers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	finish := func(t *testing.T, e *env, report uuid.UUID, want ...string) {
+	finish := func(t *testing.T, e *Env, report uuid.UUID, want ...string) {
 		t.Helper()
-		e.wake(t)
-		running := e.wantDue(t, report)[0]
-		e.wantOutcomes(t, report, want...)
-		e.complete(t, e.pool, running)
+		e.Wake(t)
+		running := e.WantDue(t, report)[0]
+		wantOutcomes(t, e, report, want...)
+		e.Complete(t, e.Pool, running)
 	}
-	scenarios(t, map[string]func(*testing.T, *env){
-		"reused by its active key": func(t *testing.T, e *env) {
-			e.keepNothing(t, "")
-			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.enqueueItems(t, reusingFlow)
-			e.completeWith(t, e.pool, running, "7")
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"reused by its active key": func(t *testing.T, e *Env) {
+			e.KeepNothing(t, "")
+			running := e.WantDue(t, e.Create(t, e.Active("k")))[0]
+			ids := e.EnqueueItems(t, reusingFlow)
+			completeWith(t, e, e.Pool, running, "7")
 			finish(t, e, ids[1], "SUCCESSFUL:7")
 		},
-		"completed before the join commits": func(t *testing.T, e *env) {
-			e.keepNothing(t, "")
-			for _, level := range levels {
-				running := e.wantDue(t, e.create(t, e.active("k")))[0]
-				producer := e.session(t, level)
-				exec(t, producer, "begin")
-				report := value[uuid.UUID](t, producer, `select task_id from pgqueue.enqueue_many('`+reusingFlow+`', namespace => $1) where ordinal = 2`, e.ns)
-				e.completeWith(t, e.pool, running, "7")
-				e.prune(t, e.pool)
-				exec(t, producer, "commit")
+		"completed before the join commits": func(t *testing.T, e *Env) {
+			e.KeepNothing(t, "")
+			for _, level := range Levels {
+				running := e.WantDue(t, e.Create(t, e.Active("k")))[0]
+				producer := e.Session(t, level)
+				Exec(t, producer, "begin")
+				report := Value[uuid.UUID](t, producer, `select task_id from pgqueue.enqueue_many('`+reusingFlow+`', namespace => $1) where ordinal = 2`, e.NS)
+				completeWith(t, e, e.Pool, running, "7")
+				e.Prune(t, e.Pool)
+				Exec(t, producer, "commit")
 				finish(t, e, report, "SUCCESSFUL:7")
 			}
 		},
-		"joined after the worker's snapshot": func(t *testing.T, e *env) {
-			e.keepNothing(t, "")
-			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			worker := e.session(t, repeatableRead)
-			exec(t, worker, "begin")
-			exec(t, worker, "select 1")
-			ids := e.enqueueItems(t, reusingFlow)
-			e.completeWith(t, worker, running, "7")
-			exec(t, worker, "commit")
+		"joined after the worker's snapshot": func(t *testing.T, e *Env) {
+			e.KeepNothing(t, "")
+			running := e.WantDue(t, e.Create(t, e.Active("k")))[0]
+			worker := e.Session(t, RepeatableRead)
+			Exec(t, worker, "begin")
+			Exec(t, worker, "select 1")
+			ids := e.EnqueueItems(t, reusingFlow)
+			completeWith(t, e, worker, running, "7")
+			Exec(t, worker, "commit")
 			finish(t, e, ids[1], "SUCCESSFUL:7")
 		},
-		"reused by its window after it was deleted": func(t *testing.T, e *env) {
+		"reused by its window after it was deleted": func(t *testing.T, e *Env) {
 			const part = `{"task_name": "part", "window_key": "w", "window_length": "1 hour"}`
-			e.keepNothing(t, "")
-			e.complete(t, e.pool, e.wantDue(t, e.enqueueItems(t, `[`+part+`]`)...)[0])
-			finish(t, e, e.enqueueItems(t, `[`+part+`, {"task_name": "report", "after": [1]}]`)[1], "SUCCESSFUL:")
+			e.KeepNothing(t, "")
+			e.Complete(t, e.Pool, e.WantDue(t, e.EnqueueItems(t, `[`+part+`]`)...)[0])
+			finish(t, e, e.EnqueueItems(t, `[`+part+`, {"task_name": "report", "after": [1]}]`)[1], "SUCCESSFUL:")
 		},
-		"pruned before a sibling is retried": func(t *testing.T, e *env) {
-			e.keepNothing(t, "")
-			ids := e.enqueueItems(t, `[{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": [1, 2]}]`)
-			running := e.wantDue(t, ids[0], ids[1])
-			e.completeWith(t, e.pool, running[0], "1")
-			e.fail(t, e.pool, running[1], gen.TaskStatusFailed)
-			if pruned := value[int](t, e.pool, "select tasks from pgqueue.prune(namespace => $1)", e.ns); pruned != 1 {
-				t.Errorf("pruned %s, want the successful member", show(pruned))
+		"pruned before a sibling is retried": func(t *testing.T, e *Env) {
+			e.KeepNothing(t, "")
+			ids := e.EnqueueItems(t, `[{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": [1, 2]}]`)
+			running := e.WantDue(t, ids[0], ids[1])
+			completeWith(t, e, e.Pool, running[0], "1")
+			e.Fail(t, e.Pool, running[1], gen.TaskStatusFailed)
+			if pruned := Value[int](t, e.Pool, "select tasks from pgqueue.prune(namespace => $1)", e.NS); pruned != 1 {
+				t.Errorf("pruned %s, want the successful member", Show(pruned))
 			}
-			e.retry(t, e.pool, ids[1])
-			e.completeWith(t, e.pool, e.wantDue(t, ids[1])[0], "2")
+			e.Retry(t, e.Pool, ids[1])
+			completeWith(t, e, e.Pool, e.WantDue(t, ids[1])[0], "2")
 			finish(t, e, ids[2], "SUCCESSFUL:1", "SUCCESSFUL:2")
 		},
 	})
@@ -145,38 +146,38 @@ func TestG9_OutcomesOutliveMembers(t *testing.T) {
 func TestG2_EveryJoinCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	scenarios(t, map[string]func(*testing.T, *env){
-		"a join after the snapshot of the seal": func(t *testing.T, e *env) {
-			for _, level := range []string{repeatableRead, serializable} {
-				group, sealer := e.openGroup(t, `{"task_name": "report"}`), e.session(t, level)
-				exec(t, sealer, "begin")
-				exec(t, sealer, "select 1")
-				part := e.add(t, gen.EnqueueParams{GroupID: &group})
-				exec(t, sealer, "select pgqueue.seal_group($1, true, $2)", group, e.ns)
-				exec(t, sealer, "select pgqueue.maintain(namespace => $1)", e.ns)
-				exec(t, sealer, "commit")
-				e.complete(t, e.pool, e.wantDue(t, part)[0])
-				e.wantDue(t, group)
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"a join after the snapshot of the seal": func(t *testing.T, e *Env) {
+			for _, level := range []string{RepeatableRead, Serializable} {
+				group, sealer := e.OpenGroup(t, `{"task_name": "report"}`), e.Session(t, level)
+				Exec(t, sealer, "begin")
+				Exec(t, sealer, "select 1")
+				part := e.Add(t, gen.EnqueueParams{GroupID: &group})
+				Exec(t, sealer, "select pgqueue.seal_group($1, true, $2)", group, e.NS)
+				Exec(t, sealer, "select pgqueue.maintain(namespace => $1)", e.NS)
+				Exec(t, sealer, "commit")
+				e.Complete(t, e.Pool, e.WantDue(t, part)[0])
+				e.WantDue(t, group)
 			}
 		},
-		"a group in a group": func(t *testing.T, e *env) {
-			outer := e.openGroup(t, `{"task_name": "ship", "needs_success": true}`)
-			inner := value[uuid.UUID](t, e.pool, `select task_id from pgqueue.open_group('{"task_name": "pay"}', $1, group_id => $2)`, e.ns, outer)
-			e.seal(t, outer, false)
-			e.discard(t, e.pool, inner)
-			if n := e.countStatus(t, gen.TaskStatusDiscarded); n != 2 {
+		"a group in a group": func(t *testing.T, e *Env) {
+			outer := e.OpenGroup(t, `{"task_name": "ship", "needs_success": true}`)
+			inner := Value[uuid.UUID](t, e.Pool, `select task_id from pgqueue.open_group('{"task_name": "pay"}', $1, group_id => $2)`, e.NS, outer)
+			seal(t, e, outer, false)
+			e.Discard(t, e.Pool, inner)
+			if n := e.CountStatus(t, gen.TaskStatusDiscarded); n != 2 {
 				t.Errorf("%d tasks are discarded, want both", n)
 			}
-			_, err := e.pool.Exec(t.Context(), `select pgqueue.open_group('{"task_name": "pay", "after": [1]}', $1)`, e.ns)
-			wantError(t, err, "22023")
+			_, err := e.Pool.Exec(t.Context(), `select pgqueue.open_group('{"task_name": "pay", "after": [1]}', $1)`, e.NS)
+			WantError(t, err, "22023")
 		},
-		"a reused member behind many approvals": func(t *testing.T, e *env) {
-			exec(t, e.pool, `select count(pgqueue.open_group('{"task_name": "approval"}', $1)) from generate_series(1, 1100)`, e.ns)
-			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.enqueueItems(t, reusingFlow)
-			e.complete(t, e.pool, running)
-			e.wake(t)
-			e.wantDue(t, ids[1])
+		"a reused member behind many approvals": func(t *testing.T, e *Env) {
+			Exec(t, e.Pool, `select count(pgqueue.open_group('{"task_name": "approval"}', $1)) from generate_series(1, 1100)`, e.NS)
+			running := e.WantDue(t, e.Create(t, e.Active("k")))[0]
+			ids := e.EnqueueItems(t, reusingFlow)
+			e.Complete(t, e.Pool, running)
+			e.Wake(t)
+			e.WantDue(t, ids[1])
 		},
 	})
 }
@@ -185,31 +186,31 @@ func TestG2_EveryJoinCounts(t *testing.T) {
 func TestG14_Cycles(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	waitsFor := map[string][]string{"a": {"b"}, "b": {"c", "open"}, "c": {"a"}, "outside": {"a"}, "self": {"self"}}
 	ids := map[string]uuid.UUID{}
 	for _, key := range []string{"outside", "a", "b", "c", "self", "open"} {
-		ids[key] = e.openGroup(t, `{"task_name": "send", "active_key": "`+key+`"}`)
+		ids[key] = e.OpenGroup(t, `{"task_name": "send", "active_key": "`+key+`"}`)
 	}
 	for key, members := range waitsFor {
 		for _, member := range members {
-			r := e.active(member)
-			r.GroupID = ptr(ids[key])
-			e.enqueue(t, r)
+			r := e.Active(member)
+			r.GroupID = Ptr(ids[key])
+			e.Enqueue(t, r)
 		}
-		e.seal(t, ids[key], false)
+		seal(t, e, ids[key], false)
 	}
-	e.wantDue(t, ids["self"])
-	violations := value[string](t, e.pool, "select coalesce(string_agg(task_id::text, ' '), '') from pgqueue.check_invariants($1)", e.ns)
-	for _, report := range []string{violations, e.stuckFindings(t)} {
+	e.WantDue(t, ids["self"])
+	violations := Value[string](t, e.Pool, "select coalesce(string_agg(task_id::text, ' '), '') from pgqueue.check_invariants($1)", e.NS)
+	for _, report := range []string{violations, e.StuckFindings(t)} {
 		for key, id := range ids {
 			if inCycle := len(key) == 1; strings.Contains(report, id.String()) != inCycle {
 				t.Errorf("%s (%s) is in the cycle: %t, but the report is %q", key, id, inCycle, report)
 			}
 		}
 	}
-	e.discard(t, e.pool, ids["b"])
-	e.wake(t)
-	e.wantDue(t, ids["a"])
-	checkInvariants(t, e.pool)
+	e.Discard(t, e.Pool, ids["b"])
+	e.Wake(t)
+	e.WantDue(t, ids["a"])
+	CheckInvariants(t, e.Pool)
 }

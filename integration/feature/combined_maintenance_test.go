@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -20,58 +21,58 @@ func TestG13_BoundedCascade(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const dependents = 450
-	cascade := func(after func(i int) int) func(*testing.T, *env) {
-		return func(t *testing.T, e *env) {
+	cascade := func(after func(i int) int) func(*testing.T, *Env) {
+		return func(t *testing.T, e *Env) {
 			graph := [][]int{nil}
 			for i := range dependents {
 				graph = append(graph, []int{after(i)})
 			}
-			head := e.graph(t, graph...)[0]
-			e.settle(t, head, gen.TaskStatusFailed)
-			if n := e.countStatus(t, gen.TaskStatusDiscarded); n == 0 || n > dependents/2 {
+			head := e.Graph(t, graph...)[0]
+			e.Settle(t, head, gen.TaskStatusFailed)
+			if n := e.CountStatus(t, gen.TaskStatusDiscarded); n == 0 || n > dependents/2 {
 				t.Errorf("the outcome discarded %d tasks", n)
 			}
-			checkInvariants(t, e.pool)
-			exec(t, e.pool, "call pgqueue.maintain_all(batch => 200, namespace => '"+e.ns+"')") // a small batch, so that the discards take several rounds
-			if n := e.countStatus(t, gen.TaskStatusDiscarded); n != dependents {
+			CheckInvariants(t, e.Pool)
+			Exec(t, e.Pool, "call pgqueue.maintain_all(batch => 200, namespace => '"+e.NS+"')") // a small batch, so that the discards take several rounds
+			if n := e.CountStatus(t, gen.TaskStatusDiscarded); n != dependents {
 				t.Errorf("%d tasks are discarded after maintenance", n)
 			}
-			e.retry(t, e.pool, head)
-			if n := e.countStatus(t, gen.TaskStatusReady); n != dependents+1 {
+			e.Retry(t, e.Pool, head)
+			if n := e.CountStatus(t, gen.TaskStatusReady); n != dependents+1 {
 				t.Errorf("%d tasks are READY after the retry", n)
 			}
-			e.wantDue(t, head)
+			e.WantDue(t, head)
 		}
 	}
-	scenarios(t, map[string]func(*testing.T, *env){"chain": cascade(func(i int) int { return i + 1 }), "fan-out": cascade(func(int) int { return 1 })})
+	Scenarios(t, map[string]func(*testing.T, *Env){"chain": cascade(func(i int) int { return i + 1 }), "fan-out": cascade(func(int) int { return 1 })})
 }
 
 // G2, G14: when no worker runs, diagnose reports a task whose group is waiting for a check by maintenance, and maintain unblocks that task.
 func TestG14_NoMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	ids := e.graph(t, nil, []int{1})
-	e.complete(t, e.session(t, repeatableRead), e.wantDue(t, ids[0])[0])
-	clock.forward(t, 5*time.Minute)
-	if said := e.stuckFindings(t); !strings.Contains(said, ids[1].String()) || !strings.Contains(said, "maintenance is not running") {
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	ids := e.Graph(t, nil, []int{1})
+	e.Complete(t, e.Session(t, RepeatableRead), e.WantDue(t, ids[0])[0])
+	clock.Forward(t, 5*time.Minute)
+	if said := e.StuckFindings(t); !strings.Contains(said, ids[1].String()) || !strings.Contains(said, "maintenance is not running") {
 		t.Errorf("diagnose says %q", said)
 	}
-	checkInvariants(t, e.pool)
-	exec(t, e.pool, "select pgqueue.maintain()")
-	e.wantDue(t, ids[1])
+	CheckInvariants(t, e.Pool)
+	Exec(t, e.Pool, "select pgqueue.maintain()")
+	e.WantDue(t, ids[1])
 }
 
 // G2, G13: when complete, fail and retry handle tasks that belong to groups, the number of database pages that they read does not grow with
 // the size of the tables. This holds even if the cached plans were made while the tables were nearly empty.
 func TestG13_PagesDoNotGrow(t *testing.T) {
 	slow.Long(t)
-	notOnCitus(t, "it counts the pages that the coordinator reads")
+	NotOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
-	e.keepNothing(t, "")
+	e := NewEnv(t, pgtest.Private())
+	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
+	e.KeepNothing(t, "")
 	pages := func(query string, args ...any) int {
 		var plans []struct {
 			Plan struct {
@@ -79,7 +80,7 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 				Read int `json:"Shared Read Blocks"`
 			}
 		}
-		text := value[string](t, conn, "explain (analyze, buffers, format json) "+fmt.Sprintf(query, args...))
+		text := Value[string](t, conn, "explain (analyze, buffers, format json) "+fmt.Sprintf(query, args...))
 		if err := json.Unmarshal([]byte(text), &plans); err != nil {
 			t.Fatal(err)
 		}
@@ -87,23 +88,23 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 	}
 	const work = "select pgqueue.%s(id, lease_number, '1', namespace => '%s') from pgqueue.claim('%s', '{%s}', namespace => '%[2]s')"
 	group := func(queue string, members int) uuid.UUID {
-		id := e.openGroup(t, `{"task_name": "report", "queue": "reports"}`)
-		exec(t, e.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('part'::text, array[$1::integer]),
-			queues => array_fill($2::text, array[$1::integer]), group_id => $3, namespace => $4)`, members, queue, id, e.ns)
-		e.seal(t, id, true)
+		id := e.OpenGroup(t, `{"task_name": "report", "queue": "reports"}`)
+		Exec(t, e.Pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('part'::text, array[$1::integer]),
+			queues => array_fill($2::text, array[$1::integer]), group_id => $3, namespace => $4)`, members, queue, id, e.NS)
+		seal(t, e, id, true)
 		return id
 	}
 	measure := func(queue string) map[string]int {
-		ids := e.enqueueItems(t, failingChain)
-		read := map[string]int{"fail": pages(work, "fail", e.ns, lease, "default")}
-		read["retry"] = pages("select pgqueue.retry('%s', '%s')", ids[0], e.ns)
+		ids := e.EnqueueItems(t, failingChain)
+		read := map[string]int{"fail": pages(work, "fail", e.NS, lease, "default")}
+		read["retry"] = pages("select pgqueue.retry('%s', '%s')", ids[0], e.NS)
 		for i := range ids {
-			read[fmt.Sprint("complete ", i)] = pages(work, "complete", e.ns, lease, "default")
+			read[fmt.Sprint("complete ", i)] = pages(work, "complete", e.NS, lease, "default")
 		}
-		read["member"] = pages(work, "complete", e.ns, lease, queue)
+		read["member"] = pages(work, "complete", e.NS, lease, queue)
 		return read
 	}
-	exec(t, e.pool, "vacuum analyze pgqueue.task, pgqueue.group_member, pgqueue.group_check")
+	Exec(t, e.Pool, "vacuum analyze pgqueue.task, pgqueue.group_member, pgqueue.group_check")
 	group("small", 30)
 	measure("small")
 	small := measure("small")
@@ -117,27 +118,27 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 			}
 		}
 	}
-	exec(t, e.pool, `select count(*) from (select array_agg(id) ids, array_agg(lease_number) numbers from pgqueue.claim($1, '{large}', 10000, namespace => $2)) c,
-		pgqueue.complete_many(ids, numbers, namespace => $2)`, lease, e.ns)
-	if e.waitsFor(t, large) == "" {
+	Exec(t, e.Pool, `select count(*) from (select array_agg(id) ids, array_agg(lease_number) numbers from pgqueue.claim($1, '{large}', 10000, namespace => $2)) c,
+		pgqueue.complete_many(ids, numbers, namespace => $2)`, lease, e.NS)
+	if e.WaitsFor(t, large) == "" {
 		t.Error("an outcome scanned the large group")
 	}
-	e.wake(t)
-	e.claim(t, e.pool, lease, large, "reports")
+	e.Wake(t)
+	e.Claim(t, e.Pool, lease, large, "reports")
 }
 
 // B5: a batch above the limits is rejected.
 func TestB5_Limits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for call, want := range map[string]string{
 		`enqueue_arrays(array_fill('t'::text, '{250001}'))`:                                                                      "250001 items",
 		`enqueue_many(to_jsonb(array_fill(jsonb '{}', '{250001}')))`:                                                             "250001 items",
 		`enqueue_many(jsonb '[{"task_name": "t"}]' || jsonb_build_object('task_name', 't', 'after', array_fill(1, '{250001}')))`: "250001 references in after",
 	} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
-		if got := wantError(t, err, "22023").Message; !strings.Contains(got, want+", at most 250000") {
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call)
+		if got := WantError(t, err, "22023").Message; !strings.Contains(got, want+", at most 250000") {
 			t.Errorf("%s: %s", call, got)
 		}
 	}
@@ -146,14 +147,14 @@ func TestB5_Limits(t *testing.T) {
 // S11, S14: when a rate limit's period is shortened, the new period also applies to tasks that started before the change.
 func TestS14_ShortenedPeriod(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(24 * time.Hour)})
-	e.wantDue(t, e.keyed(t, "k"))
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(time.Second)})
-	next := e.keyed(t, "k")
-	e.wantDue(t)
-	clock.forward(t, time.Second)
-	e.sweep(t)
-	e.wantDue(t, next)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Rate: Ptr(1), Per: Ptr(24 * time.Hour)})
+	e.WantDue(t, e.Keyed(t, "k"))
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Rate: Ptr(1), Per: Ptr(time.Second)})
+	next := e.Keyed(t, "k")
+	e.WantDue(t)
+	clock.Forward(t, time.Second)
+	e.Sweep(t)
+	e.WantDue(t, next)
 }

@@ -1,7 +1,6 @@
-package integration_test
+package feature_test
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -9,63 +8,30 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// declareRefund declares the task types "order" and "refund". When an order fails, a refund is enqueued in the queue "refunds" as its
-// failure task. If discarded is true, discarding an order also enqueues a refund.
-func (e *env) declareRefund(t testing.TB, discarded bool) {
+func failureOf(t testing.TB, e *Env, id uuid.UUID) gen.TaskFailure {
 	t.Helper()
-	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), MaxAttempts: ptr(2)})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "order", MaxAttempts: ptr(1), OnFailure: ptr("refund"), OnFailureDiscarded: &discarded})
-}
-
-// chargedOrder returns a running order that has saved the step "charge".
-func (e *env) chargedOrder(t testing.TB) gen.ClaimedTask {
-	t.Helper()
-	id := e.add(t, gen.EnqueueParams{TaskName: "order", Payload: json.RawMessage(`{"id": 42}`), Metadata: json.RawMessage(`"trace"`), FairnessKey: ptr("shop")})
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), id, "default")
-	exec(t, e.pool, `select pgqueue.save_step($2, 1, 'charge', '"ch_1"', namespace => $1)`, e.ns, id.String())
-	return task
-}
-
-// failedOrder returns a FAILED order and its READY failure task.
-func (e *env) failedOrder(t testing.TB) (order, refund uuid.UUID) {
-	t.Helper()
-	task := e.chargedOrder(t)
-	e.fail(t, e.pool, task, gen.TaskStatusFailed)
-	return task.ID, e.failureTask(t, task.ID)
-}
-
-func (e *env) failureTask(t testing.TB, id uuid.UUID) uuid.UUID {
-	t.Helper()
-	links, err := gen.ListFailureLinks(t.Context(), e.pool, gen.ListFailureLinksParams{TaskIDs: []uuid.UUID{id}, Namespace: &e.ns})
-	if err != nil || len(links) != 1 || links[0].FailureTaskID == nil {
-		t.Fatalf("task %s has no failure task: %s, %v", id, show(links), err)
-	}
-	return *links[0].FailureTaskID
-}
-
-func (e *env) failureOf(t testing.TB, id uuid.UUID) gen.TaskFailure {
-	t.Helper()
-	found, err := gen.GetFailure(t.Context(), e.pool, gen.GetFailureParams{TaskID: id, Namespace: &e.ns})
+	found, err := gen.GetFailure(t.Context(), e.Pool, gen.GetFailureParams{TaskID: id, Namespace: &e.NS})
 	if err != nil || len(found) != 1 {
-		t.Fatalf("get_failure: %s, %v", show(found), err)
+		t.Fatalf("get_failure: %s, %v", Show(found), err)
 	}
 	return found[0]
 }
 
-func (e *env) wantRefunds(t testing.TB, want int) {
+func wantRefunds(t testing.TB, e *Env, want int) {
 	t.Helper()
-	if got := value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1 and name = 'refund'", e.ns); got != want {
+	if got := Value[int](t, e.Pool, "select count(*) from pgqueue.task where namespace = $1 and name = 'refund'", e.NS); got != want {
 		t.Fatalf("%d failure tasks, want %d", got, want)
 	}
 }
 
-func (e *env) tryRetry(t testing.TB, db gen.DB, id uuid.UUID, ignoreFailureTask bool) error {
+func tryRetry(t testing.TB, e *Env, db gen.DB, id uuid.UUID, ignoreFailureTask bool) error {
 	t.Helper()
-	_, err := gen.Retry(t.Context(), db, gen.RetryParams{TaskID: id, IgnoreFailureTask: &ignoreFailureTask, Namespace: &e.ns})
+	_, err := gen.Retry(t.Context(), db, gen.RetryParams{TaskID: id, IgnoreFailureTask: &ignoreFailureTask, Namespace: &e.NS})
 	return err
 }
 
@@ -73,7 +39,7 @@ func (e *env) tryRetry(t testing.TB, db gen.DB, id uuid.UUID, ignoreFailureTask 
 func TestH1_H2_H3_H4_H5_H6_FailureTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	scenarios(t, map[string]func(*testing.T, *env){
+	Scenarios(t, map[string]func(*testing.T, *Env){
 		"every ending":             failureOnEveryEnding,
 		"dependent":                failureOfDependent,
 		"superseded":               noFailureTaskWhenSuperseded,
@@ -92,7 +58,7 @@ func TestH1_H2_H3_H4_H5_H6_FailureTasks(t *testing.T) {
 	})
 }
 
-func failureOnEveryEnding(t *testing.T, e *env) {
+func failureOnEveryEnding(t *testing.T, e *Env) {
 	const (
 		cancel = "select pgqueue.cancel(id, ns) from a;"
 		expire = `update pgqueue.lease set renewed_at = '2000-01-01', expires_at = '2000-01-02' where namespace = '{ns}';`
@@ -112,186 +78,186 @@ func failureOnEveryEnding(t *testing.T, e *env) {
 		"discard":            {"select pgqueue.snooze(id, 1, '1 hour', ns) from a; select pgqueue.discard(id, ns) from a", "DISCARDED", "discarded"},
 	} {
 		for _, discarded := range []bool{false, true} {
-			e := e.newNamespace()
-			e.declareRefund(t, discarded)
-			order := e.chargedOrder(t)
-			names := strings.NewReplacer("from a", "from (select '"+order.ID.String()+"'::uuid as id, '"+e.ns+"'::text as ns) a",
-				"{ns}", e.ns, "{lease}", e.task(t, order.ID).LeaseID.String())
+			e := e.NewNamespace()
+			e.DeclareRefund(t, discarded)
+			order := e.ChargedOrder(t)
+			names := strings.NewReplacer("from a", "from (select '"+order.ID.String()+"'::uuid as id, '"+e.NS+"'::text as ns) a",
+				"{ns}", e.NS, "{lease}", e.Task(t, order.ID).LeaseID.String())
 			for statement := range strings.SplitSeq(names.Replace(c.sql), ";") {
-				exec(t, e.pool, statement)
+				Exec(t, e.Pool, statement)
 			}
 			if c.status == "DISCARDED" && !discarded {
-				e.wantRefunds(t, 0)
+				wantRefunds(t, e, 0)
 				continue
 			}
 			if c.status != "DISCARDED" {
-				e.discard(t, e.pool, order.ID) // Discarding an order that has already failed must not enqueue a second refund.
+				e.Discard(t, e.Pool, order.ID) // Discarding an order that has already failed must not enqueue a second refund.
 			}
-			e.wantRefunds(t, 1)
-			refund := e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, order.ID), "refunds")
-			f := e.failureOf(t, refund.ID)
-			if string(refund.Payload) != `{"id": 42}` || string(refund.Metadata) != `"trace"` || refund.MaxAttempts != 2 || e.fairnessKey(t, refund.ID) != "shop" ||
+			wantRefunds(t, e, 1)
+			refund := e.Claim(t, e.Pool, e.Lease(t, time.Hour), e.FailureTask(t, order.ID), "refunds")
+			f := failureOf(t, e, refund.ID)
+			if string(refund.Payload) != `{"id": 42}` || string(refund.Metadata) != `"trace"` || refund.MaxAttempts != 2 || fairnessKey(t, e, refund.ID) != "shop" ||
 				f.FailedTaskID != order.ID || string(f.Status) != c.status || !strings.Contains(*f.Error, c.error) || !strings.Contains(string(f.Steps), "ch_1") {
-				t.Errorf("%s: the failure task is %s, for %s", name, show(refund), show(f))
+				t.Errorf("%s: the failure task is %s, for %s", name, Show(refund), Show(f))
 			}
 		}
 	}
 }
 
-func failureOfDependent(t *testing.T, e *env) {
-	e.declareRefund(t, true)
-	ids := e.enqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
-	e.settle(t, ids[0], gen.TaskStatusFailed)
-	first := e.failureTask(t, ids[1])
-	if got := *e.failureOf(t, first).Error; got != "member "+ids[0].String()+" did not succeed" {
+func failureOfDependent(t *testing.T, e *Env) {
+	e.DeclareRefund(t, true)
+	ids := e.EnqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
+	e.Settle(t, ids[0], gen.TaskStatusFailed)
+	first := e.FailureTask(t, ids[1])
+	if got := *failureOf(t, e, first).Error; got != "member "+ids[0].String()+" did not succeed" {
 		t.Errorf("the error is %q", got)
 	}
-	e.retry(t, e.pool, ids[0])
-	e.wantStatus(t, ids[1], gen.TaskStatusReady)
-	e.wantStatus(t, first, gen.TaskStatusDiscarded)
+	e.Retry(t, e.Pool, ids[0])
+	e.WantStatus(t, ids[1], gen.TaskStatusReady)
+	e.WantStatus(t, first, gen.TaskStatusDiscarded)
 
-	e.settle(t, ids[0], gen.TaskStatusFailed)
-	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, ids[1]), "refunds"))
-	e.retry(t, e.pool, ids[0])
-	e.settle(t, ids[0], gen.TaskStatusSuccessful)
-	e.wake(t)
-	e.wantStatus(t, ids[1], gen.TaskStatusDiscarded)
+	e.Settle(t, ids[0], gen.TaskStatusFailed)
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), e.FailureTask(t, ids[1]), "refunds"))
+	e.Retry(t, e.Pool, ids[0])
+	e.Settle(t, ids[0], gen.TaskStatusSuccessful)
+	e.Wake(t)
+	e.WantStatus(t, ids[1], gen.TaskStatusDiscarded)
 }
 
-func noFailureTaskWhenSuperseded(t *testing.T, e *env) {
-	e.declareRefund(t, true)
-	r := request{TaskName: "order", ActiveKey: ptr("k"), OnDuplicate: ptr("LATEST"), MaxAttempts: ptr(2), Namespace: &e.ns}
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, r))
-	e.create(t, r)
-	e.fail(t, e.pool, task, gen.TaskStatusDiscarded)
-	e.wantRefunds(t, 0)
+func noFailureTaskWhenSuperseded(t *testing.T, e *Env) {
+	e.DeclareRefund(t, true)
+	r := Request{TaskName: "order", ActiveKey: Ptr("k"), OnDuplicate: Ptr("LATEST"), MaxAttempts: Ptr(2), Namespace: &e.NS}
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), e.Create(t, r))
+	e.Create(t, r)
+	e.Fail(t, e.Pool, task, gen.TaskStatusDiscarded)
+	wantRefunds(t, e, 0)
 }
 
-func failureOutlivesTask(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	_, refund := e.failedOrder(t)
-	before := show(e.failureOf(t, refund))
-	if pruned := e.prune(t, e.pool); pruned.Tasks != 1 {
-		t.Fatalf("pruned %s, want the order", show(pruned))
+func failureOutlivesTask(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	_, refund := e.FailedOrder(t)
+	before := Show(failureOf(t, e, refund))
+	if pruned := e.Prune(t, e.Pool); pruned.Tasks != 1 {
+		t.Fatalf("pruned %s, want the order", Show(pruned))
 	}
-	if after := show(e.failureOf(t, refund)); after != before || !strings.Contains(after, "ch_1") || !strings.Contains(after, "BombError") {
+	if after := Show(failureOf(t, e, refund)); after != before || !strings.Contains(after, "ch_1") || !strings.Contains(after, "BombError") {
 		t.Errorf("after pruning, the failure is %s, want %s", after, before)
 	}
-	e.keepNothing(t, "refund")
-	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), refund, "refunds"))
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.failure_record where namespace = $1", e.ns); n != 0 {
+	e.KeepNothing(t, "refund")
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), refund, "refunds"))
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.failure_record where namespace = $1", e.NS); n != 0 {
 		t.Errorf("%d copies outlive their failure task", n)
 	}
 }
 
-func failureAboveReadCommitted(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	order := e.chargedOrder(t)
-	e.expireLeases(t)
-	reaper := e.openTransaction(t, repeatableRead)
-	exec(t, reaper, "select count(*) from pgqueue.task where namespace = $1", e.ns)
-	exec(t, e.pool, "select pgqueue.save_step($2, 1, 'ship', namespace => $1)", e.ns, order.ID.String())
-	e.reap(t, reaper)
-	exec(t, reaper, "commit")
-	refund := e.failureTask(t, order.ID)
+func failureAboveReadCommitted(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	order := e.ChargedOrder(t)
+	e.ExpireLeases(t)
+	reaper := e.OpenTransaction(t, RepeatableRead)
+	Exec(t, reaper, "select count(*) from pgqueue.task where namespace = $1", e.NS)
+	Exec(t, e.Pool, "select pgqueue.save_step($2, 1, 'ship', namespace => $1)", e.NS, order.ID.String())
+	e.Reap(t, reaper)
+	Exec(t, reaper, "commit")
+	refund := e.FailureTask(t, order.ID)
 	for _, when := range []string{"before", "after"} {
-		if steps := e.failureOf(t, refund).Steps; !strings.Contains(string(steps), "ship") {
+		if steps := failureOf(t, e, refund).Steps; !strings.Contains(string(steps), "ship") {
 			t.Errorf("%s pruning, the steps are %s, want one that was saved after the reaper's snapshot", when, steps)
 		}
-		e.prune(t, e.pool)
+		e.Prune(t, e.Pool)
 	}
 }
 
-func failureTaskTakesNoKey(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	e.declare(t, gen.DeclareTaskParams{
-		TaskName: "refund", Queue: ptr("refunds"), ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.id"), WindowLength: ptr(time.Hour),
+func failureTaskTakesNoKey(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	e.Declare(t, gen.DeclareTaskParams{
+		TaskName: "refund", Queue: Ptr("refunds"), ActiveKeySelector: Ptr("$.id"), WindowKeySelector: Ptr("$.id"), WindowLength: Ptr(time.Hour),
 		ResourceKeys: []string{"order:{$.id}"},
 	})
-	producer := e.openTransaction(t, readCommitted)
-	enqueue(t, producer, e.typed("refund", `{"id": 42}`))
-	_, first := e.failedOrder(t)
-	_, second := e.failedOrder(t)
-	exec(t, producer, "commit")
-	e.wantRefunds(t, 3)
-	if adopted := e.adopt(t, e.pool, "refund"); len(adopted) != 0 {
-		t.Errorf("adopt_pending considered %s", show(adopted))
+	producer := e.OpenTransaction(t, ReadCommitted)
+	Enqueue(t, producer, e.Typed("refund", `{"id": 42}`))
+	_, first := e.FailedOrder(t)
+	_, second := e.FailedOrder(t)
+	Exec(t, producer, "commit")
+	wantRefunds(t, e, 3)
+	if adopted := e.Adopt(t, e.Pool, "refund"); len(adopted) != 0 {
+		t.Errorf("adopt_pending considered %s", Show(adopted))
 	}
-	if a, b := e.task(t, first), e.task(t, second); a.ActiveKey != nil || show(b.ResourceKeys) != `["order:42"]` {
-		t.Errorf("the failure tasks are %s and %s", show(a), show(b))
+	if a, b := e.Task(t, first), e.Task(t, second); a.ActiveKey != nil || Show(b.ResourceKeys) != `["order:42"]` {
+		t.Errorf("the failure tasks are %s and %s", Show(a), Show(b))
 	}
 }
 
-func failureTaskRejected(t *testing.T, e *env) {
+func failureTaskRejected(t *testing.T, e *Env) {
 	for want, p := range map[string]gen.DeclareTaskParams{
 		"key_selector_failed": {ResourceKeys: []string{"tenant:{$.missing}"}},
-		"variable":            {FairnessKey: ptr("tenant:{$unknown}")},
-		"payload":             {MaxPayloadBytes: ptr(2)},
+		"variable":            {FairnessKey: Ptr("tenant:{$unknown}")},
+		"payload":             {MaxPayloadBytes: Ptr(2)},
 	} {
-		e := e.newNamespace()
-		e.declareRefund(t, false)
-		e.declare(t, gen.DeclareTaskParams{TaskName: "alert", Queue: ptr("alerts")})
-		p.TaskName, p.Queue, p.OnFailure = "refund", ptr("refunds"), ptr("alert")
-		e.declare(t, p)
-		_, refund := e.failedOrder(t)
-		e.wantStatus(t, refund, gen.TaskStatusFailed)
-		if got := *e.failureOf(t, e.failureTask(t, refund)).Error; !strings.Contains(got, want) {
+		e := e.NewNamespace()
+		e.DeclareRefund(t, false)
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "alert", Queue: Ptr("alerts")})
+		p.TaskName, p.Queue, p.OnFailure = "refund", Ptr("refunds"), Ptr("alert")
+		e.Declare(t, p)
+		_, refund := e.FailedOrder(t)
+		e.WantStatus(t, refund, gen.TaskStatusFailed)
+		if got := *failureOf(t, e, e.FailureTask(t, refund)).Error; !strings.Contains(got, want) {
 			t.Errorf("the rejection is %q, want %q in it", got, want)
 		}
-		if got := e.failureReports(t); !strings.Contains(got, "rejected by its type") || !strings.Contains(got, "Failure tasks of type refund") {
+		if got := failureReports(t, e); !strings.Contains(got, "rejected by its type") || !strings.Contains(got, "Failure tasks of type refund") {
 			t.Errorf("errors and diagnose say %q", got)
 		}
-		e.retry(t, e.pool, refund)
-		if task := e.claim(t, e.pool, e.lease(t, time.Hour), refund, "refunds"); string(task.Payload) != `{"id": 42}` {
+		e.Retry(t, e.Pool, refund)
+		if task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), refund, "refunds"); string(task.Payload) != `{"id": 42}` {
 			t.Errorf("the payload is %s", task.Payload)
 		}
 	}
 }
 
 // failureReports returns the failures reported by list_causes, list_errors and diagnose as one string.
-func (e *env) failureReports(t testing.TB) string {
+func failureReports(t testing.TB, e *Env) string {
 	t.Helper()
-	return value[string](t, e.pool, `select concat(
+	return Value[string](t, e.Pool, `select concat(
 		(select string_agg(format('cause: %s x %s. ', c.failed, c.example), '') from pgqueue.list_causes(namespace => $1) c),
 		(select string_agg(format('error: %s x %s. ', g.tasks, g.error), '') from pgqueue.list_errors(namespace => $1) g),
-		(select string_agg(d.description, ' ') from pgqueue.diagnose(namespace => $1) d where d.check_name = 'failures'))`, e.ns)
+		(select string_agg(d.description, ' ') from pgqueue.diagnose(namespace => $1) d where d.check_name = 'failures'))`, e.NS)
 }
 
-func retryWithFailureTask(t *testing.T, e *env) {
-	e.declareRefund(t, true)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "alert", Queue: ptr("alerts")})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), OnFailure: ptr("alert"), OnFailureDiscarded: ptr(true)})
-	order, unstarted := e.failedOrder(t)
-	e.retry(t, e.pool, order)
-	e.wantStatus(t, unstarted, gen.TaskStatusDiscarded)
-	wantError(t, e.tryRetry(t, e.pool, unstarted, true), "PQ009")
-	if n := e.tasks(t); n != 2 {
+func retryWithFailureTask(t *testing.T, e *Env) {
+	e.DeclareRefund(t, true)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "alert", Queue: Ptr("alerts")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: Ptr("refunds"), OnFailure: Ptr("alert"), OnFailureDiscarded: Ptr(true)})
+	order, unstarted := e.FailedOrder(t)
+	e.Retry(t, e.Pool, order)
+	e.WantStatus(t, unstarted, gen.TaskStatusDiscarded)
+	WantError(t, tryRetry(t, e, e.Pool, unstarted, true), "PQ009")
+	if n := e.Tasks(t); n != 2 {
 		t.Errorf("%d tasks: the withdrawn failure task got one of its own", n)
 	}
 
-	lease := e.lease(t, time.Hour)
-	e.settle(t, order, gen.TaskStatusFailed)
-	refund := e.claim(t, e.pool, lease, e.failureTask(t, order), "refunds")
-	handler := e.openTransaction(t, readCommitted)
-	if err := e.guard(t, handler, refund); err != nil {
+	lease := e.Lease(t, time.Hour)
+	e.Settle(t, order, gen.TaskStatusFailed)
+	refund := e.Claim(t, e.Pool, lease, e.FailureTask(t, order), "refunds")
+	handler := e.OpenTransaction(t, ReadCommitted)
+	if err := guard(t, e, handler, refund); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, e.tryRetry(t, e.pool, order, true), "PQ009") // The retry is rejected immediately, without waiting for the handler's lock on the refund.
-	exec(t, handler, "commit")
-	e.fail(t, e.pool, refund, gen.TaskStatusReady)
-	wantError(t, e.tryRetry(t, e.pool, order, false), "PQ009")
-	e.wantStatus(t, refund.ID, gen.TaskStatusReady)
-	if err := e.tryRetry(t, e.pool, order, true); err != nil {
+	WantError(t, tryRetry(t, e, e.Pool, order, true), "PQ009") // The retry is rejected immediately, without waiting for the handler's lock on the refund.
+	Exec(t, handler, "commit")
+	e.Fail(t, e.Pool, refund, gen.TaskStatusReady)
+	WantError(t, tryRetry(t, e, e.Pool, order, false), "PQ009")
+	e.WantStatus(t, refund.ID, gen.TaskStatusReady)
+	if err := tryRetry(t, e, e.Pool, order, true); err != nil {
 		t.Fatal(err)
 	}
-	e.wantStatus(t, refund.ID, gen.TaskStatusDiscarded)
+	e.WantStatus(t, refund.ID, gen.TaskStatusDiscarded)
 
-	e.settle(t, order, gen.TaskStatusFailed)
-	e.keepNothing(t, "refund")
-	e.complete(t, e.pool, e.claim(t, e.pool, lease, e.failureTask(t, order), "refunds"))
-	e.archiveAll(t)
-	wantError(t, e.tryRetry(t, e.pool, order, false), "PQ009")
-	if err := e.tryRetry(t, e.pool, order, true); err != nil {
+	e.Settle(t, order, gen.TaskStatusFailed)
+	e.KeepNothing(t, "refund")
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, lease, e.FailureTask(t, order), "refunds"))
+	e.ArchiveAll(t)
+	WantError(t, tryRetry(t, e, e.Pool, order, false), "PQ009")
+	if err := tryRetry(t, e, e.Pool, order, true); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -299,124 +265,124 @@ func retryWithFailureTask(t *testing.T, e *env) {
 // retryWithFailureChain checks the retry of an order whose failure task, "refund", has a failure task of its own, "manual". The refund
 // fails without starting, because the payload exceeds the size limit of the refund's type. The "manual" task runs instead, so retrying the
 // order must be rejected while "manual" is running.
-func retryWithFailureChain(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "manual", Queue: ptr("manual")})
-	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", MaxPayloadBytes: ptr(2), OnFailure: ptr("manual")})
-	order, refund := e.failedOrder(t)
-	wantError(t, e.tryRetry(t, e.pool, order, false), "PQ009")
-	manual := e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, refund), "manual")
-	wantError(t, e.tryRetry(t, e.pool, order, true), "PQ009")
-	e.fail(t, e.pool, manual, gen.TaskStatusReady)
-	if err := e.tryRetry(t, e.pool, order, true); err != nil {
+func retryWithFailureChain(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "manual", Queue: Ptr("manual")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "refund", MaxPayloadBytes: Ptr(2), OnFailure: Ptr("manual")})
+	order, refund := e.FailedOrder(t)
+	WantError(t, tryRetry(t, e, e.Pool, order, false), "PQ009")
+	manual := e.Claim(t, e.Pool, e.Lease(t, time.Hour), e.FailureTask(t, refund), "manual")
+	WantError(t, tryRetry(t, e, e.Pool, order, true), "PQ009")
+	e.Fail(t, e.Pool, manual, gen.TaskStatusReady)
+	if err := tryRetry(t, e, e.Pool, order, true); err != nil {
 		t.Fatal(err)
 	}
-	e.wantStatus(t, manual.ID, gen.TaskStatusDiscarded)
+	e.WantStatus(t, manual.ID, gen.TaskStatusDiscarded)
 }
 
 // retryWithBlockedFailureTask checks that an order cannot be retried once its failure task has started, even if the failure task's
 // started_at has since been reset to null. A claim resets started_at when it finds that a resource key blocks the task.
-func retryWithBlockedFailureTask(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: ptr("refunds"), ResourceKeys: []string{"bank"}})
-	order, refund := e.failedOrder(t)
-	lease := e.lease(t, time.Hour)
-	e.claim(t, e.pool, lease, refund, "refunds")
-	exec(t, e.pool, "select pgqueue.snooze($2, 1, '0', $1), pgqueue.close_scope('bank', delay => '1 hour', namespace => $1)", e.ns, refund.String())
-	if claimed := e.claimMany(t, e.pool, lease, 1, "refunds"); len(claimed) != 0 {
-		t.Fatalf("claimed %s", show(claimed))
+func retryWithBlockedFailureTask(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: Ptr("refunds"), ResourceKeys: []string{"bank"}})
+	order, refund := e.FailedOrder(t)
+	lease := e.Lease(t, time.Hour)
+	e.Claim(t, e.Pool, lease, refund, "refunds")
+	Exec(t, e.Pool, "select pgqueue.snooze($2, 1, '0', $1), pgqueue.close_scope('bank', delay => '1 hour', namespace => $1)", e.NS, refund.String())
+	if claimed := e.ClaimMany(t, e.Pool, lease, 1, "refunds"); len(claimed) != 0 {
+		t.Fatalf("claimed %s", Show(claimed))
 	}
-	wantError(t, e.tryRetry(t, e.pool, order, false), "PQ009")
+	WantError(t, tryRetry(t, e, e.Pool, order, false), "PQ009")
 }
 
-func retryRacesWithFailureTask(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	order, refund := e.failedOrder(t)
-	worker, operator := e.openTransaction(t, readCommitted), e.session(t, readCommitted)
-	e.claim(t, worker, e.lease(t, time.Hour), refund, "refunds")
+func retryRacesWithFailureTask(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	order, refund := e.FailedOrder(t)
+	worker, operator := e.OpenTransaction(t, ReadCommitted), e.Session(t, ReadCommitted)
+	e.Claim(t, worker, e.Lease(t, time.Hour), refund, "refunds")
 	done := make(chan error, 1)
-	go func() { done <- e.tryRetry(t, operator, order, false) }()
-	pgtest.WaitBlocked(t, e.pool, operator.PgConn().PID())
-	exec(t, worker, "commit")
-	wantError(t, wait(t, done), "PQ009")
+	go func() { done <- tryRetry(t, e, operator, order, false) }()
+	pgtest.WaitBlocked(t, e.Pool, operator.PgConn().PID())
+	Exec(t, worker, "commit")
+	WantError(t, Wait(t, done), "PQ009")
 
-	order, refund = e.failedOrder(t)
-	e.discard(t, e.pool, refund)
+	order, refund = e.FailedOrder(t)
+	e.Discard(t, e.Pool, refund)
 	// The serialization failure below must come from the refund's row in failure_record, so the order's retry must not update the refund's
 	// task row. That retry calls _reopen on the refund, which sets task.counted unless it is already set. So call _reopen now, before the
 	// stale transaction takes its snapshot.
-	exec(t, e.pool, "select pgqueue._reopen($1, $2, '{DISCARDED}')", e.ns, refund.String())
-	stale := e.openTransaction(t, repeatableRead)
-	exec(t, stale, "select count(*) from pgqueue.task where namespace = $1", e.ns)
-	if err := e.tryRetry(t, e.pool, order, true); err != nil {
+	Exec(t, e.Pool, "select pgqueue._reopen($1, $2, '{DISCARDED}')", e.NS, refund.String())
+	stale := e.OpenTransaction(t, RepeatableRead)
+	Exec(t, stale, "select count(*) from pgqueue.task where namespace = $1", e.NS)
+	if err := tryRetry(t, e, e.Pool, order, true); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, e.tryRetry(t, stale, refund, false), "40001")
-	exec(t, stale, "rollback")
+	WantError(t, tryRetry(t, e, stale, refund, false), "40001")
+	Exec(t, stale, "rollback")
 }
 
-func lateOutcomeAfterFailureTask(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	order := e.chargedOrder(t)
-	e.expireLeases(t)
-	e.reap(t, e.pool)
-	e.wantFenced(t, e.pool, order)
-	e.wantStatus(t, order.ID, gen.TaskStatusLost)
-	e.wantRefunds(t, 1)
+func lateOutcomeAfterFailureTask(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	order := e.ChargedOrder(t)
+	e.ExpireLeases(t)
+	e.Reap(t, e.Pool)
+	e.WantFenced(t, e.Pool, order)
+	e.WantStatus(t, order.ID, gen.TaskStatusLost)
+	wantRefunds(t, e, 1)
 }
 
-func failureDeclaration(t *testing.T, e *env) {
+func failureDeclaration(t *testing.T, e *Env) {
 	declared := func() string {
-		return value[string](t, e.pool, "select coalesce(string_agg(f::text, ' '), '') from pgqueue.list_failure_types($1) f", e.ns)
+		return Value[string](t, e.Pool, "select coalesce(string_agg(f::text, ' '), '') from pgqueue.list_failure_types($1) f", e.NS)
 	}
-	e.declareRefund(t, true)
+	e.DeclareRefund(t, true)
 	for want, p := range map[string]gen.DeclareTaskParams{
-		"refund -> order -> refund": {TaskName: "refund", OnFailure: ptr("order")},
-		"new -> new":                {TaskName: "new", OnFailure: ptr("new")},
-		"not a declared task type":  {TaskName: "order", OnFailure: ptr("refnud")},
-		"needs on_failure":          {TaskName: "order", OnFailureDiscarded: ptr(true)},
+		"refund -> order -> refund": {TaskName: "refund", OnFailure: Ptr("order")},
+		"new -> new":                {TaskName: "new", OnFailure: Ptr("new")},
+		"not a declared task type":  {TaskName: "order", OnFailure: Ptr("refnud")},
+		"needs on_failure":          {TaskName: "order", OnFailureDiscarded: Ptr(true)},
 	} {
-		p.Namespace = &e.ns
-		if got := wantError(t, gen.DeclareTask(t.Context(), e.pool, p), "22023").Message; !strings.Contains(got, want) {
+		p.Namespace = &e.NS
+		if got := WantError(t, gen.DeclareTask(t.Context(), e.Pool, p), "22023").Message; !strings.Contains(got, want) {
 			t.Errorf("the error is %q, want %q in it", got, want)
 		}
 	}
-	e.declare(t, gen.DeclareTaskParams{TaskName: "order", MaxAttempts: ptr(3)})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "order", MaxAttempts: Ptr(3)})
 	if got := declared(); got != "(order,refund,t)" {
 		t.Errorf("after a declaration without on_failure: %s", got)
 	}
-	e.declare(t, gen.DeclareTaskParams{TaskName: "order", OnFailure: ptr("")})
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "order", OnFailure: Ptr("")})
 	if got := declared(); got != "" {
 		t.Errorf("after removing on_failure: %s", got)
 	}
 }
 
-func failureLoopByTwoSessions(t *testing.T, e *env) {
-	for level, code := range map[string]string{readCommitted: "22023", repeatableRead: "40001"} {
-		e := e.newNamespace()
-		e.declare(t, gen.DeclareTaskParams{TaskName: "a"})
-		e.declare(t, gen.DeclareTaskParams{TaskName: "b"})
-		first, second := e.openTransaction(t, readCommitted), e.session(t, level)
-		exec(t, first, "select pgqueue.declare_task('a', on_failure => 'b', namespace => $1)", e.ns)
+func failureLoopByTwoSessions(t *testing.T, e *Env) {
+	for level, code := range map[string]string{ReadCommitted: "22023", RepeatableRead: "40001"} {
+		e := e.NewNamespace()
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "a"})
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "b"})
+		first, second := e.OpenTransaction(t, ReadCommitted), e.Session(t, level)
+		Exec(t, first, "select pgqueue.declare_task('a', on_failure => 'b', namespace => $1)", e.NS)
 		done := make(chan error, 1)
 		go func() {
-			done <- gen.DeclareTask(t.Context(), second, gen.DeclareTaskParams{TaskName: "b", OnFailure: ptr("a"), Namespace: &e.ns})
+			done <- gen.DeclareTask(t.Context(), second, gen.DeclareTaskParams{TaskName: "b", OnFailure: Ptr("a"), Namespace: &e.NS})
 		}()
-		pgtest.WaitBlocked(t, e.pool, second.PgConn().PID())
-		exec(t, first, "commit")
-		wantError(t, wait(t, done), code)
+		pgtest.WaitBlocked(t, e.Pool, second.PgConn().PID())
+		Exec(t, first, "commit")
+		WantError(t, Wait(t, done), code)
 	}
 }
 
-func failureTaskNotifies(t *testing.T, e *env) {
-	e.declareRefund(t, false)
-	e.chargedOrder(t)
-	e.expireLeases(t)
-	exec(t, e.pool, "select pgqueue.claim($2, '{refunds}', 1, '1 hour', $1)", e.ns, e.lease(t, time.Hour).String())
-	listener := e.session(t, readCommitted)
-	exec(t, listener, "listen "+quoted("pgqueue:"+e.ns))
-	e.reap(t, e.pool)
-	if got := show(e.notifications(t, listener)); got != `["refunds"]` {
+func failureTaskNotifies(t *testing.T, e *Env) {
+	e.DeclareRefund(t, false)
+	e.ChargedOrder(t)
+	e.ExpireLeases(t)
+	Exec(t, e.Pool, "select pgqueue.claim($2, '{refunds}', 1, '1 hour', $1)", e.NS, e.Lease(t, time.Hour).String())
+	listener := e.Session(t, ReadCommitted)
+	Exec(t, listener, "listen "+Quoted("pgqueue:"+e.NS))
+	e.Reap(t, e.Pool)
+	if got := Show(e.Notifications(t, listener)); got != `["refunds"]` {
 		t.Errorf("notified %s", got)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"encoding/json"
@@ -9,21 +9,22 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-func (e *env) fairnessKey(t *testing.T, id uuid.UUID) string {
+func fairnessKey(t *testing.T, e *Env, id uuid.UUID) string {
 	t.Helper()
-	return value[string](t, e.pool, "select coalesce(fairness_key, '') from pgqueue.task where namespace = $1 and id = $2", e.ns, id)
+	return Value[string](t, e.Pool, "select coalesce(fairness_key, '') from pgqueue.task where namespace = $1 and id = $2", e.NS, id)
 }
 
 func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.declare_task('typed', fairness_key => 'tenant:{$.id}', namespace => $1)", e.ns)
-	exec(t, e.pool, "select pgqueue.declare_task('typed', keep_limits => true, namespace => $1)", e.ns)
-	exec(t, e.pool, "select pgqueue.declare_task('literal', fairness_key => 'reports', namespace => $1)", e.ns)
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.declare_task('typed', fairness_key => 'tenant:{$.id}', namespace => $1)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.declare_task('typed', keep_limits => true, namespace => $1)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.declare_task('literal', fairness_key => 'reports', namespace => $1)", e.NS)
 	const item = "jsonb_build_object('task_name', $1::text, 'payload', $2::text::jsonb, 'fairness_key', $3::text)"
 	longest := strings.Repeat("é", 256)
 	for _, call := range []string{
@@ -46,10 +47,10 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 			{"typed", `{"id": "\t"}`, nil, "PQ006"},
 		} {
 			var id uuid.UUID
-			err := e.pool.QueryRow(t.Context(), "select task_id from pgqueue."+call+", namespace => $4::text)", c.name, c.payload, c.key, e.ns).Scan(&id)
+			err := e.Pool.QueryRow(t.Context(), "select task_id from pgqueue."+call+", namespace => $4::text)", c.name, c.payload, c.key, e.NS).Scan(&id)
 			if strings.HasPrefix(c.want, "PQ") {
-				wantError(t, err, c.want)
-			} else if err != nil || e.fairnessKey(t, id) != c.want {
+				WantError(t, err, c.want)
+			} else if err != nil || fairnessKey(t, e, id) != c.want {
 				t.Errorf("%s: did not store %q: %v", call, c.want, err)
 			}
 		}
@@ -61,42 +62,42 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 		`declare_schedule('s', '{"task_name": "t", "fairness_key": ""}', '@daily')`: "22023",
 		"enqueue_arrays('{t}', fairness_keys => '{a,b}')":                           "22023",
 	} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
-		wantError(t, err, code)
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue."+call)
+		WantError(t, err, code)
 	}
 }
 
 func TestJ6_KeyThroughTaskLifecycle(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newFairnessEnv(t)
-	r := q.active("k")
+	q := NewFairnessEnv(t)
+	r := q.Active("k")
 	r.FairnessKey = new("first")
-	id := q.create(t, r)
+	id := q.Create(t, r)
 	for _, step := range []struct {
 		policy string
 		key    *string
 		want   string
 	}{{"REUSE", new("second"), "first"}, {"LATEST", new("second"), "second"}, {"LATEST", nil, "second"}} {
 		r.OnDuplicate, r.FairnessKey = &step.policy, step.key
-		if got := q.fairnessKey(t, *q.enqueue(t, r).TaskID); got != step.want {
+		if got := fairnessKey(t, q.Env, *q.Enqueue(t, r).TaskID); got != step.want {
 			t.Errorf("%s: the key is %q, want %q", step.policy, got, step.want)
 		}
 	}
-	q.discard(t, q.pool, id)
-	q.clock.forward(t, time.Minute)
-	exec(t, q.pool, "select pgqueue.archive_step($1)", q.ns)
-	if n := value[int](t, q.pool, "select count(*) from pgqueue.task_history"); n != 1 {
+	q.Discard(t, q.Pool, id)
+	q.Clock.Forward(t, time.Minute)
+	Exec(t, q.Pool, "select pgqueue.archive_step($1)", q.NS)
+	if n := Value[int](t, q.Pool, "select count(*) from pgqueue.task_history"); n != 1 {
 		t.Fatalf("%d tasks are archived", n)
 	}
-	q.load(t, "-", 3)
-	q.retry(t, q.pool, id)
-	q.wantTurns(t, q.pool, r.TaskName, 1)
+	q.Load(t, "-", 3)
+	q.Retry(t, q.Pool, id)
+	q.WantTurns(t, q.Pool, r.TaskName, 1)
 
-	r = q.window("w", time.Hour)
+	r = q.Window("w", time.Hour)
 	r.FairnessKey, r.Payload = new("first"), json.RawMessage("1")
-	id = q.create(t, r)
-	wantReused(t, q.enqueue(t, r), id, gen.DuplicateMatchWindow)
+	id = q.Create(t, r)
+	WantReused(t, q.Enqueue(t, r), id, gen.DuplicateMatchWindow)
 	r.FairnessKey = new("second")
-	wantRejection(t, tryEnqueue(t, q.pool, r), "PQ001")
+	WantRejection(t, TryEnqueue(t, q.Pool, r), "PQ001")
 }

@@ -1,10 +1,11 @@
-package integration_test
+package feature_test
 
 import (
 	"slices"
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -13,16 +14,16 @@ import (
 func TestJ1_AdjacentKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
+	withAndWithoutWeights(t, func(t *testing.T, base FairnessEnv) {
 		round := []string{"a", "a ", "aa", "k", "l", "t", "u", "ü", "none"}
 		for size := 1; size <= 2*len(round)+1; size++ {
-			q := base.inNewNamespace(t)
-			exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
+			q := base.InNewNamespace(t)
+			Exec(t, q.Pool, `select count(*) from pgqueue.enqueue_many((
 				select jsonb_agg(jsonb_build_object('task_name', 'x', 'payload', k, 'fairness_key', nullif(k, 'none')))
-				from unnest($1::text[]) k, generate_series(1, 3)), namespace => $2::text)`, round, q.ns)
+				from unnest($1::text[]) k, generate_series(1, 3)), namespace => $2::text)`, round, q.NS)
 			var got []string
 			for range 3*len(round)/size + 1 {
-				for _, task := range q.claimMany(t, q.pool, q.worker, size) {
+				for _, task := range q.ClaimMany(t, q.Pool, q.Worker, size) {
 					got = append(got, string(task.Payload[1:len(task.Payload)-1]))
 				}
 			}
@@ -37,26 +38,26 @@ func TestJ1_AdjacentKeys(t *testing.T) {
 func TestJ5_ClockSetBack(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
-		q.load(t, "b", 1)
-		q.load(t, "a-", 1)
-		q.clock.stop(t, noon)
-		q.wantTurns(t, q.pool, "b", 9)
+	withAndWithoutWeights(t, func(t *testing.T, q FairnessEnv) {
+		q.Load(t, "b", 1)
+		q.Load(t, "a-", 1)
+		q.Clock.Stop(t, Noon)
+		q.WantTurns(t, q.Pool, "b", 9)
 	})
 }
 
 // J3: each fairness key's turn costs one index probe, even if a concurrent claim has locked the key's first task.
 func TestJ3_OneProbePerTurn(t *testing.T) {
 	t.Parallel()
-	q := newFairnessEnv(t)
+	q := NewFairnessEnv(t)
 	const keys = "abcdefghijklmnopqrstuvwxyz"
-	q.load(t, keys, 2)
-	for _, conn := range []gen.DB{q.session(t, readCommitted), q.session(t, readCommitted)} {
+	q.Load(t, keys, 2)
+	for _, conn := range []gen.DB{q.Session(t, ReadCommitted), q.Session(t, ReadCommitted)} {
 		const probes = "select pg_stat_get_xact_numscans('pgqueue.task_claim_idx'::regclass)"
-		exec(t, conn, "begin")
-		before := value[int](t, conn, probes)
-		q.wantTurns(t, conn, keys, len(keys))
-		if n := value[int](t, conn, probes) - before; n > len(keys)+5 {
+		Exec(t, conn, "begin")
+		before := Value[int](t, conn, probes)
+		q.WantTurns(t, conn, keys, len(keys))
+		if n := Value[int](t, conn, probes) - before; n > len(keys)+5 {
 			t.Errorf("%d turns took %d probes", len(keys), n)
 		}
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -18,24 +19,24 @@ import (
 
 func TestFairness_Search(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	c := e.client(t)
-	ids := e.enqueueItems(t, `[{"task_name": "a", "fairness_key": "tenant:35"}, {"task_name": "a", "fairness_key": "tenant:35", "queue": "other"},
+	e := NewEnv(t)
+	c := e.Client(t)
+	ids := e.EnqueueItems(t, `[{"task_name": "a", "fairness_key": "tenant:35"}, {"task_name": "a", "fairness_key": "tenant:35", "queue": "other"},
 		{"task_name": "a", "fairness_key": "tenant:350"}, {"task_name": "a", "fairness_key": "tenants:1"}, {"task_name": "a", "fairness_key": "t*"},
 		{"task_name": "a", "resource_keys": ["tenant:35"]}]`)
-	exec(t, e.pool, "select pgqueue.discard($1, namespace => $2)", ids[0], e.ns)
-	e.toHistory(t)
+	Exec(t, e.Pool, "select pgqueue.discard($1, namespace => $2)", ids[0], e.NS)
+	e.ToHistory(t)
 	type filter = pgqueue.TaskFilter
-	wantMatches(t, c, filter{FairnessKey: "tenant:35"}, ids[:2]...)
-	wantMatches(t, c, filter{FairnessKey: "tenant:35", Queue: "other"}, ids[1])
-	wantMatches(t, c, filter{FairnessKey: "tenant:35", Statuses: []pgqueue.TaskStatus{pgqueue.Discarded}}, ids[0])
-	wantMatches(t, c, filter{FairnessKey: "tenant:*"}, ids[:3]...)
-	wantMatches(t, c, filter{FairnessKey: "t*"}, ids[4])
-	wantMatches(t, c, filter{FairnessKey: "tenant:%"})
-	wantMatches(t, c, filter{FairnessKey: "tenant:35", ResourceKey: "tenant:35"})
+	WantMatches(t, c, filter{FairnessKey: "tenant:35"}, ids[:2]...)
+	WantMatches(t, c, filter{FairnessKey: "tenant:35", Queue: "other"}, ids[1])
+	WantMatches(t, c, filter{FairnessKey: "tenant:35", Statuses: []pgqueue.TaskStatus{pgqueue.Discarded}}, ids[0])
+	WantMatches(t, c, filter{FairnessKey: "tenant:*"}, ids[:3]...)
+	WantMatches(t, c, filter{FairnessKey: "t*"}, ids[4])
+	WantMatches(t, c, filter{FairnessKey: "tenant:%"})
+	WantMatches(t, c, filter{FairnessKey: "tenant:35", ResourceKey: "tenant:35"})
 
 	for key, want := range map[string]string{"": "is empty", "a\n": "control character", strings.Repeat("k", 513): "at most 512"} {
-		_, err := e.pool.Exec(t.Context(), "select pgqueue.find_tasks(fairness_key => $1, namespace => $2)", key, e.ns)
+		_, err := e.Pool.Exec(t.Context(), "select pgqueue.find_tasks(fairness_key => $1, namespace => $2)", key, e.NS)
 		if pgErr, ok := errors.AsType[*pgconn.PgError](err); !ok || pgErr.Code != "22023" || !strings.Contains(pgErr.Message, want) {
 			t.Errorf("%.20q: got %v, want 22023 with %q", key, err, want)
 		}
@@ -60,63 +61,63 @@ func linkTo(t *testing.T, page, content string) string {
 func TestFairness_SearchPages(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const key, escaped = ` <b>"a&queue=#%`, ` &lt;b&gt;&#34;a&amp;queue=#%`
-	keyed := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key)})
-	unkeyed := e.add(t, gen.EnqueueParams{TaskName: "a"})
-	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:*")})
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	keyed := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key)})
+	unkeyed := e.Add(t, gen.EnqueueParams{TaskName: "a"})
+	other := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:*")})
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 
 	// The key "tenant:*" must not be a link, because a search for it would match every key that starts with "tenant:".
-	fairness := site.getWhenLoaded(t, "/fairness", "<td><code>tenant:*</code></td>").body
-	elsewhere := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key), Queue: new("elsewhere")})
-	task := site.get(t, "/tasks/"+keyed.String(), http.StatusOK, "<dt>Fairness key</dt>")
+	fairness := site.GetWhenLoaded(t, "/fairness", "<td><code>tenant:*</code></td>").Text
+	elsewhere := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key), Queue: new("elsewhere")})
+	task := site.Get(t, "/tasks/"+keyed.String(), http.StatusOK, "<dt>Fairness key</dt>")
 	var list string
 	for _, page := range []string{task, fairness} {
-		list = site.get(t, linkTo(t, page, "<code>"+escaped+"</code>"), http.StatusOK,
+		list = site.Get(t, linkTo(t, page, "<code>"+escaped+"</code>"), http.StatusOK,
 			keyed.String(), "Found 1 task.", `name="fairness" value="`+escaped+`"`)
 	}
-	site.get(t, "/tasks/"+other.String(), http.StatusOK, "<dd><code>tenant:*</code></dd>")
-	if strings.Contains(site.get(t, "/tasks/"+unkeyed.String(), http.StatusOK), "Fairness key") {
+	site.Get(t, "/tasks/"+other.String(), http.StatusOK, "<dd><code>tenant:*</code></dd>")
+	if strings.Contains(site.Get(t, "/tasks/"+unkeyed.String(), http.StatusOK), "Fairness key") {
 		t.Error("a task without a fairness key shows one")
 	}
-	site.get(t, "/tasks?fairness=a%0Ab", http.StatusBadRequest, "control character")
+	site.Get(t, "/tasks?fairness=a%0Ab", http.StatusBadRequest, "control character")
 
-	sweep := site.send(t, http.MethodGet, linkTo(t, list, "Discard…"), nil, nil).redirectPath(t)
-	site.getWhenLoaded(t, sweep, "Discard 1 task?")
-	site.send(t, http.MethodPost, sweep, nil, nil)
-	site.getWhenLoaded(t, sweep, "Done: 1 changed")
-	e.wantStatus(t, keyed, pgqueue.Discarded)
+	sweep := site.Send(t, http.MethodGet, linkTo(t, list, "Discard…"), nil, nil).RedirectPath(t)
+	site.GetWhenLoaded(t, sweep, "Discard 1 task?")
+	site.Send(t, http.MethodPost, sweep, nil, nil)
+	site.GetWhenLoaded(t, sweep, "Done: 1 changed")
+	e.WantStatus(t, keyed, pgqueue.Discarded)
 	for _, id := range []pgqueue.TaskID{unkeyed, other, elsewhere} {
-		e.wantStatus(t, id, pgqueue.Ready)
+		e.WantStatus(t, id, pgqueue.Ready)
 	}
 }
 
 func TestFairness_SearchCommands(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, e := newCLIEnv(t, cliBinary(t))
-	keyed := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:1")})
-	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:2")})
-	unkeyed := e.add(t, gen.EnqueueParams{TaskName: "a"})
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	keyed := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:1")})
+	other := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:2")})
+	unkeyed := e.Add(t, gen.EnqueueParams{TaskName: "a"})
 	for args, want := range map[string]string{
 		"task " + keyed.String():          "\nfairness key  tenant:1\n",
 		"task --json " + keyed.String():   `"fairness_key":"tenant:1"`,
 		"task --json " + unkeyed.String(): `"fairness_key":null`,
 	} {
-		if out := s.run(t, "", strings.Fields(args)...); !strings.Contains(out, want) {
+		if out := s.Run(t, "", strings.Fields(args)...); !strings.Contains(out, want) {
 			t.Errorf("%s prints %q, want %q", args, out, want)
 		}
 	}
-	if out := s.run(t, "", "task", unkeyed.String()); strings.Contains(out, "fairness") {
+	if out := s.Run(t, "", "task", unkeyed.String()); strings.Contains(out, "fairness") {
 		t.Errorf("a task without a fairness key prints %q", out)
 	}
-	if out := s.run(t, "", "tasks", "--fairness-key", "tenant:1", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, keyed.String()) {
+	if out := s.Run(t, "", "tasks", "--fairness-key", "tenant:1", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, keyed.String()) {
 		t.Errorf("tasks prints %q", out)
 	}
-	s.fails(t, 2, "", "it is empty", "discard", "--fairness-key", "", "--yes")
-	s.run(t, "", "discard", "--fairness-key", "tenant:1", "--yes")
-	e.wantStatus(t, keyed, pgqueue.Discarded)
-	e.wantStatus(t, other, pgqueue.Ready)
-	e.wantStatus(t, unkeyed, pgqueue.Ready)
+	s.Fails(t, 2, "", "it is empty", "discard", "--fairness-key", "", "--yes")
+	s.Run(t, "", "discard", "--fairness-key", "tenant:1", "--yes")
+	e.WantStatus(t, keyed, pgqueue.Discarded)
+	e.WantStatus(t, other, pgqueue.Ready)
+	e.WantStatus(t, unkeyed, pgqueue.Ready)
 }

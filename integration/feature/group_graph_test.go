@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -19,9 +20,9 @@ func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const workers = 8
-	e := newEnv(t)
+	e := NewEnv(t)
 	lastAttempts := 3
-	for range slow.Size(6, 20) * *long {
+	for range slow.Size(6, 20) * *Long {
 		items := make([]map[string]any, 1+rand.IntN(50))
 		for i := range items {
 			var after []int
@@ -34,51 +35,51 @@ func TestG2_RandomGraphs(t *testing.T) {
 				"task_name": "node", "after": after, "needs_success": rand.IntN(3) > 0, "max_attempts": 1 + rand.IntN(lastAttempts), "backoff": "1 millisecond",
 			}
 		}
-		e.items(t, items)
+		e.Items(t, items)
 	}
 
-	working, stop := context.WithTimeout(t.Context(), waitTimeout*time.Duration(*long))
+	working, stop := context.WithTimeout(t.Context(), WaitTimeout*time.Duration(*Long))
 	defer stop()
 	var all sync.WaitGroup
 	for range workers {
 		all.Go(func() {
-			if err := e.workOnGraphs(working, t); err != nil && working.Err() == nil {
+			if err := workOnGraphs(working, e, t); err != nil && working.Err() == nil {
 				t.Error(err)
 				stop()
 			}
 		})
 	}
-	for working.Err() == nil && value[bool](t, e.pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.ns) {
-		e.wake(t)
-		if failed := value[[]uuid.UUID](t, e.pool, "select array(select id from pgqueue.task where namespace = $1 and status = 'FAILED' and attempt < 5 limit 1)", e.ns); len(failed) > 0 {
-			e.retry(t, e.pool, failed[0])
+	for working.Err() == nil && Value[bool](t, e.Pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.NS) {
+		e.Wake(t)
+		if failed := Value[[]uuid.UUID](t, e.Pool, "select array(select id from pgqueue.task where namespace = $1 and status = 'FAILED' and attempt < 5 limit 1)", e.NS); len(failed) > 0 {
+			e.Retry(t, e.Pool, failed[0])
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
 	if working.Err() != nil {
-		t.Errorf("left: %v", value[[]string](t, e.pool, "select array(select concat_ws(' ', id, status, waits_for) from pgqueue.task where status in ('READY', 'RUNNING') limit 10)"))
+		t.Errorf("left: %v", Value[[]string](t, e.Pool, "select array(select concat_ws(' ', id, status, waits_for) from pgqueue.task where status in ('READY', 'RUNNING') limit 10)"))
 	}
 	stop()
 	all.Wait()
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
-func (e *env) workOnGraphs(ctx context.Context, t *testing.T) error {
+func workOnGraphs(ctx context.Context, e *Env, t *testing.T) error {
 	open := func() (uuid.UUID, error) {
-		return gen.OpenLease(ctx, e.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &e.ns})
+		return gen.OpenLease(ctx, e.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 	}
 	lease, err := open()
 	for err == nil && ctx.Err() == nil {
 		var tasks []gen.ClaimedTask
-		if tasks, err = gen.Claim(ctx, e.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(1 + rand.IntN(5)), Namespace: &e.ns}); err != nil {
+		if tasks, err = gen.Claim(ctx, e.Pool, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(1 + rand.IntN(5)), Namespace: &e.NS}); err != nil {
 			return err
 		}
 		for _, task := range tasks {
 			var early int
-			if err := e.pool.QueryRow(ctx, `select count(*) from pgqueue.group_member m join pgqueue.task o on o.namespace = m.namespace and o.id = m.task_id
+			if err := e.Pool.QueryRow(ctx, `select count(*) from pgqueue.group_member m join pgqueue.task o on o.namespace = m.namespace and o.id = m.task_id
 				where m.namespace = $1 and m.group_id = $2 and o.status in ('READY', 'RUNNING')
 					and o.lease_number <= o.attempt -- a retry, which may come after the release, raises it
-				`, e.ns, task.ID).Scan(&early); err != nil {
+				`, e.NS, task.ID).Scan(&early); err != nil {
 				return err
 			} else if early > 0 {
 				t.Errorf("task %s starts before %d that it waits for have ended", task.ID, early)
@@ -86,7 +87,7 @@ func (e *env) workOnGraphs(ctx context.Context, t *testing.T) error {
 		}
 		switch chance := rand.IntN(20); {
 		case chance == 0: // the worker restarts without finishing its tasks
-			if _, err = gen.CloseLease(ctx, e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err == nil {
+			if _, err = gen.CloseLease(ctx, e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS}); err == nil {
 				lease, err = open()
 			}
 		case chance < 10:
@@ -94,13 +95,13 @@ func (e *env) workOnGraphs(ctx context.Context, t *testing.T) error {
 			for i, task := range tasks {
 				ids[i], numbers[i] = task.ID, task.LeaseNumber
 			}
-			_, err = gen.CompleteMany(ctx, e.pool, gen.CompleteManyParams{TaskIDs: ids, LeaseNumbers: numbers, Namespace: &e.ns})
+			_, err = gen.CompleteMany(ctx, e.Pool, gen.CompleteManyParams{TaskIDs: ids, LeaseNumbers: numbers, Namespace: &e.NS})
 		default:
 			for _, task := range tasks {
 				if chance < 14 {
-					_, err = gen.Fail(ctx, e.pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Discard: ptr(chance == 10), Namespace: &e.ns})
+					_, err = gen.Fail(ctx, e.Pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: "boom", Discard: Ptr(chance == 10), Namespace: &e.NS})
 				} else {
-					_, err = gen.Complete(ctx, e.pool, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns})
+					_, err = gen.Complete(ctx, e.Pool, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.NS})
 				}
 			}
 		}

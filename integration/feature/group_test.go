@@ -1,8 +1,7 @@
-package integration_test
+package feature_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -13,97 +12,47 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// graph enqueues one task per argument, named t1, t2 and so on. Each argument lists the earlier tasks that its task waits for, numbered
-// from 1.
-func (e *env) graph(t testing.TB, after ...[]int) []uuid.UUID {
+func seal(t testing.TB, e *Env, group uuid.UUID, needsSuccess bool) {
 	t.Helper()
-	items := make([]map[string]any, len(after))
-	for i, a := range after {
-		items[i] = map[string]any{"task_name": fmt.Sprint("t", i+1), "after": a}
-	}
-	return e.items(t, items)
-}
-
-func (e *env) items(t testing.TB, items []map[string]any) []uuid.UUID {
-	t.Helper()
-	text, err := json.Marshal(items)
-	if err != nil {
-		t.Fatal(err)
-	}
-	receipts, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: text, Namespace: &e.ns})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ids := make([]uuid.UUID, len(receipts))
-	for i, r := range receipts {
-		ids[i] = *r.TaskID
-	}
-	return ids
-}
-
-func (e *env) openGroup(t testing.TB, task string) uuid.UUID {
-	t.Helper()
-	r, err := gen.OpenGroup(t.Context(), e.pool, gen.OpenGroupParams{Task: json.RawMessage(task), Namespace: &e.ns})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return wantCreated(t, r)
-}
-
-func (e *env) seal(t testing.TB, group uuid.UUID, needsSuccess bool) {
-	t.Helper()
-	if err := gen.SealGroup(t.Context(), e.pool, gen.SealGroupParams{GroupID: group, NeedsSuccess: &needsSuccess, Namespace: &e.ns}); err != nil {
+	if err := gen.SealGroup(t.Context(), e.Pool, gen.SealGroupParams{GroupID: group, NeedsSuccess: &needsSuccess, Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (e *env) members(t testing.TB, group uuid.UUID) []gen.MemberResult {
+func members(t testing.TB, e *Env, group uuid.UUID) []gen.MemberResult {
 	t.Helper()
-	all, err := gen.GroupResults(t.Context(), e.pool, gen.GroupResultsParams{GroupID: group, Namespace: &e.ns})
+	all, err := gen.GroupResults(t.Context(), e.Pool, gen.GroupResultsParams{GroupID: group, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
-	}
-	return all
-}
-
-// claimAllDue claims all tasks that may start.
-func (e *env) claimAllDue(t testing.TB) map[uuid.UUID]gen.ClaimedTask {
-	t.Helper()
-	tasks, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: e.lease(t, time.Hour), MaxTasks: ptr(100), Namespace: &e.ns})
-	if err != nil {
-		t.Fatal(err)
-	}
-	all := map[uuid.UUID]gen.ClaimedTask{}
-	for _, task := range tasks {
-		all[task.ID] = task
 	}
 	return all
 }
 
 // claimableNames returns the names of the claimable tasks.
-func (e *env) claimableNames(t testing.TB) string {
+func claimableNames(t testing.TB, e *Env) string {
 	t.Helper()
-	return value[string](t, e.pool, "select coalesce(string_agg(name, ' ' order by name), '') from pgqueue.task where namespace = $1 and claimable", e.ns)
+	return Value[string](t, e.Pool, "select coalesce(string_agg(name, ' ' order by name), '') from pgqueue.task where namespace = $1 and claimable", e.NS)
 }
 
 // G1, G2, G3, O17: an item of enqueue_many can wait for earlier items of the same call. Its task is created immediately, but becomes
 // claimable only when all of those items have ended.
 func TestG3_After(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	ids := e.graph(t, nil, []int{1}, []int{1}, []int{2, 3})
+	e := NewEnv(t)
+	ids := e.Graph(t, nil, []int{1}, []int{1}, []int{2, 3})
 	running := map[uuid.UUID]gen.ClaimedTask{}
 	for i, want := range []string{"t1", "t2 t3", "", "t4"} {
-		if got := e.claimableNames(t); got != want {
+		if got := claimableNames(t, e); got != want {
 			t.Fatalf("after %d tasks %q may start, want %q", i, got, want)
 		}
-		maps.Copy(running, e.claimAllDue(t))
-		e.complete(t, e.pool, running[ids[i]])
-		checkInvariants(t, e.pool)
+		maps.Copy(running, e.ClaimAllDue(t))
+		e.Complete(t, e.Pool, running[ids[i]])
+		CheckInvariants(t, e.Pool)
 	}
 	for what, items := range map[string]string{
 		"item 2: after has 2, it must name earlier items by their numbers, from 1 to 1":   `[{"task_name": "a"}, {"task_name": "b", "after": [2]}]`,
@@ -112,12 +61,12 @@ func TestG3_After(t *testing.T) {
 		`item 1: after is ["a"], it must be a JSON array of numbers`:                      `[{"task_name": "a", "after": ["a"]}]`,
 		"item 2 waits for item 1, which was rejected: ":                                   `[{"task_name": "a", "priority": 1000}, {"task_name": "b", "after": [1]}]`,
 	} {
-		_, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: json.RawMessage(items), ContinueOnConflict: ptr(true), Namespace: &e.ns})
-		if got := wantError(t, err, "22023"); !strings.Contains(got.Message, what) {
+		_, err := gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Items: json.RawMessage(items), ContinueOnConflict: Ptr(true), Namespace: &e.NS})
+		if got := WantError(t, err, "22023"); !strings.Contains(got.Message, what) {
 			t.Errorf("got %q, want %q", got.Message, what)
 		}
 	}
-	if n := e.tasks(t); n != 4 {
+	if n := e.Tasks(t); n != 4 {
 		t.Errorf("there are %d tasks, want 4", n)
 	}
 }
@@ -127,48 +76,48 @@ func TestG3_After(t *testing.T) {
 func TestG3_OpenGroup(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
-	older := e.create(t, e.active("older"))
-	group := e.openGroup(t, `{"task_name": "last"}`)
-	join := func(r request) request { r.GroupID = &group; return r }
-	first := wantCreated(t, e.enqueue(t, join(e.active("k"))))
-	wantReused(t, e.enqueue(t, join(e.active("k"))), first, gen.DuplicateMatchActive)
-	wantReused(t, e.enqueue(t, join(e.active("older"))), older, gen.DuplicateMatchActive)
-	many, err := gen.EnqueueArrays(t.Context(), e.pool, gen.EnqueueArraysParams{TaskNames: []string{"a", "b"}, GroupID: &group, Namespace: &e.ns})
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
+	older := e.Create(t, e.Active("older"))
+	group := e.OpenGroup(t, `{"task_name": "last"}`)
+	join := func(r Request) Request { r.GroupID = &group; return r }
+	first := WantCreated(t, e.Enqueue(t, join(e.Active("k"))))
+	WantReused(t, e.Enqueue(t, join(e.Active("k"))), first, gen.DuplicateMatchActive)
+	WantReused(t, e.Enqueue(t, join(e.Active("older"))), older, gen.DuplicateMatchActive)
+	many, err := gen.EnqueueArrays(t.Context(), e.Pool, gen.EnqueueArraysParams{TaskNames: []string{"a", "b"}, GroupID: &group, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []uuid.UUID{first, older, *many[0].TaskID, *many[1].TaskID}
 	var got []uuid.UUID
-	for _, m := range e.members(t, group) {
+	for _, m := range members(t, e, group) {
 		got = append(got, m.TaskID)
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the members are %v, want %v", got, want)
 	}
-	for _, task := range e.claimAllDue(t) {
-		e.complete(t, e.pool, task)
+	for _, task := range e.ClaimAllDue(t) {
+		e.Complete(t, e.Pool, task)
 	}
-	e.wake(t)
-	if free := e.claimableNames(t); free != "" {
+	e.Wake(t)
+	if free := claimableNames(t, e); free != "" {
 		t.Errorf("%s may start before the seal", free)
 	}
-	e.seal(t, group, true)
-	wantRejection(t, tryEnqueue(t, e.pool, join(e.active("late"))), "PQ009")
-	wantError(t, gen.SealGroup(t.Context(), e.pool, gen.SealGroupParams{GroupID: group, Namespace: &e.ns}), "PQ009")
-	_, err = gen.EnqueueArrays(t.Context(), e.pool, gen.EnqueueArraysParams{TaskNames: []string{"a"}, GroupID: &group, Namespace: &e.ns})
-	wantError(t, err, "PQ009")
-	e.complete(t, e.pool, e.claim(t, e.pool, lease, group))
+	seal(t, e, group, true)
+	WantRejection(t, TryEnqueue(t, e.Pool, join(e.Active("late"))), "PQ009")
+	WantError(t, gen.SealGroup(t.Context(), e.Pool, gen.SealGroupParams{GroupID: group, Namespace: &e.NS}), "PQ009")
+	_, err = gen.EnqueueArrays(t.Context(), e.Pool, gen.EnqueueArraysParams{TaskNames: []string{"a"}, GroupID: &group, Namespace: &e.NS})
+	WantError(t, err, "PQ009")
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, lease, group))
 
-	approval := e.openGroup(t, `{"task_name": "approved"}`)
-	e.wake(t)
-	if free := e.claimableNames(t); free != "" {
+	approval := e.OpenGroup(t, `{"task_name": "approved"}`)
+	e.Wake(t)
+	if free := claimableNames(t, e); free != "" {
 		t.Errorf("%s may start before it is approved", free)
 	}
-	e.seal(t, approval, false)
-	e.complete(t, e.pool, e.claim(t, e.pool, lease, approval))
-	checkInvariants(t, e.pool)
+	seal(t, e, approval, false)
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, lease, approval))
+	CheckInvariants(t, e.Pool)
 }
 
 // G5: if an enqueue that joins a group is deduplicated, the group waits for the existing task. The test calls wake_step because the group
@@ -176,21 +125,21 @@ func TestG3_OpenGroup(t *testing.T) {
 func TestG5_OlderMember(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	older := e.create(t, e.active("k"))
-	group := e.openGroup(t, `{"task_name": "last"}`)
-	r := e.active("k")
+	e := NewEnv(t)
+	older := e.Create(t, e.Active("k"))
+	group := e.OpenGroup(t, `{"task_name": "last"}`)
+	r := e.Active("k")
 	r.GroupID = &group
-	wantReused(t, e.enqueue(t, r), older, gen.DuplicateMatchActive)
-	e.seal(t, group, false)
-	e.wake(t)
-	if free := e.claimableNames(t); free != "send" {
+	WantReused(t, e.Enqueue(t, r), older, gen.DuplicateMatchActive)
+	seal(t, e, group, false)
+	e.Wake(t)
+	if free := claimableNames(t, e); free != "send" {
 		t.Fatalf("%q may start, want the member", free)
 	}
-	e.settle(t, older, gen.TaskStatusSuccessful)
-	e.wake(t)
-	e.claim(t, e.pool, e.lease(t, time.Hour), group)
-	checkInvariants(t, e.pool)
+	e.Settle(t, older, gen.TaskStatusSuccessful)
+	e.Wake(t)
+	e.Claim(t, e.Pool, e.Lease(t, time.Hour), group)
+	CheckInvariants(t, e.Pool)
 }
 
 // G2, G4: the task that waits for a group is unblocked at every isolation level. Above READ COMMITTED, completing the last member leaves
@@ -198,60 +147,60 @@ func TestG5_OlderMember(t *testing.T) {
 func TestG4_Isolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range []string{readCommitted, repeatableRead, serializable} {
-		e := e.newNamespace()
-		session := e.session(t, level)
-		approval := e.openGroup(t, `{"task_name": "approved"}`)
-		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
+	e := NewEnv(t)
+	for _, level := range []string{ReadCommitted, RepeatableRead, Serializable} {
+		e := e.NewNamespace()
+		session := e.Session(t, level)
+		approval := e.OpenGroup(t, `{"task_name": "approved"}`)
+		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
 		// On Citus, seal_group cannot confirm that the group is empty (see _never_joined), so it may leave it to maintenance to unblock the
 		// task.
 		if os.Getenv(pgtest.CitusURLEnv) != "" {
-			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
+			Exec(t, session, "select pgqueue.maintain(namespace => $1)", e.NS)
 		}
-		if free := e.claimableNames(t); free != "approved" {
+		if free := claimableNames(t, e); free != "approved" {
 			t.Errorf("%s: %q may start after the seal", level, free)
 		}
-		e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), approval))
-		ids := e.graph(t, nil, []int{1})
-		e.complete(t, session, e.claimAllDue(t)[ids[0]])
-		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.ns, MaxSteps: ptr(1)}); err != nil {
+		e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), approval))
+		ids := e.Graph(t, nil, []int{1})
+		e.Complete(t, session, e.ClaimAllDue(t)[ids[0]])
+		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.NS, MaxSteps: Ptr(1)}); err != nil {
 			t.Fatal(err)
 		}
-		if free := e.claimableNames(t); free != "t2" {
+		if free := claimableNames(t, e); free != "t2" {
 			t.Errorf("%s: %q may start after the sweep", level, free)
 		}
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // G11: tasks outside any group keep working while the group table is locked.
 func TestG11_OutsideGroups(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	other := e.session(t, readCommitted)
-	exec(t, other, "begin")
-	exec(t, other, "lock table pgqueue.group_member in access exclusive mode")
-	lease := e.lease(t, time.Hour)
-	e.complete(t, e.pool, e.claim(t, e.pool, lease, e.create(t, e.active("k"))))
-	e.fail(t, e.pool, e.claim(t, e.pool, lease, e.create(t, request{TaskName: "plain", MaxAttempts: ptr(1), Namespace: &e.ns})), gen.TaskStatusFailed)
-	many, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: json.RawMessage(`[{"task_name": "a"}, {"task_name": "b"}]`), Namespace: &e.ns})
+	e := NewEnv(t)
+	other := e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Exec(t, other, "lock table pgqueue.group_member in access exclusive mode")
+	lease := e.Lease(t, time.Hour)
+	e.Complete(t, e.Pool, e.Claim(t, e.Pool, lease, e.Create(t, e.Active("k"))))
+	e.Fail(t, e.Pool, e.Claim(t, e.Pool, lease, e.Create(t, Request{TaskName: "plain", MaxAttempts: Ptr(1), Namespace: &e.NS})), gen.TaskStatusFailed)
+	many, err := gen.EnqueueMany(t.Context(), e.Pool, gen.EnqueueManyParams{Items: json.RawMessage(`[{"task_name": "a"}, {"task_name": "b"}]`), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	running := e.claimAllDue(t)
+	running := e.ClaimAllDue(t)
 	var ids []uuid.UUID
 	for _, r := range many {
 		ids = append(ids, *r.TaskID)
 	}
-	if lost, err := gen.CompleteMany(t.Context(), e.pool, gen.CompleteManyParams{
-		TaskIDs: ids, LeaseNumbers: []int{running[ids[0]].LeaseNumber, running[ids[1]].LeaseNumber}, Namespace: &e.ns,
+	if lost, err := gen.CompleteMany(t.Context(), e.Pool, gen.CompleteManyParams{
+		TaskIDs: ids, LeaseNumbers: []int{running[ids[0]].LeaseNumber, running[ids[1]].LeaseNumber}, Namespace: &e.NS,
 	}); err != nil || len(lost) > 0 {
 		t.Errorf("lost %v, %v", lost, err)
 	}
-	exec(t, other, "rollback")
-	checkInvariants(t, e.pool)
+	Exec(t, other, "rollback")
+	CheckInvariants(t, e.Pool)
 }

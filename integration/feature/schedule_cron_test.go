@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"errors"
@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -21,21 +22,21 @@ import (
 
 // cronParsers is a test database with two cron parsers: the current pgqueue.next_tick, and released.next_tick, which is a copy of the one
 // released in schema version 4.
-type cronParsers struct{ *env }
+type cronParsers struct{ *Env }
 
 func newCronParsers(t testing.TB) cronParsers {
 	t.Helper()
-	e := newEnv(t)
+	e := NewEnv(t)
 	script, err := os.ReadFile("testdata/next_tick_schema4.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
-	exec(t, e.pool, string(script))
+	Exec(t, e.Pool, string(script))
 	return cronParsers{e}
 }
 
 func (p cronParsers) next(t *testing.T, schema, cron, zone string, after time.Time) (at time.Time, err error) {
-	err = p.pool.QueryRow(t.Context(), "select "+schema+".next_tick($1, $2, $3)", cron, zone, after).Scan(&at)
+	err = p.Pool.QueryRow(t.Context(), "select "+schema+".next_tick($1, $2, $3)", cron, zone, after).Scan(&at)
 	return at, err
 }
 
@@ -84,7 +85,7 @@ func TestT8_CronKeepsReleasedTimes(t *testing.T) {
 	t.Parallel()
 	p, r := newCronParsers(t), rand.New(rand.NewPCG(8, 8))
 	number := func(n int) string { return fmt.Sprintf("%02d", n) }
-	rounds, accepted := 100**long, 0
+	rounds, accepted := 100**Long, 0
 	for range rounds {
 		var old, respelled [5]string
 		old[0], respelled[0] = randomCronField(r, 0, 59, number)
@@ -121,14 +122,14 @@ func FuzzCron(f *testing.F) {
 			t.Skip("too long, or not text")
 		}
 		p.compare(t, cron, zone, time.Unix(int64(after), 0))
-		exec(t, p.pool, "select pgqueue.cron_warning($1, $2)", cron, zone)
+		Exec(t, p.Pool, "select pgqueue.cron_warning($1, $2)", cron, zone)
 	})
 }
 
 // T8: a schedule that is valid but probably mistaken is stored with a warning. SQL clients receive a WARNING, and the Go client logs it.
 func TestT8_CronWarnings(t *testing.T) {
 	t.Parallel()
-	var notices, log syncBuffer
+	var notices, log SyncBuffer
 	pool := pgtest.New(t).Pool(t, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { fmt.Fprintln(&notices, n.Message) }
 	}))
@@ -164,16 +165,16 @@ func TestT8_CronWarnings(t *testing.T) {
 // Declaring a schedule again with another spelling of its zone or interval must not drop a run that is due.
 func TestT8_RespellingKeepsTheNextRun(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for before, after := range map[string]string{
 		`every => '90 minutes'`:             `'@every 1h30m'`,
 		`'0 9 * * *', zone => 'Asia/Tokyo'`: `'CRON_TZ=asia/tokyo 0 9 * * *'`,
 		`' 0  9 * * *'`:                     `' 0  9 * * *', zone => ' gmt '`,
 	} {
 		const declare = `select pgqueue.declare_schedule('s', '{"task_name": "t"}', %s)`
-		exec(t, e.pool, fmt.Sprintf(declare, before))
-		exec(t, e.pool, `update pgqueue.schedule set next_at = '2020-06-01Z'`)
-		if got := value[time.Time](t, e.pool, fmt.Sprintf(declare, after)); got.Year() != 2020 {
+		Exec(t, e.Pool, fmt.Sprintf(declare, before))
+		Exec(t, e.Pool, `update pgqueue.schedule set next_at = '2020-06-01Z'`)
+		if got := Value[time.Time](t, e.Pool, fmt.Sprintf(declare, after)); got.Year() != 2020 {
 			t.Errorf("%s after %s moves the next run to %v", after, before, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -31,8 +32,8 @@ type tickVector struct {
 func TestT10_Vectors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	text, err := os.ReadFile("testdata/next_tick_vectors.json")
+	e := NewEnv(t)
+	text, err := os.ReadFile(RepoPath("integration/testdata/next_tick_vectors.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,12 +49,12 @@ func TestT10_Vectors(t *testing.T) {
 	for _, v := range file.Vectors {
 		t.Run(v.Name, func(t *testing.T) {
 			if v.Error != "" {
-				_, err := gen.NextTick(t.Context(), e.pool, gen.NextTickParams{Cron: v.Cron, Zone: &v.Zone, After: &v.After})
-				wantError(t, err, v.Error)
+				_, err := gen.NextTick(t.Context(), e.Pool, gen.NextTickParams{Cron: v.Cron, Zone: &v.Zone, After: &v.After})
+				WantError(t, err, v.Error)
 				return
 			}
 			for after, ticks := v.After, v.Ticks; len(ticks) > 0; after, ticks = ticks[0], ticks[1:] {
-				got, err := gen.NextTick(t.Context(), e.pool, gen.NextTickParams{Cron: v.Cron, Zone: &v.Zone, After: &after})
+				got, err := gen.NextTick(t.Context(), e.Pool, gen.NextTickParams{Cron: v.Cron, Zone: &v.Zone, After: &after})
 				if err != nil || !got.Equal(ticks[0]) {
 					t.Fatalf("after %s comes %s, %v; want %s", after, got, err, ticks[0])
 				}
@@ -73,7 +74,7 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 func TestT9_ClockChanges(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	expressions := []string{
 		"30 2 * * *", "*/15 * * * *", "0 * * * *", "0,30 0-4 * * *", "5 */2 * * *", "0 0 * * *", "59 23 * * *", "10,20,50 1-3 * * *", "45 */1 * * *", "1 0,2,23 * * *", "*/20 23 * * *", "0 3 * * 7",
 	}
@@ -85,11 +86,11 @@ func TestT9_ClockChanges(t *testing.T) {
 		}
 		for _, change := range changes(zone) {
 			for _, cron := range expressions {
-				if n++; *long == 1 && n%slow.Size(41*4, 41) > 0 {
+				if n++; *Long == 1 && n%slow.Size(41*4, 41) > 0 {
 					continue
 				}
 				from, to := change.Add(-27*time.Hour), change.Add(27*time.Hour)
-				rows, _ := e.pool.Query(t.Context(), `with recursive tick (at) as (
+				rows, _ := e.Pool.Query(t.Context(), `with recursive tick (at) as (
 					select pgqueue.next_tick($1, $2, $3) union all select pgqueue.next_tick($1, $2, at) from tick where at < $4) select at from tick where at < $4`, cron, name, from, to)
 				got, err := pgx.CollectRows(rows, pgx.RowTo[time.Time])
 				if err != nil {
@@ -194,11 +195,11 @@ func cronFieldMatches(field string, minimum, value int) bool {
 func TestT8_Days(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	from := time.Date(2020, 12, 31, 23, 59, 0, 0, time.UTC)
 	to := from.AddDate(10, 0, 0)
 	for _, cron := range []string{"0 0 29 2 *", "0 0 13 * 5", "0 0 31 * *", "0 12 */10 2,6 *", "0 0 1-7 * */7", "0 6 * 2-12/5 0,3", "0 0 * */4 1-5/2", "0 0 30 2,11 7"} {
-		rows, _ := e.pool.Query(t.Context(), `with recursive tick (at) as (
+		rows, _ := e.Pool.Query(t.Context(), `with recursive tick (at) as (
 			select pgqueue.next_tick($1, after => $2) union all select pgqueue.next_tick($1, after => at) from tick where at < $3) select at from tick where at < $3`, cron, from, to)
 		got, err := pgx.CollectRows(rows, pgx.RowTo[time.Time])
 		if err != nil {

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"maps"
@@ -8,34 +8,35 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // requeueMethods are the ways in which a running task becomes READY again.
-var requeueMethods = map[string]func(t testing.TB, e *env, id uuid.UUID){
-	"fail with attempts left": func(t testing.TB, e *env, id uuid.UUID) {
-		e.fail(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id), gen.TaskStatusReady)
+var requeueMethods = map[string]func(t testing.TB, e *Env, id uuid.UUID){
+	"fail with attempts left": func(t testing.TB, e *Env, id uuid.UUID) {
+		e.Fail(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), id), gen.TaskStatusReady)
 	},
-	"snooze for later": func(t testing.TB, e *env, id uuid.UUID) {
-		task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
-		result, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Delay: time.Hour, Namespace: &e.ns})
+	"snooze for later": func(t testing.TB, e *Env, id uuid.UUID) {
+		task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
+		result, err := gen.Snooze(t.Context(), e.Pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Delay: time.Hour, Namespace: &e.NS})
 		if err != nil || result != gen.WriteResultOK {
 			t.Fatalf("%s, %v", result, err)
 		}
 	},
-	"reap with attempts left": func(t testing.TB, e *env, id uuid.UUID) {
-		lease := e.lease(t, time.Hour)
-		e.claim(t, e.pool, lease, id)
-		e.expire(t, lease)
-		if reaped := e.reap(t, e.pool); reaped.Requeued != 1 {
-			t.Fatalf("reaped %s", show(reaped))
+	"reap with attempts left": func(t testing.TB, e *Env, id uuid.UUID) {
+		lease := e.Lease(t, time.Hour)
+		e.Claim(t, e.Pool, lease, id)
+		e.Expire(t, lease)
+		if reaped := e.Reap(t, e.Pool); reaped.Requeued != 1 {
+			t.Fatalf("reaped %s", Show(reaped))
 		}
 	},
-	"close_lease gives back": func(t testing.TB, e *env, id uuid.UUID) {
-		lease := e.lease(t, time.Hour)
-		e.claim(t, e.pool, lease, id)
-		if _, err := gen.CloseLease(t.Context(), e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil {
+	"close_lease gives back": func(t testing.TB, e *Env, id uuid.UUID) {
+		lease := e.Lease(t, time.Hour)
+		e.Claim(t, e.Pool, lease, id)
+		if _, err := gen.CloseLease(t.Context(), e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
 	},
@@ -46,23 +47,23 @@ var requeueMethods = map[string]func(t testing.TB, e *env, id uuid.UUID){
 func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	all := maps.Clone(endings)
+	e := NewEnv(t)
+	all := maps.Clone(Endings)
 	maps.Copy(all, requeueMethods)
 	for name, end := range all {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			first, id, next := e.keyed(t, "k"), e.keyed(t, "k"), e.keyed(t, "k")
-			running := e.wantStarts(t, e.pool, e.lease(t, time.Hour), first)[0]
-			e.complete(t, e.pool, running)
+			e := e.NewNamespace()
+			first, id, next := e.Keyed(t, "k"), e.Keyed(t, "k"), e.Keyed(t, "k")
+			running := e.WantStarts(t, e.Pool, e.Lease(t, time.Hour), first)[0]
+			e.Complete(t, e.Pool, running)
 			end(t, e, id)
-			if waits := e.waitsFor(t, next); waits != "" {
+			if waits := e.WaitsFor(t, next); waits != "" {
 				t.Fatalf("the next task waits for %q", waits)
 			}
 			// If end made the task id READY again, that task may be due and would be claimed before next, so postpone it.
-			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, id.String())
-			e.wantStarts(t, e.pool, e.lease(t, time.Hour), next)
-			e.checkNamespace(t)
+			Exec(t, e.Pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.NS, id.String())
+			e.WantStarts(t, e.Pool, e.Lease(t, time.Hour), next)
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -71,17 +72,17 @@ func TestS3_S5_EveryEndFreesTheSlot(t *testing.T) {
 // wakes no waiting task, so the maintenance function wake_step must wake the next one.
 func TestS3_S5_DeletedManually(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	first, next, lease := e.keyed(t, "k"), e.keyed(t, "k"), e.lease(t, time.Hour)
-	e.wantStarts(t, e.pool, lease, first)
-	e.sweep(t)
-	e.wantStarts(t, e.pool, lease)
-	exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.ns, first.String())
-	if due := e.sweep(t); due > time.Second {
+	e := NewEnv(t)
+	first, next, lease := e.Keyed(t, "k"), e.Keyed(t, "k"), e.Lease(t, time.Hour)
+	e.WantStarts(t, e.Pool, lease, first)
+	e.Sweep(t)
+	e.WantStarts(t, e.Pool, lease)
+	Exec(t, e.Pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.NS, first.String())
+	if due := e.Sweep(t); due > time.Second {
 		t.Errorf("the next sweep is due in %s", due)
 	}
-	e.wantStarts(t, e.pool, lease, next)
-	checkInvariants(t, e.pool)
+	e.WantStarts(t, e.Pool, lease, next)
+	CheckInvariants(t, e.Pool)
 }
 
 // S5: a call that ends a task does not block if another transaction has locked the resource key's row or the next task that waits for that
@@ -89,26 +90,26 @@ func TestS3_S5_DeletedManually(t *testing.T) {
 func TestS5_OutcomesNeverWaitForLocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(2)})
-	ids := []uuid.UUID{e.keyed(t, "k"), e.keyed(t, "k"), e.keyed(t, "k")}
-	lease := e.lease(t, time.Hour)
-	running := e.wantStarts(t, e.pool, lease, ids[:2]...)
-	other := e.session(t, readCommitted)
-	exec(t, other, "begin")
-	exec(t, other, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.ns, ids[2].String())
-	exec(t, other, "select from pgqueue.resource_key where namespace = $1::text for update", e.ns)
-	impatient := e.session(t, readCommitted)
-	exec(t, impatient, "set lock_timeout = '1ms'")
-	e.complete(t, impatient, running[0])
-	e.fail(t, impatient, running[1], gen.TaskStatusReady)
-	exec(t, other, "rollback")
-	if waits := e.waitsFor(t, ids[2]); waits != "key k" {
+	e := NewEnv(t)
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Capacity: Ptr(2)})
+	ids := []uuid.UUID{e.Keyed(t, "k"), e.Keyed(t, "k"), e.Keyed(t, "k")}
+	lease := e.Lease(t, time.Hour)
+	running := e.WantStarts(t, e.Pool, lease, ids[:2]...)
+	other := e.Session(t, ReadCommitted)
+	Exec(t, other, "begin")
+	Exec(t, other, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.NS, ids[2].String())
+	Exec(t, other, "select from pgqueue.resource_key where namespace = $1::text for update", e.NS)
+	impatient := e.Session(t, ReadCommitted)
+	Exec(t, impatient, "set lock_timeout = '1ms'")
+	e.Complete(t, impatient, running[0])
+	e.Fail(t, impatient, running[1], gen.TaskStatusReady)
+	Exec(t, other, "rollback")
+	if waits := e.WaitsFor(t, ids[2]); waits != "key k" {
 		t.Errorf("the task waits for %q", waits)
 	}
-	e.sweep(t)
-	e.wantStarts(t, e.pool, lease, ids[2])
-	checkInvariants(t, e.pool)
+	e.Sweep(t)
+	e.WantStarts(t, e.Pool, lease, ids[2])
+	CheckInvariants(t, e.Pool)
 }
 
 // S5: if tasks wait for more resource keys than one call of wake_step checks, the next call is due within a second and continues where the
@@ -116,56 +117,56 @@ func TestS5_OutcomesNeverWaitForLocks(t *testing.T) {
 func TestS5_ManyKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
 	const keys = 2_100
-	lease := e.lease(t, time.Hour)
+	lease := e.Lease(t, time.Hour)
 	for _, started := range []int{keys, 0} {
-		exec(t, e.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('work'::text, array[$1::integer]),
-			resource_keys => (select jsonb_agg(jsonb_build_array('k' || 10000 + i)) from generate_series(1, $1::integer) i), namespace => $2::text)`, keys, e.ns)
-		if claimed := e.claimMany(t, e.pool, lease, 10_000); len(claimed) != started {
+		Exec(t, e.Pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('work'::text, array[$1::integer]),
+			resource_keys => (select jsonb_agg(jsonb_build_array('k' || 10000 + i)) from generate_series(1, $1::integer) i), namespace => $2::text)`, keys, e.NS)
+		if claimed := e.ClaimMany(t, e.Pool, lease, 10_000); len(claimed) != started {
 			t.Fatalf("%d tasks start, want %d", len(claimed), started)
 		}
 	}
-	exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text and status = 'RUNNING' and resource_keys[1] > 'k11500'", e.ns)
+	Exec(t, e.Pool, "delete from pgqueue.task where namespace = $1::text and status = 'RUNNING' and resource_keys[1] > 'k11500'", e.NS)
 	for range 3 {
-		next, err := gen.WakeStep(t.Context(), e.pool, gen.WakeStepParams{Namespace: &e.ns})
+		next, err := gen.WakeStep(t.Context(), e.Pool, gen.WakeStepParams{Namespace: &e.NS})
 		if err != nil || next > time.Second {
 			t.Fatalf("the next step is due in %s, %v", next, err)
 		}
-		clock.forward(t, next)
+		clock.Forward(t, next)
 	}
-	if claimed := e.claimMany(t, e.pool, lease, 10_000); len(claimed) != 600 {
+	if claimed := e.ClaimMany(t, e.Pool, lease, 10_000); len(claimed) != 600 {
 		t.Errorf("%d tasks start, want 600", len(claimed))
 	}
 }
 
 // Case75: ending a task writes nothing to the row of its resource key, and a claim of many tasks with that key writes the row once.
 func TestS3_WritesOfBusyKeys(t *testing.T) {
-	notOnCitus(t, "the statistics of the rows are on the other nodes")
+	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(100)})
-	lease := e.lease(t, time.Hour)
-	e.complete(t, e.pool, e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0])
+	e := NewEnv(t, pgtest.Private())
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Capacity: Ptr(100)})
+	lease := e.Lease(t, time.Hour)
+	e.Complete(t, e.Pool, e.WantStarts(t, e.Pool, lease, e.Keyed(t, "k"))[0])
 	for range 20 {
-		e.keyed(t, "k")
+		e.Keyed(t, "k")
 	}
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "begin")
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "begin")
 	writes := func(want int) {
 		t.Helper()
-		if got := value[int](t, conn, "select pg_stat_get_xact_tuples_updated('pgqueue.resource_key'::regclass)"); got != want {
+		if got := Value[int](t, conn, "select pg_stat_get_xact_tuples_updated('pgqueue.resource_key'::regclass)"); got != want {
 			t.Errorf("the key's row was written %d times, want %d", got, want)
 		}
 	}
-	claimed := e.claimMany(t, conn, lease, 20)
+	claimed := e.ClaimMany(t, conn, lease, 20)
 	writes(1)
 	for _, task := range claimed {
-		e.complete(t, conn, task)
+		e.Complete(t, conn, task)
 	}
 	writes(1)
-	exec(t, conn, "commit")
+	Exec(t, conn, "commit")
 	if len(claimed) != 20 {
 		t.Errorf("claimed %d", len(claimed))
 	}
@@ -175,35 +176,35 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 // regardless of which call freed the slot.
 func TestS5_WorkersAreNotified(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	lease, listener := e.lease(t, time.Hour), e.session(t, readCommitted)
-	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
-	first := e.keyed(t, "k")
-	running := e.wantStarts(t, e.pool, lease, first)[0]
-	next := e.add(t, gen.EnqueueParams{Queue: ptr("q"), ResourceKeys: []string{"k"}})
+	e := NewEnv(t)
+	lease, listener := e.Lease(t, time.Hour), e.Session(t, ReadCommitted)
+	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
+	first := e.Keyed(t, "k")
+	running := e.WantStarts(t, e.Pool, lease, first)[0]
+	next := e.Add(t, gen.EnqueueParams{Queue: Ptr("q"), ResourceKeys: []string{"k"}})
 	waiting := func() {
 		t.Helper()
-		if claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{
-			LeaseID: lease, Queues: []string{"q"}, WaitFor: ptr(time.Hour), Namespace: &e.ns}); err != nil || len(claimed) > 0 {
-			t.Fatalf("claimed %s, %v", show(claimed), err)
+		if claimed, err := gen.Claim(t.Context(), e.Pool, gen.ClaimParams{
+			LeaseID: lease, Queues: []string{"q"}, WaitFor: Ptr(time.Hour), Namespace: &e.NS}); err != nil || len(claimed) > 0 {
+			t.Fatalf("claimed %s, %v", Show(claimed), err)
 		}
-		e.notifications(t, listener)
+		e.Notifications(t, listener)
 	}
 	told := func(by string) {
 		t.Helper()
-		if got := e.notifications(t, listener); show(got) != `["q"]` {
-			t.Errorf("%s: notified %s, want the queue q", by, show(got))
+		if got := e.Notifications(t, listener); Show(got) != `["q"]` {
+			t.Errorf("%s: notified %s, want the queue q", by, Show(got))
 		}
 	}
 	waiting()
-	e.complete(t, e.pool, running)
+	e.Complete(t, e.Pool, running)
 	told("complete")
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(0)})
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Capacity: Ptr(0)})
 	waiting()
-	e.limit(t, gen.DeclareScopeParams{Key: "k"})
-	e.sweep(t)
+	e.Limit(t, gen.DeclareScopeParams{Key: "k"})
+	e.Sweep(t)
 	told("the sweep")
-	e.claim(t, e.pool, lease, next, "q")
+	e.Claim(t, e.Pool, lease, next, "q")
 }
 
 // S4, Case72, Case73: a task keeps its slot in a resource key's concurrency limit while its lease is renewed. If its worker is killed,
@@ -211,29 +212,29 @@ func TestS5_WorkersAreNotified(t *testing.T) {
 func TestS4_KilledWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	first, next := e.add(t, gen.EnqueueParams{Priority: ptr(1), MaxAttempts: ptr(1), ResourceKeys: []string{"k"}}), e.keyed(t, "k")
-	worker, other := e.lease(t, time.Minute), e.lease(t, 24*time.Hour)
-	e.wantStarts(t, e.pool, worker, first)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	first, next := e.Add(t, gen.EnqueueParams{Priority: Ptr(1), MaxAttempts: Ptr(1), ResourceKeys: []string{"k"}}), e.Keyed(t, "k")
+	worker, other := e.Lease(t, time.Minute), e.Lease(t, 24*time.Hour)
+	e.WantStarts(t, e.Pool, worker, first)
 	for range 100 {
-		clock.forward(t, 50*time.Second)
-		if renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: worker, Namespace: &e.ns}); err != nil || !renewal.Renewed {
-			t.Fatalf("%s, %v", show(renewal), err)
+		clock.Forward(t, 50*time.Second)
+		if renewal, err := gen.RenewLease(t.Context(), e.Pool, gen.RenewLeaseParams{LeaseID: worker, Namespace: &e.NS}); err != nil || !renewal.Renewed {
+			t.Fatalf("%s, %v", Show(renewal), err)
 		}
-		e.reap(t, e.pool)
-		if _, err := gen.ReleaseStale(t.Context(), e.pool, gen.ReleaseStaleParams{Namespace: &e.ns}); err != nil {
+		e.Reap(t, e.Pool)
+		if _, err := gen.ReleaseStale(t.Context(), e.Pool, gen.ReleaseStaleParams{Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	e.sweep(t)
-	e.wantStarts(t, e.pool, other)
-	clock.forward(t, time.Minute)
-	if reaped := e.reap(t, e.pool); reaped.Lost != 1 {
-		t.Fatalf("reaped %s", show(reaped))
+	e.Sweep(t)
+	e.WantStarts(t, e.Pool, other)
+	clock.Forward(t, time.Minute)
+	if reaped := e.Reap(t, e.Pool); reaped.Lost != 1 {
+		t.Fatalf("reaped %s", Show(reaped))
 	}
-	e.wantStarts(t, e.pool, other, next)
-	checkInvariants(t, e.pool)
+	e.WantStarts(t, e.Pool, other, next)
+	CheckInvariants(t, e.Pool)
 }
 
 // S10, Case78: an enqueue neither locks nor writes a resource key's row. While several enqueues with a new key are uncommitted, other
@@ -241,18 +242,18 @@ func TestS4_KilledWorker(t *testing.T) {
 func TestS10_OpenEnqueues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for range 3 {
-		enqueuer := e.session(t, readCommitted)
-		exec(t, enqueuer, "begin")
-		exec(t, enqueuer, "select pgqueue.enqueue('work', resource_keys => '{k,other}', namespace => $1::text) from generate_series(1, 3)", e.ns)
-		if rows := value[int](t, enqueuer, "select count(*) from pgqueue.resource_key"); rows != 0 {
+		enqueuer := e.Session(t, ReadCommitted)
+		Exec(t, enqueuer, "begin")
+		Exec(t, enqueuer, "select pgqueue.enqueue('work', resource_keys => '{k,other}', namespace => $1::text) from generate_series(1, 3)", e.NS)
+		if rows := Value[int](t, enqueuer, "select count(*) from pgqueue.resource_key"); rows != 0 {
 			t.Errorf("an enqueue wrote %d rows of resource keys", rows)
 		}
 	}
-	impatient, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
-	exec(t, impatient, "set lock_timeout = '1ms'")
-	for _, id := range []uuid.UUID{e.keyed(t, "other", "k"), e.keyed(t, "k")} {
-		e.complete(t, impatient, e.wantStarts(t, impatient, lease, id)[0])
+	impatient, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
+	Exec(t, impatient, "set lock_timeout = '1ms'")
+	for _, id := range []uuid.UUID{e.Keyed(t, "other", "k"), e.Keyed(t, "k")} {
+		e.Complete(t, impatient, e.WantStarts(t, impatient, lease, id)[0])
 	}
 }

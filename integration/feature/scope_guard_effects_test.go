@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // counterWorkload runs handlers that read a counter, wait, and write it back incremented. It occasionally expires a handler's lease and
 // reclaims its task.
 type counterWorkload struct {
-	*env
+	*Env
 	written, lost atomic.Int64
 }
 
@@ -28,11 +29,11 @@ type counterWorkload struct {
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	c := counterWorkload{env: newEnv(t)}
-	runs := 250 * *long
-	exec(t, c.pool, "create table public.counter (value bigint)")
-	exec(t, c.pool, "insert into public.counter values (0)")
-	exec(t, c.pool, "select pgqueue.enqueue('count', resource_keys => '{counter}', max_attempts => 10000, namespace => $1::text) from generate_series(1, $2::integer)", c.ns, runs)
+	c := counterWorkload{Env: NewEnv(t)}
+	runs := 250 * *Long
+	Exec(t, c.Pool, "create table public.counter (value bigint)")
+	Exec(t, c.Pool, "insert into public.counter values (0)")
+	Exec(t, c.Pool, "select pgqueue.enqueue('count', resource_keys => '{counter}', max_attempts => 10000, namespace => $1::text) from generate_series(1, $2::integer)", c.NS, runs)
 	done := make(chan error, 2)
 	for range 2 {
 		go func() { done <- c.work(t.Context(), int64(runs)) }()
@@ -42,17 +43,17 @@ func TestS13_NoLostUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	value := value[int64](t, c.pool, "select value from public.counter")
+	value := Value[int64](t, c.Pool, "select value from public.counter")
 	t.Logf("%d writes; %d times a handler had lost its task", runs, c.lost.Load())
 	if written := c.written.Load(); written != int64(runs) || value != written || c.lost.Load() == 0 {
 		t.Errorf("the counter is %d after %d writes of %d; %d times a handler had lost its task", value, written, runs, c.lost.Load())
 	}
-	checkInvariants(t, c.pool)
+	CheckInvariants(t, c.Pool)
 }
 
 func (c *counterWorkload) work(ctx context.Context, runs int64) error {
 	for c.written.Load() < runs {
-		lease, err := gen.OpenLease(ctx, c.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &c.ns})
+		lease, err := gen.OpenLease(ctx, c.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &c.NS})
 		for err == nil && c.written.Load() < runs {
 			err = c.step(ctx, lease)
 		}
@@ -66,19 +67,19 @@ func (c *counterWorkload) work(ctx context.Context, runs int64) error {
 
 // step runs the next task, if there is one to claim.
 func (c *counterWorkload) step(ctx context.Context, lease uuid.UUID) error {
-	tasks, err := gen.Claim(ctx, c.pool, gen.ClaimParams{LeaseID: lease, Namespace: &c.ns})
+	tasks, err := gen.Claim(ctx, c.Pool, gen.ClaimParams{LeaseID: lease, Namespace: &c.NS})
 	if err != nil {
 		return err
 	}
 	if len(tasks) == 0 {
-		_, err := gen.WakeStep(ctx, c.pool, gen.WakeStepParams{Namespace: &c.ns})
+		_, err := gen.WakeStep(ctx, c.Pool, gen.WakeStepParams{Namespace: &c.NS})
 		return err
 	}
 	if err := c.expireLeaseRandomly(ctx, lease, 20); err != nil {
 		return err
 	}
-	err = pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
-		p := gen.GuardParams{TaskID: tasks[0].ID, LeaseNumber: tasks[0].LeaseNumber, Namespace: &c.ns}
+	err = pgx.BeginFunc(ctx, c.Pool, func(tx pgx.Tx) error {
+		p := gen.GuardParams{TaskID: tasks[0].ID, LeaseNumber: tasks[0].LeaseNumber, Namespace: &c.NS}
 		if err := gen.Guard(ctx, tx, p); err != nil {
 			c.lost.Add(1)
 			return err
@@ -93,7 +94,7 @@ func (c *counterWorkload) step(ctx context.Context, lease uuid.UUID) error {
 		if _, err := tx.Exec(ctx, "update public.counter set value = $1", value+1); err != nil {
 			return err
 		}
-		_, err := gen.Complete(ctx, tx, gen.CompleteParams{TaskID: p.TaskID, LeaseNumber: p.LeaseNumber, Namespace: &c.ns})
+		_, err := gen.Complete(ctx, tx, gen.CompleteParams{TaskID: p.TaskID, LeaseNumber: p.LeaseNumber, Namespace: &c.NS})
 		return err
 	})
 	if err == nil {
@@ -107,9 +108,9 @@ func (c *counterWorkload) expireLeaseRandomly(ctx context.Context, lease uuid.UU
 	if rand.IntN(times) > 0 {
 		return nil
 	}
-	_, err := c.pool.Exec(ctx, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = $1 and id = $2", c.ns, lease)
+	_, err := c.Pool.Exec(ctx, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = $1 and id = $2", c.NS, lease)
 	if err == nil {
-		_, err = gen.ReapLost(ctx, c.pool, gen.ReapLostParams{Namespace: &c.ns})
+		_, err = gen.ReapLost(ctx, c.Pool, gen.ReapLostParams{Namespace: &c.NS})
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -19,24 +20,24 @@ import (
 // as tenant:*, because the star denotes a class of keys.
 func TestS12_Rules(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for key, code := range map[string]string{
 		strings.Repeat("a", 512): "", strings.Repeat("a", 513): "PQ006", strings.Repeat("😀", 128): "", strings.Repeat("é", 257): "PQ006",
 		"": "PQ006", "a\nb": "PQ006", "a\u0085": "PQ006", "tenant:*": "PQ006", " " + "a ": "",
 	} {
-		r := request{TaskName: "work", ResourceKeys: []string{"fine", key}, Namespace: &e.ns}
+		r := Request{TaskName: "work", ResourceKeys: []string{"fine", key}, Namespace: &e.NS}
 		if code != "" {
-			e.wantRejectedOnAllPaths(t, r, code)
+			e.WantRejectedOnAllPaths(t, r, code)
 			continue
 		}
-		for i, way := range enqueueMethods() {
+		for i, way := range EnqueueMethods() {
 			r.Payload = fmt.Appendf(nil, "[%d, %q]", i, key)
-			receipt, err := way.call(t.Context(), e.pool, r)
+			receipt, err := way.Call(t.Context(), e.Pool, r)
 			if err != nil || receipt.TaskID == nil {
-				t.Fatalf("%q by %s: %s, %v", key, way.name, show(receipt), err)
+				t.Fatalf("%q by %s: %s, %v", key, way.Name, Show(receipt), err)
 			}
-			if task := e.task(t, *receipt.TaskID); !slices.Equal(task.ResourceKeys, r.ResourceKeys) {
-				t.Errorf("%s stores %q, want %q", way.name, task.ResourceKeys, r.ResourceKeys)
+			if task := e.Task(t, *receipt.TaskID); !slices.Equal(task.ResourceKeys, r.ResourceKeys) {
+				t.Errorf("%s stores %q, want %q", way.Name, task.ResourceKeys, r.ResourceKeys)
 			}
 		}
 	}
@@ -46,16 +47,16 @@ func TestS12_Rules(t *testing.T) {
 // byte.
 func TestS12_SharedInTheNamespace(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	other := e.newNamespace()
-	lease := e.lease(t, time.Hour)
-	e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{TaskName: "charge", ResourceKeys: []string{"account:1"}}))
-	e.add(t, gen.EnqueueParams{TaskName: "refund", Queue: ptr("urgent"), ResourceKeys: []string{"account:1"}})
-	if claimed := e.claimMany(t, e.pool, lease, 10, "urgent"); len(claimed) != 0 {
-		t.Errorf("claimed %s", show(claimed))
+	e := NewEnv(t)
+	other := e.NewNamespace()
+	lease := e.Lease(t, time.Hour)
+	e.WantStarts(t, e.Pool, lease, e.Add(t, gen.EnqueueParams{TaskName: "charge", ResourceKeys: []string{"account:1"}}))
+	e.Add(t, gen.EnqueueParams{TaskName: "refund", Queue: Ptr("urgent"), ResourceKeys: []string{"account:1"}})
+	if claimed := e.ClaimMany(t, e.Pool, lease, 10, "urgent"); len(claimed) != 0 {
+		t.Errorf("claimed %s", Show(claimed))
 	}
-	e.wantStarts(t, e.pool, lease, e.keyed(t, "Account:1"), e.keyed(t, "account:1 "))
-	other.wantStarts(t, e.pool, other.lease(t, time.Hour), other.keyed(t, "account:1"))
+	e.WantStarts(t, e.Pool, lease, e.Keyed(t, "Account:1"), e.Keyed(t, "account:1 "))
+	other.WantStarts(t, e.Pool, other.Lease(t, time.Hour), other.Keyed(t, "account:1"))
 }
 
 // S12: with every way of enqueueing, a task gets the resource keys that its type's templates derive from the payload, in addition to the
@@ -63,24 +64,24 @@ func TestS12_SharedInTheNamespace(t *testing.T) {
 func TestS12_Declared(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	e.declare(t, gen.DeclareTaskParams{TaskName: "sync", ResourceKeys: []string{"api:acme", "tenant:{$.tenant}", "shop:{$.shops[*].id}"}})
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "sync", ResourceKeys: []string{"api:acme", "tenant:{$.tenant}", "shop:{$.shops[*].id}"}})
 	const payload = `{"tenant": 42, "shops": [{"id": "a"}, {"id": true}]}`
 	want := []string{"api:acme", "mine", "shop:a", "shop:true", "tenant:42"}
-	keys := func(id uuid.UUID) []string { return slices.Sorted(slices.Values(e.task(t, id).ResourceKeys)) }
-	r := e.typed("sync", payload)
+	keys := func(id uuid.UUID) []string { return slices.Sorted(slices.Values(e.Task(t, id).ResourceKeys)) }
+	r := e.Typed("sync", payload)
 	r.ResourceKeys = []string{"mine", "api:acme"}
-	for _, way := range enqueueMethods() {
-		receipt, err := way.call(t.Context(), e.pool, r)
+	for _, way := range EnqueueMethods() {
+		receipt, err := way.Call(t.Context(), e.Pool, r)
 		if err != nil || receipt.TaskID == nil {
-			t.Fatalf("%s: %s, %v", way.name, show(receipt), err)
+			t.Fatalf("%s: %s, %v", way.Name, Show(receipt), err)
 		}
 		if got := keys(*receipt.TaskID); !slices.Equal(got, want) {
-			t.Errorf("%s: the keys are %q, want %q", way.name, got, want)
+			t.Errorf("%s: the keys are %q, want %q", way.Name, got, want)
 		}
-		e.discard(t, e.pool, *receipt.TaskID)
+		e.Discard(t, e.Pool, *receipt.TaskID)
 	}
-	receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: r}, {request: e.typed("plain", "1")}})
+	receipts := e.EnqueueMany(t, e.Pool, []BatchItem{{Request: r}, {Request: r}, {Request: e.Typed("plain", "1")}})
 	for _, receipt := range receipts[:2] {
 		// Tasks that a batch inserts together share the first 12 bytes of their IDs. Comparing those bytes shows that the batch was not
 		// inserted item by item.
@@ -89,7 +90,7 @@ func TestS12_Declared(t *testing.T) {
 		}
 	}
 	for _, payload := range []string{`{}`, `{"tenant": null}`, `{"tenant": {}}`, `{"tenant": [1]}`} {
-		e.wantRejectedOnAllPaths(t, request{TaskName: "sync", Payload: json.RawMessage(payload), Namespace: &e.ns}, "PQ005")
+		e.WantRejectedOnAllPaths(t, Request{TaskName: "sync", Payload: json.RawMessage(payload), Namespace: &e.NS}, "PQ005")
 	}
-	e.wantRejectedOnAllPaths(t, e.typed("sync", `{"tenant": "a\nb", "shops": [{"id": 1}]}`), "PQ006")
+	e.WantRejectedOnAllPaths(t, e.Typed("sync", `{"tenant": "a\nb", "shops": [{"id": 1}]}`), "PQ006")
 }

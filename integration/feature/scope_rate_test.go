@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,37 +18,37 @@ import (
 func TestS14_Rate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	const rate, windows, per = 20, 8, time.Second
 	for _, eager := range []bool{true, false} {
-		e := e.newNamespace()
-		clock.stop(t, noon.Add(7*time.Millisecond)) // avoid starting on a whole second
-		e.limit(t, gen.DeclareScopeParams{Key: "api:*", Rate: ptr(rate), Per: ptr(per)})
-		exec(t, e.pool, "select pgqueue.enqueue('work', resource_keys => '{api:acme}', namespace => $1::text) from generate_series(1, $2::integer)", e.ns, rate*(windows+2))
-		lease := e.lease(t, time.Hour)
+		e := e.NewNamespace()
+		clock.Stop(t, Noon.Add(7*time.Millisecond)) // avoid starting on a whole second
+		e.Limit(t, gen.DeclareScopeParams{Key: "api:*", Rate: Ptr(rate), Per: Ptr(per)})
+		Exec(t, e.Pool, "select pgqueue.enqueue('work', resource_keys => '{api:acme}', namespace => $1::text) from generate_series(1, $2::integer)", e.NS, rate*(windows+2))
+		lease := e.Lease(t, time.Hour)
 		var starts []time.Time
-		for now := noon; now.Before(noon.Add(windows * per)); {
-			next, err := gen.WakeStep(t.Context(), e.pool, gen.WakeStepParams{Namespace: &e.ns})
+		for now := Noon; now.Before(Noon.Add(windows * per)); {
+			next, err := gen.WakeStep(t.Context(), e.Pool, gen.WakeStepParams{Namespace: &e.NS})
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, task := range e.claimMany(t, e.pool, lease, 100) {
+			for _, task := range e.ClaimMany(t, e.Pool, lease, 100) {
 				starts = append(starts, task.ClaimedAt)
-				e.complete(t, e.pool, task) // a completed task still counts toward the rate
+				e.Complete(t, e.Pool, task) // a completed task still counts toward the rate
 			}
 			if eager {
 				next = per / 30
 			}
-			clock.forward(t, next)
+			clock.Forward(t, next)
 			now = now.Add(next)
 		}
 		if minimum := rate * windows * 95 / 100; len(starts) < minimum {
 			t.Errorf("eager %t: %d starts, want at least %d", eager, len(starts), minimum)
 		}
-		other := e.add(t, gen.EnqueueParams{ResourceKeys: []string{"api:other"}, Priority: ptr(100)})
-		last := e.claimMany(t, e.pool, lease, 100) // may also return api:acme tasks, if the rate allows them by now
+		other := e.Add(t, gen.EnqueueParams{ResourceKeys: []string{"api:other"}, Priority: Ptr(100)})
+		last := e.ClaimMany(t, e.Pool, lease, 100) // may also return api:acme tasks, if the rate allows them by now
 		if len(last) == 0 || last[0].ID != other {
-			t.Fatalf("another key of the class waits: claimed %s", show(last))
+			t.Fatalf("another key of the class waits: claimed %s", Show(last))
 		}
 		for _, task := range last[1:] {
 			starts = append(starts, task.ClaimedAt)
@@ -64,27 +65,27 @@ func TestS14_Rate(t *testing.T) {
 // hold a slot of any of its resource keys.
 func TestS14_RetriesCount(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(2), Per: ptr(time.Minute)})
-	lease := e.lease(t, time.Hour)
-	id := e.keyed(t, "k", "other")
-	task := e.wantStarts(t, e.pool, lease, id)[0]
-	if _, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: "boom", RetryAfter: ptr(time.Duration(0)), Namespace: &e.ns}); err != nil {
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	e.Limit(t, gen.DeclareScopeParams{Key: "k", Rate: Ptr(2), Per: Ptr(time.Minute)})
+	lease := e.Lease(t, time.Hour)
+	id := e.Keyed(t, "k", "other")
+	task := e.WantStarts(t, e.Pool, lease, id)[0]
+	if _, err := gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: "boom", RetryAfter: Ptr(time.Duration(0)), Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
-	task = e.wantStarts(t, e.pool, lease, id)[0]
-	if result, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil || result != gen.WriteResultOK {
+	task = e.WantStarts(t, e.Pool, lease, id)[0]
+	if result, err := gen.Snooze(t.Context(), e.Pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.NS}); err != nil || result != gen.WriteResultOK {
 		t.Fatalf("%s, %v", result, err)
 	}
-	e.wantStarts(t, e.pool, lease)
-	if waits := e.waitsFor(t, id); waits != "key k" {
+	e.WantStarts(t, e.Pool, lease)
+	if waits := e.WaitsFor(t, id); waits != "key k" {
 		t.Errorf("the task waits for %q", waits)
 	}
-	e.wantStarts(t, e.pool, lease, e.keyed(t, "other"))
-	state := e.explainScope(t, "k")
-	if *state.Running != 0 || state.Waiting != 1 || state.OpensAt == nil || state.OpensAt.Before(noon.Add(time.Minute)) || state.OpensAt.After(noon.Add(61*time.Second)) {
-		t.Errorf("%s", show(state))
+	e.WantStarts(t, e.Pool, lease, e.Keyed(t, "other"))
+	state := explainScope(t, e, "k")
+	if *state.Running != 0 || state.Waiting != 1 || state.OpensAt == nil || state.OpensAt.Before(Noon.Add(time.Minute)) || state.OpensAt.After(Noon.Add(61*time.Second)) {
+		t.Errorf("%s", Show(state))
 	}
 }
 
@@ -93,43 +94,43 @@ func TestS14_RetriesCount(t *testing.T) {
 func TestS15_Closed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	for _, closed := range []string{"api:acme", "api:*"} {
-		e := e.newNamespace()
-		clock.stop(t, noon)
-		until := noon.Add(10 * time.Minute)
-		lease := e.lease(t, time.Hour)
-		running := e.wantStarts(t, e.pool, lease, e.keyed(t, "api:acme"))[0]
-		for _, p := range []gen.CloseScopeParams{{Until: &until}, {Delay: ptr(time.Second)}} {
-			p.Key, p.Namespace = closed, &e.ns
-			if err := gen.CloseScope(t.Context(), e.pool, p); err != nil {
+		e := e.NewNamespace()
+		clock.Stop(t, Noon)
+		until := Noon.Add(10 * time.Minute)
+		lease := e.Lease(t, time.Hour)
+		running := e.WantStarts(t, e.Pool, lease, e.Keyed(t, "api:acme"))[0]
+		for _, p := range []gen.CloseScopeParams{{Until: &until}, {Delay: Ptr(time.Second)}} {
+			p.Key, p.Namespace = closed, &e.NS
+			if err := gen.CloseScope(t.Context(), e.Pool, p); err != nil {
 				t.Fatal(err)
 			}
 		}
-		e.complete(t, e.pool, running)
-		waiting, free := e.keyed(t, "api:acme"), e.keyed(t, "other")
-		e.wantStarts(t, e.pool, lease, free)
-		if state := e.explainScope(t, "api:acme"); state.OpensAt == nil || !state.OpensAt.Equal(until) || state.Waiting != 1 {
-			t.Errorf("%s", show(state))
+		e.Complete(t, e.Pool, running)
+		waiting, free := e.Keyed(t, "api:acme"), e.Keyed(t, "other")
+		e.WantStarts(t, e.Pool, lease, free)
+		if state := explainScope(t, e, "api:acme"); state.OpensAt == nil || !state.OpensAt.Equal(until) || state.Waiting != 1 {
+			t.Errorf("%s", Show(state))
 		}
-		clock.forward(t, 10*time.Minute-time.Microsecond)
-		if next := e.sweep(t); next > time.Microsecond {
+		clock.Forward(t, 10*time.Minute-time.Microsecond)
+		if next := e.Sweep(t); next > time.Microsecond {
 			t.Errorf("the next sweep is due in %s", next)
 		}
-		e.wantStarts(t, e.pool, lease)
-		clock.forward(t, time.Microsecond)
-		e.sweep(t)
-		if task := e.wantStarts(t, e.pool, lease, waiting)[0]; task.Attempt != 1 {
-			t.Errorf("started as %s", show(task))
+		e.WantStarts(t, e.Pool, lease)
+		clock.Forward(t, time.Microsecond)
+		e.Sweep(t)
+		if task := e.WantStarts(t, e.Pool, lease, waiting)[0]; task.Attempt != 1 {
+			t.Errorf("started as %s", Show(task))
 		}
 		// Calling close_scope with a time in the past reopens the key.
-		if err := gen.CloseScope(t.Context(), e.pool, gen.CloseScopeParams{Key: closed, Delay: ptr(time.Hour), Namespace: &e.ns}); err != nil {
+		if err := gen.CloseScope(t.Context(), e.Pool, gen.CloseScopeParams{Key: closed, Delay: Ptr(time.Hour), Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
-		if err := gen.CloseScope(t.Context(), e.pool, gen.CloseScopeParams{Key: closed, Until: &noon, Namespace: &e.ns}); err != nil {
+		if err := gen.CloseScope(t.Context(), e.Pool, gen.CloseScopeParams{Key: closed, Until: &Noon, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
-		if left := value[int](t, e.pool, "select count(*) from pgqueue.scope where namespace = $1::text", e.ns); left != 0 {
+		if left := Value[int](t, e.Pool, "select count(*) from pgqueue.scope where namespace = $1::text", e.NS); left != 0 {
 			t.Errorf("%d declarations are left", left)
 		}
 	}
@@ -139,26 +140,26 @@ func TestS15_Closed(t *testing.T) {
 // list_scopes returns the keys that block the most tasks first.
 func TestS16_Explain(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	e.limit(t, gen.DeclareScopeParams{Key: "tenant:*", Capacity: ptr(2), Rate: ptr(100), Per: ptr(time.Minute)})
-	lease := e.lease(t, time.Hour)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	e.Limit(t, gen.DeclareScopeParams{Key: "tenant:*", Capacity: Ptr(2), Rate: Ptr(100), Per: Ptr(time.Minute)})
+	lease := e.Lease(t, time.Hour)
 	var running []uuid.UUID
 	for range 2 {
-		running = append(running, e.keyed(t, "tenant:1"))
-		e.wantStarts(t, e.pool, lease, running[len(running)-1])
-		clock.forward(t, time.Second)
+		running = append(running, e.Keyed(t, "tenant:1"))
+		e.WantStarts(t, e.Pool, lease, running[len(running)-1])
+		clock.Forward(t, time.Second)
 	}
-	e.limit(t, gen.DeclareScopeParams{Key: "tenant:*", Capacity: ptr(0), Rate: ptr(100), Per: ptr(time.Minute)})
+	e.Limit(t, gen.DeclareScopeParams{Key: "tenant:*", Capacity: Ptr(0), Rate: Ptr(100), Per: Ptr(time.Minute)})
 	for _, key := range []string{"tenant:1", "tenant:1", "tenant:10", "tenant:1 b", "tenant:1:b", "tenants:1"} {
-		e.keyed(t, key)
+		e.Keyed(t, key)
 	}
-	if claimed := e.claimMany(t, e.pool, lease, 10); len(claimed) != 1 || claimed[0].ResourceKeys[0] != "tenants:1" {
-		t.Errorf("claimed %s", show(claimed))
+	if claimed := e.ClaimMany(t, e.Pool, lease, 10); len(claimed) != 1 || claimed[0].ResourceKeys[0] != "tenants:1" {
+		t.Errorf("claimed %s", Show(claimed))
 	}
-	state := e.explainScope(t, "tenant:1")
+	state := explainScope(t, e, "tenant:1")
 	if state.Capacity != 0 || *state.Rate != 100 || *state.Per != time.Minute || *state.Running != 2 || state.Waiting != 2 || state.OpensAt != nil {
-		t.Errorf("%s", show(state))
+		t.Errorf("%s", Show(state))
 	}
 	var holders []struct {
 		ID           uuid.UUID
@@ -169,14 +170,14 @@ func TestS16_Explain(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, h := range holders {
-		if h.ID != running[i] || h.Name != "work" || h.Worker != "w" || !h.StartedAt.Equal(noon.Add(time.Duration(i)*time.Second)) {
+		if h.ID != running[i] || h.Name != "work" || h.Worker != "w" || !h.StartedAt.Equal(Noon.Add(time.Duration(i)*time.Second)) {
 			t.Errorf("the tasks that run are %s", state.Holders)
 		}
 	}
-	if state := e.explainScope(t, "tenant:*"); state.Running != nil || state.Waiting != 5 {
-		t.Errorf("%s", show(state))
+	if state := explainScope(t, e, "tenant:*"); state.Running != nil || state.Waiting != 5 {
+		t.Errorf("%s", Show(state))
 	}
-	list, err := gen.ListScopes(t.Context(), e.pool, gen.ListScopesParams{MaxScopes: ptr(4), Namespace: &e.ns})
+	list, err := gen.ListScopes(t.Context(), e.Pool, gen.ListScopesParams{MaxScopes: Ptr(4), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,26 +185,26 @@ func TestS16_Explain(t *testing.T) {
 	for _, state := range list {
 		keys = append(keys, state.Key)
 	}
-	if want := `["tenant:*","tenant:1","tenant:1 b","tenant:10"]`; show(keys) != want {
-		t.Errorf("the list begins with %s, want %s", show(keys), want)
+	if want := `["tenant:*","tenant:1","tenant:1 b","tenant:10"]`; Show(keys) != want {
+		t.Errorf("the list begins with %s, want %s", Show(keys), want)
 	}
 }
 
 // S14: a period of a day is 24 hours, even across a daylight saving change in the session's zone.
 func TestS14_DayIsTheSameInEveryZone(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	start := time.Date(2026, 3, 28, 12, 0, 0, 0, time.UTC)
-	clock.stop(t, start)
-	berlin := e.session(t, readCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
-	exec(t, berlin, "select pgqueue.declare_scope('k', rate => 1, per => '1 day', namespace => $1::text)", e.ns)
-	lease := e.lease(t, 48*time.Hour)
-	e.wantStarts(t, berlin, lease, e.keyed(t, "k"))
-	opens := value[time.Time](t, berlin, "select opens_at from pgqueue.explain_scope('k', $1::text)", e.ns)
+	clock.Stop(t, start)
+	berlin := e.Session(t, ReadCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
+	Exec(t, berlin, "select pgqueue.declare_scope('k', rate => 1, per => '1 day', namespace => $1::text)", e.NS)
+	lease := e.Lease(t, 48*time.Hour)
+	e.WantStarts(t, berlin, lease, e.Keyed(t, "k"))
+	opens := Value[time.Time](t, berlin, "select opens_at from pgqueue.explain_scope('k', $1::text)", e.NS)
 	if want := start.Add(24 * time.Hour); !opens.Equal(want) {
 		t.Errorf("the key opens at %s, want %s", opens.UTC(), want)
 	}
-	clock.forward(t, 23*time.Hour+30*time.Minute)
-	e.keyed(t, "k")
-	e.wantStarts(t, berlin, lease)
+	clock.Forward(t, 23*time.Hour+30*time.Minute)
+	e.Keyed(t, "k")
+	e.WantStarts(t, berlin, lease)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -15,22 +16,22 @@ import (
 func TestZ1_KeyResemblesAWaitReason(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	database := newEnv(t)
+	database := NewEnv(t)
 	for _, key := range []string{"s", "open", "ticket open", "success", "build success", "end"} {
 		for _, needsSuccess := range []bool{true, false} {
 			for _, order := range [][2]int{{0, 1}, {1, 0}} {
 				t.Run(fmt.Sprint(key, " ", needsSuccess, order), func(t *testing.T) {
-					e := database.newNamespace()
-					earlier := e.create(t, e.inSequence(key))
-					group := value[uuid.UUID](t, e.pool,
-						"select task_id from pgqueue.open_group(jsonb_build_object('task_name', 'last', 'sequence_key', $1::text), $2)", key, e.ns)
-					member := value[uuid.UUID](t, e.pool, "select task_id from pgqueue.enqueue('member', group_id => $1, namespace => $2)", group, e.ns)
-					exec(t, e.pool, "select pgqueue.seal_group($1, $2, $3)", group, needsSuccess, e.ns)
-					running := e.wantDue(t, earlier, member)
-					e.complete(t, e.pool, running[order[0]])
-					e.wantDue(t)
-					e.complete(t, e.pool, running[order[1]])
-					e.runInOrder(t, group)
+					e := database.NewNamespace()
+					earlier := e.Create(t, inSequence(e, key))
+					group := Value[uuid.UUID](t, e.Pool,
+						"select task_id from pgqueue.open_group(jsonb_build_object('task_name', 'last', 'sequence_key', $1::text), $2)", key, e.NS)
+					member := Value[uuid.UUID](t, e.Pool, "select task_id from pgqueue.enqueue('member', group_id => $1, namespace => $2)", group, e.NS)
+					Exec(t, e.Pool, "select pgqueue.seal_group($1, $2, $3)", group, needsSuccess, e.NS)
+					running := e.WantDue(t, earlier, member)
+					e.Complete(t, e.Pool, running[order[0]])
+					e.WantDue(t)
+					e.Complete(t, e.Pool, running[order[1]])
+					e.RunInOrder(t, group)
 				})
 			}
 		}

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"fmt"
@@ -8,16 +8,17 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // beginAt opens a transaction and takes its snapshot.
-func (e *env) beginAt(t testing.TB, level string) *pgx.Conn {
+func beginAt(t testing.TB, e *Env, level string) *pgx.Conn {
 	t.Helper()
-	conn := e.session(t, level)
-	exec(t, conn, "begin")
-	exec(t, conn, "select from pgqueue.task where namespace = $1::text", e.ns) // on Citus, this takes the snapshot on the node that stores the namespace
+	conn := e.Session(t, level)
+	Exec(t, conn, "begin")
+	Exec(t, conn, "select from pgqueue.task where namespace = $1::text", e.NS) // on Citus, this takes the snapshot on the node that stores the namespace
 	return conn
 }
 
@@ -26,45 +27,45 @@ func (e *env) beginAt(t testing.TB, level string) *pgx.Conn {
 func TestZ6_OpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	scenarios(t, map[string]func(*testing.T, *env){
-		"the last task ends while a producer is open": func(t *testing.T, e *env) {
-			running, producer := e.wantDue(t, e.sequence(t, 1)...)[0], e.beginAt(t, readCommitted)
-			id := wantCreated(t, enqueue(t, producer, e.inSequence("s")))
-			e.complete(t, e.pool, running)
-			e.wake(t)
-			exec(t, producer, "commit")
-			e.wake(t)
-			e.runInOrder(t, id)
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"the last task ends while a producer is open": func(t *testing.T, e *Env) {
+			running, producer := e.WantDue(t, e.Sequence(t, 1)...)[0], beginAt(t, e, ReadCommitted)
+			id := WantCreated(t, Enqueue(t, producer, inSequence(e, "s")))
+			e.Complete(t, e.Pool, running)
+			e.Wake(t)
+			Exec(t, producer, "commit")
+			e.Wake(t)
+			e.RunInOrder(t, id)
 		},
-		"a task is enqueued while the last one's outcome is open": func(t *testing.T, e *env) {
-			running, worker := e.wantDue(t, e.sequence(t, 1)...)[0], e.beginAt(t, readCommitted)
-			e.complete(t, worker, running)
-			id := e.sequence(t, 1)[0]
-			e.wake(t)
-			e.wantDue(t)
-			exec(t, worker, "commit")
-			e.wake(t)
-			e.runInOrder(t, id)
+		"a task is enqueued while the last one's outcome is open": func(t *testing.T, e *Env) {
+			running, worker := e.WantDue(t, e.Sequence(t, 1)...)[0], beginAt(t, e, ReadCommitted)
+			e.Complete(t, worker, running)
+			id := e.Sequence(t, 1)[0]
+			e.Wake(t)
+			e.WantDue(t)
+			Exec(t, worker, "commit")
+			e.Wake(t)
+			e.RunInOrder(t, id)
 		},
-		"the next task is locked by a LATEST request": func(t *testing.T, e *env) {
-			running, producer, r := e.wantDue(t, e.sequence(t, 1)...)[0], e.beginAt(t, readCommitted), e.latest("k", "1")
-			r.SequenceKey = ptr("s")
-			id := e.create(t, r)
-			wantReplaced(t, enqueue(t, producer, r), id)
-			e.complete(t, e.pool, running)
-			e.wake(t)
-			exec(t, producer, "commit")
-			e.wake(t)
-			e.runInOrder(t, id)
+		"the next task is locked by a LATEST request": func(t *testing.T, e *Env) {
+			running, producer, r := e.WantDue(t, e.Sequence(t, 1)...)[0], beginAt(t, e, ReadCommitted), e.Latest("k", "1")
+			r.SequenceKey = Ptr("s")
+			id := e.Create(t, r)
+			WantReplaced(t, Enqueue(t, producer, r), id)
+			e.Complete(t, e.Pool, running)
+			e.Wake(t)
+			Exec(t, producer, "commit")
+			e.Wake(t)
+			e.RunInOrder(t, id)
 		},
-		"the next task changes after the outcome's snapshot": func(t *testing.T, e *env) {
-			ids := e.sequence(t, 3)
-			running, worker := e.wantDue(t, ids[0])[0], e.beginAt(t, repeatableRead)
-			e.discard(t, e.pool, ids[1])
-			e.complete(t, worker, running)
-			exec(t, worker, "commit")
-			e.wake(t)
-			e.runInOrder(t, ids[2])
+		"the next task changes after the outcome's snapshot": func(t *testing.T, e *Env) {
+			ids := e.Sequence(t, 3)
+			running, worker := e.WantDue(t, ids[0])[0], beginAt(t, e, RepeatableRead)
+			e.Discard(t, e.Pool, ids[1])
+			e.Complete(t, worker, running)
+			Exec(t, worker, "commit")
+			e.Wake(t)
+			e.RunInOrder(t, ids[2])
 		},
 	})
 }
@@ -73,48 +74,48 @@ func TestZ6_OpenTransactions(t *testing.T) {
 func TestZ9_Producers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cases := map[string]func(*testing.T, *env){
-		"other keys and duplicates do not wait": func(t *testing.T, e *env) {
-			r := e.inSequence("s")
-			id := e.create(t, r)
-			enqueue(t, e.beginAt(t, readCommitted), e.inSequence("s"))
-			wantReused(t, e.enqueue(t, r), id, gen.DuplicateMatchActive)
-			r = e.inSequence("s")
-			r.Wait = ptr(false)
-			wantRace(t, errorOf(gen.EnqueueUnique(t.Context(), e.pool, r)), "busy")
-			receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: e.inSequence("t")}, {request: r}}, noWait, continueOnConflict)
-			wantRejection(t, receipts[0], "40001")
-			wantRejection(t, receipts[2], "40001")
-			e.wantDue(t, id, wantCreated(t, receipts[1]))
+	cases := map[string]func(*testing.T, *Env){
+		"other keys and duplicates do not wait": func(t *testing.T, e *Env) {
+			r := inSequence(e, "s")
+			id := e.Create(t, r)
+			Enqueue(t, beginAt(t, e, ReadCommitted), inSequence(e, "s"))
+			WantReused(t, e.Enqueue(t, r), id, gen.DuplicateMatchActive)
+			r = inSequence(e, "s")
+			r.Wait = Ptr(false)
+			WantRace(t, ErrorOf(gen.EnqueueUnique(t.Context(), e.Pool, r)), "busy")
+			receipts := e.EnqueueMany(t, e.Pool, []BatchItem{{Request: r}, {Request: inSequence(e, "t")}, {Request: r}}, NoWait, ContinueOnConflict)
+			WantRejection(t, receipts[0], "40001")
+			WantRejection(t, receipts[2], "40001")
+			e.WantDue(t, id, WantCreated(t, receipts[1]))
 		},
-		"batches with opposite orders do not deadlock": func(t *testing.T, e *env) {
-			blocker, done := e.beginAt(t, readCommitted), make(chan error, 2)
-			enqueue(t, blocker, e.inSequence("b"))
+		"batches with opposite orders do not deadlock": func(t *testing.T, e *Env) {
+			blocker, done := beginAt(t, e, ReadCommitted), make(chan error, 2)
+			Enqueue(t, blocker, inSequence(e, "b"))
 			for _, keys := range []string{"{a,b,c}", "{c,b,a}"} {
-				conn := e.session(t, readCommitted)
+				conn := e.Session(t, ReadCommitted)
 				go func() {
-					done <- errorOf(conn.Exec(t.Context(), "select pgqueue.enqueue_arrays('{t,t,t}', sequence_keys => $1::text::text[], namespace => $2)",
-						keys, e.ns))
+					done <- ErrorOf(conn.Exec(t.Context(), "select pgqueue.enqueue_arrays('{t,t,t}', sequence_keys => $1::text::text[], namespace => $2)",
+						keys, e.NS))
 				}()
-				pgtest.WaitBlocked(t, e.pool, conn.PgConn().PID())
+				pgtest.WaitBlocked(t, e.Pool, conn.PgConn().PID())
 			}
-			exec(t, blocker, "commit")
-			noError(t, wait(t, done))
-			noError(t, wait(t, done))
+			Exec(t, blocker, "commit")
+			NoError(t, Wait(t, done))
+			NoError(t, Wait(t, done))
 		},
 	}
 	for end, kept := range map[string]int{"commit": 2, "rollback": 1} {
-		cases["the second waits for a "+end] = func(t *testing.T, e *env) {
-			producer := e.beginAt(t, readCommitted)
-			first := wantCreated(t, enqueue(t, producer, e.inSequence("s")))
-			waiting := e.startBlockedEnqueue(t, e.session(t, readCommitted), e.inSequence("s"))
-			exec(t, producer, end)
-			second := wait(t, waiting)
-			noError(t, second.err)
-			e.runInOrder(t, []uuid.UUID{first, wantCreated(t, second.receipt)}[2-kept:]...)
+		cases["the second waits for a "+end] = func(t *testing.T, e *Env) {
+			producer := beginAt(t, e, ReadCommitted)
+			first := WantCreated(t, Enqueue(t, producer, inSequence(e, "s")))
+			waiting := e.StartBlockedEnqueue(t, e.Session(t, ReadCommitted), inSequence(e, "s"))
+			Exec(t, producer, end)
+			second := Wait(t, waiting)
+			NoError(t, second.Err)
+			e.RunInOrder(t, []uuid.UUID{first, WantCreated(t, second.Receipt)}[2-kept:]...)
 		}
 	}
-	scenarios(t, cases)
+	Scenarios(t, cases)
 }
 
 // Z9: at REPEATABLE READ, a producer's snapshot may no longer show the current end of a sequence. The enqueue is then rejected with
@@ -122,38 +123,38 @@ func TestZ9_Producers(t *testing.T) {
 func TestZ9_Snapshots(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cases := map[string]func(*testing.T, *env){}
+	cases := map[string]func(*testing.T, *Env){}
 	for name, c := range map[string]struct {
-		since func(t *testing.T, e *env, first uuid.UUID) // what happens after the snapshot
+		since func(t *testing.T, e *Env, first uuid.UUID) // what happens after the snapshot
 		races bool
 	}{
-		"the last task ends":      {func(t *testing.T, e *env, first uuid.UUID) { e.runInOrder(t, first) }, false},
-		"another task is added":   {func(t *testing.T, e *env, _ uuid.UUID) { e.sequence(t, 1) }, true},
-		"it is found to be empty": {func(t *testing.T, e *env, first uuid.UUID) { e.runInOrder(t, first); e.wake(t) }, true},
-		"it moves past the next number": {func(t *testing.T, e *env, first uuid.UUID) {
-			for _, id := range []uuid.UUID{first, e.sequence(t, 3)[0]} {
-				e.complete(t, e.pool, e.wantDue(t, id)[0])
+		"the last task ends":      {func(t *testing.T, e *Env, first uuid.UUID) { e.RunInOrder(t, first) }, false},
+		"another task is added":   {func(t *testing.T, e *Env, _ uuid.UUID) { e.Sequence(t, 1) }, true},
+		"it is found to be empty": {func(t *testing.T, e *Env, first uuid.UUID) { e.RunInOrder(t, first); e.Wake(t) }, true},
+		"it moves past the next number": {func(t *testing.T, e *Env, first uuid.UUID) {
+			for _, id := range []uuid.UUID{first, e.Sequence(t, 3)[0]} {
+				e.Complete(t, e.Pool, e.WantDue(t, id)[0])
 			}
 		}, true},
 	} {
 		for _, batch := range []bool{false, true} {
-			cases[fmt.Sprint(name, ", batch ", batch)] = func(t *testing.T, e *env) {
-				first, producer := e.sequence(t, 1)[0], e.beginAt(t, repeatableRead)
+			cases[fmt.Sprint(name, ", batch ", batch)] = func(t *testing.T, e *Env) {
+				first, producer := e.Sequence(t, 1)[0], beginAt(t, e, RepeatableRead)
 				c.since(t, e, first)
 				var receipt gen.Receipt
 				if batch {
-					receipt = e.enqueueMany(t, producer, []batchItem{{request: e.inSequence("s")}}, continueOnConflict)[0]
+					receipt = e.EnqueueMany(t, producer, []BatchItem{{Request: inSequence(e, "s")}}, ContinueOnConflict)[0]
 				} else {
-					receipt = tryEnqueue(t, producer, e.inSequence("s"))
+					receipt = TryEnqueue(t, producer, inSequence(e, "s"))
 				}
-				exec(t, producer, "commit")
-				if e.wake(t); !c.races {
-					e.runInOrder(t, wantCreated(t, receipt))
-				} else if wantRejection(t, receipt, "40001"); member(t, receipt.ErrorDetail, "cause") != "sequence_changed" {
+				Exec(t, producer, "commit")
+				if e.Wake(t); !c.races {
+					e.RunInOrder(t, WantCreated(t, receipt))
+				} else if WantRejection(t, receipt, "40001"); Member(t, receipt.ErrorDetail, "cause") != "sequence_changed" {
 					t.Errorf("the cause is in %s, want sequence_changed", receipt.ErrorDetail)
 				}
 			}
 		}
 	}
-	scenarios(t, cases)
+	Scenarios(t, cases)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package feature_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -23,11 +24,11 @@ var signalRaces = flag.Int("signal-races", 36, "tasks in TestE5_SignalRaces")
 func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	h.exec(t, "create table public.effect (attempt integer)")
+	h := NewClientEnv(t, pgtest.Private())
+	h.Exec(t, "create table public.effect (attempt integer)")
 	var keys, progress []string
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		failAt := func(attempt int) error {
 			if task.Attempt == attempt {
 				return pgqueue.RetryAfter(0, nil)
@@ -63,10 +64,10 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 		}
 		return errors.Join(failAt(3), task.SetResult([]int{written, charged}))
 	})
-	stop := startWorker(t, w)
-	done := h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	stop := StartWorker(t, w)
+	done := h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 	stop()
-	effects := value[string](t, h.db.Conn(t), "select array_agg(attempt)::text from public.effect")
+	effects := Value[string](t, h.DB.Conn(t), "select array_agg(attempt)::text from public.effect")
 	if string(done.Result) != "[2, 3]" || effects != "{2}" || len(keys) != 2 || keys[0] != keys[1] || !slices.Equal(progress, []string{"", "1", "2", "3"}) {
 		t.Errorf("result %s, effects %s, keys %q, progress %q", done.Result, effects, keys, progress)
 	}
@@ -76,10 +77,10 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 // which Citus reports such a failure at commit.
 func TestStepTxRepeatsAfterRaces(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	races := []string{"serialization_failure", "'could not commit transaction for shard 1 on at least one node' using errcode = 'XX000'"}
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		tries := 0
 		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (_ int, err error) {
 			if tries++; tries <= len(races) {
@@ -92,33 +93,33 @@ func TestStepTxRepeatsAfterRaces(t *testing.T) {
 		}
 		return nil
 	})
-	startWorker(t, w)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	StartWorker(t, w)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 }
 
 func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == 0 {
 			return pgqueue.Sleep(ctx, task, "pause", 50*time.Millisecond)
 		}
 		n, err := pgqueue.AwaitSignal[int](ctx, task, "paid", time.Hour)
 		return errors.Join(err, task.SetResult(n))
 	})
-	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1), pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
-	other := h.enqueue(t, 0, pgqueue.WithResourceKeys("r"))
-	startWorker(t, w)
-	h.awaitStatus(t, other, pgqueue.Successful)
-	h.awaitWaiting(t)
+	id := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(1), pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
+	other := h.EnqueueJob(t, 0, pgqueue.WithResourceKeys("r"))
+	StartWorker(t, w)
+	h.AwaitStatus(t, other, pgqueue.Successful)
+	h.AwaitWaiting(t)
 	signal := pgqueue.Signal{Name: "paid", Value: 7, TaskName: "job", ActiveKey: "k"}
 	if r, err := h.Signal(t.Context(), signal); err != nil || r.TaskID != id {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	if done := h.awaitStatus(t, id, pgqueue.Successful); string(done.Result) != "7" || done.Attempt != 1 {
-		t.Errorf("%s", show(done))
+	if done := h.AwaitStatus(t, id, pgqueue.Successful); string(done.Result) != "7" || done.Attempt != 1 {
+		t.Errorf("%s", Show(done))
 	}
 	if _, err := h.Signal(t.Context(), signal); !errors.Is(err, pgqueue.ErrUnknownTask) {
 		t.Errorf("a signal for a free key: %v", err)
@@ -142,13 +143,13 @@ func TestE5_SignalRaces(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const senders = 4
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	races := make([]signalRace, *signalRaces)
 	for n := range races {
 		races[n].waiting, races[n].timeout = make(chan struct{}), []time.Duration{time.Hour, 0, time.Hour, 4 * time.Millisecond}[n%4]
 	}
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		race := &races[task.Args.N]
 		// Use a sync.Once to detect the handler's first run. Testing for lease number 1 would not work, because the worker can claim a task
 		// and release it unstarted.
@@ -160,16 +161,16 @@ func TestE5_SignalRaces(t *testing.T) {
 		race.resumed.Add(1)
 		return task.SetResult(received)
 	})
-	startWorker(t, w)
-	pool := h.db.Pool(t, pgtest.MaxConns(senders))
+	StartWorker(t, w)
+	pool := h.DB.Pool(t, pgtest.MaxConns(senders))
 	var next atomic.Int64
 	var all sync.WaitGroup
 	for range senders {
 		all.Go(func() {
 			for n := int(next.Add(1)) - 1; n < len(races); n = int(next.Add(1)) - 1 {
 				race, random := &races[n], rand.New(rand.NewPCG(uint64(n), 0))
-				race.id = h.enqueue(t, n)
-				receive(t, race.waiting, "the wait")
+				race.id = h.EnqueueJob(t, n)
+				Receive(t, race.waiting, "the wait")
 				send := func(tx pgx.Tx) error {
 					time.Sleep(time.Duration(random.Int64N(int64(1 + 2*min(race.timeout, 3*time.Millisecond)))))
 					r, err := h.SignalTx(t.Context(), tx, pgqueue.Signal{Name: "go", Value: true, TaskID: race.id})
@@ -178,8 +179,8 @@ func TestE5_SignalRaces(t *testing.T) {
 					return err
 				}
 				for again := true; again; {
-					err := pgx.BeginTxFunc(t.Context(), pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(levels[n%3])}, send)
-					if again = isRace(err) && n%3 > 0; err != nil && !again {
+					err := pgx.BeginTxFunc(t.Context(), pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(Levels[n%3])}, send)
+					if again = IsRace(err) && n%3 > 0; err != nil && !again {
 						t.Error(err)
 					}
 				}
@@ -190,23 +191,23 @@ func TestE5_SignalRaces(t *testing.T) {
 	outcomes := map[string]int{}
 	for n := range races {
 		race := &races[n]
-		done := h.awaitStatus(t, race.id, pgqueue.Successful)
-		if string(done.Result) != show(race.sent) || race.resumed.Load() != 1 || done.Attempt != 1 {
+		done := h.AwaitStatus(t, race.id, pgqueue.Successful)
+		if string(done.Result) != Show(race.sent) || race.resumed.Load() != 1 || done.Attempt != 1 {
 			t.Errorf("race %d: sent %t, received %s, resumed %d times, attempt %d", n, race.sent, done.Result, race.resumed.Load(), done.Attempt)
 		}
-		outcomes[show([]any{race.timeout.String(), race.sent, done.LeaseNumber})]++
+		outcomes[Show([]any{race.timeout.String(), race.sent, done.LeaseNumber})]++
 	}
 	t.Logf("tasks by timeout, signal and runs: %v", outcomes)
-	checkInvariants(t, pool)
+	CheckInvariants(t, pool)
 }
 
 func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	h.exec(t, "drop function pgqueue.get_checkpoint")
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	h := NewClientEnv(t, pgtest.Private())
+	h.Exec(t, "drop function pgqueue.get_checkpoint")
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		if task.LeaseNumber == 1 {
 			return pgqueue.Snooze(0)
 		}
@@ -215,8 +216,8 @@ func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
 		}
 		return nil
 	})
-	startWorker(t, w)
-	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
-	h.awaitStatus(t, id, pgqueue.Failed)
-	wantInOutput(t, *h.onlyAttempt(t, id).Error, "load the task's steps and progress")
+	StartWorker(t, w)
+	id := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(1))
+	h.AwaitStatus(t, id, pgqueue.Failed)
+	WantInOutput(t, *h.OnlyAttempt(t, id).Error, "load the task's steps and progress")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -18,16 +19,16 @@ import (
 func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
-	clock.stop(t, noon)
-	exec(t, e.pool, ignoringOpenTransactions)
+	e, clock := NewClockEnv(t, pgtest.Private())
+	clock.Stop(t, Noon)
+	Exec(t, e.Pool, IgnoringOpenTransactions)
 	foreign := slow.Size[int64](6000, 20000)
-	exec(t, e.pool, `select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'new', 'priority', i % 3 - 1)), namespace => $1::text)
-		from generate_series(1, $2::integer) i group by i % 2`, e.ns, foreign)
-	clock.forward(t, time.Minute)
-	before := value[string](t, e.pool, "select md5(string_agg(t::text, '' order by id)) from pgqueue.task t")
-	conn := e.session(t, readCommitted)
-	old, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "old", TaskNames: []string{"known", "other"}, Namespace: &e.ns})
+	Exec(t, e.Pool, `select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'new', 'priority', i % 3 - 1)), namespace => $1::text)
+		from generate_series(1, $2::integer) i group by i % 2`, e.NS, foreign)
+	clock.Forward(t, time.Minute)
+	before := Value[string](t, e.Pool, "select md5(string_agg(t::text, '' order by id)) from pgqueue.task t")
+	conn := e.Session(t, ReadCommitted)
+	old, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "old", TaskNames: []string{"known", "other"}, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,33 +37,33 @@ func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 		t.Fatal(err)
 	}
 	const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
-	start := value[int64](t, tx, walked)
+	start := Value[int64](t, tx, walked)
 	for i := range 50 {
-		if claimed := e.claimMany(t, tx, old, 2); len(claimed) != 0 {
-			t.Fatalf("claimed %s", show(claimed))
+		if claimed := e.ClaimMany(t, tx, old, 2); len(claimed) != 0 {
+			t.Fatalf("claimed %s", Show(claimed))
 		}
-		known := []uuid.UUID{e.add(t, gen.EnqueueParams{TaskName: "known", Priority: ptr(i%5 - 2)}), e.add(t, gen.EnqueueParams{TaskName: "other"})}
+		known := []uuid.UUID{e.Add(t, gen.EnqueueParams{TaskName: "known", Priority: Ptr(i%5 - 2)}), e.Add(t, gen.EnqueueParams{TaskName: "other"})}
 		for range known {
-			claimed := e.claimMany(t, tx, old, 1)
+			claimed := e.ClaimMany(t, tx, old, 1)
 			if len(claimed) != 1 || !slices.Contains(known, claimed[0].ID) {
-				t.Fatalf("claimed %s", show(claimed))
+				t.Fatalf("claimed %s", Show(claimed))
 			}
-			e.complete(t, tx, claimed[0])
+			e.Complete(t, tx, claimed[0])
 		}
 	}
-	if n := value[int64](t, tx, walked) - start; n > 3*foreign {
+	if n := Value[int64](t, tx, walked) - start; n > 3*foreign {
 		t.Errorf("150 claims walked over %d index entries, for %d tasks that they could not take", n, foreign)
 	}
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if after := value[string](t, e.pool, "select md5(string_agg(t::text, '' order by id)) from pgqueue.task t where name = 'new'"); after != before {
+	if after := Value[string](t, e.Pool, "select md5(string_agg(t::text, '' order by id)) from pgqueue.task t where name = 'new'"); after != before {
 		t.Error("tasks that the worker can't run were changed")
 	}
-	if claimed := e.claimMany(t, e.pool, e.lease(t, time.Hour), 10); len(claimed) != 10 || claimed[0].Attempt != 1 || claimed[0].LeaseNumber != 1 {
-		t.Errorf("a worker for all types claimed %s", show(claimed))
+	if claimed := e.ClaimMany(t, e.Pool, e.Lease(t, time.Hour), 10); len(claimed) != 10 || claimed[0].Attempt != 1 || claimed[0].LeaseNumber != 1 {
+		t.Errorf("a worker for all types claimed %s", Show(claimed))
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // L14: a claim from "*" (all queues) takes tasks from each queue in turn, and skips paused queues. A queue that the claim also lists by
@@ -70,57 +71,57 @@ func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 func TestL14_ClaimFromEveryQueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, queue := range []string{"a", "b", "default", "paused", "urgent"} {
-		exec(t, e.pool, "select pgqueue.enqueue('work', queue => $1::text, namespace => $2::text) from generate_series(1, 200)", queue, e.ns)
+		Exec(t, e.Pool, "select pgqueue.enqueue('work', queue => $1::text, namespace => $2::text) from generate_series(1, 200)", queue, e.NS)
 	}
-	exec(t, e.pool, "select pgqueue.pause_queue('paused', $1::text)", e.ns)
-	lease, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Queues: []string{"*"}, Namespace: &e.ns})
+	Exec(t, e.Pool, "select pgqueue.pause_queue('paused', $1::text)", e.NS)
+	lease, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "w", Queues: []string{"*"}, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if named := e.claimMany(t, e.pool, lease, 200, "*", "urgent"); len(named) != 200 || slices.ContainsFunc(named, func(c gen.ClaimedTask) bool { return c.Queue != "urgent" }) {
+	if named := e.ClaimMany(t, e.Pool, lease, 200, "*", "urgent"); len(named) != 200 || slices.ContainsFunc(named, func(c gen.ClaimedTask) bool { return c.Queue != "urgent" }) {
 		t.Errorf("claimed %d tasks, want the 200 of the queue that is named", len(named))
 	}
 	turns := map[string]int{}
 	for range 150 {
-		for _, c := range e.claimMany(t, e.pool, lease, 1) {
+		for _, c := range e.ClaimMany(t, e.Pool, lease, 1) {
 			turns[c.Queue]++
 		}
 	}
 	if turns["a"] != 50 || turns["b"] != 50 || turns["default"] != 50 || len(turns) != 3 {
 		t.Errorf("claimed %v", turns)
 	}
-	if rest := e.claimMany(t, e.pool, lease, 1000); len(rest) != 450 {
+	if rest := e.ClaimMany(t, e.Pool, lease, 1000); len(rest) != 450 {
 		t.Errorf("claimed %d tasks at last, want all 450 that are left", len(rest))
 	}
-	_, err = gen.Enqueue(t.Context(), e.pool, gen.EnqueueParams{TaskName: "work", Queue: ptr("*"), Namespace: &e.ns})
-	wantError(t, err, "22023")
+	_, err = gen.Enqueue(t.Context(), e.Pool, gen.EnqueueParams{TaskName: "work", Queue: Ptr("*"), Namespace: &e.NS})
+	WantError(t, err, "22023")
 }
 
 // I7: when a claim at REPEATABLE READ or SERIALIZABLE fails with a serialization error, the error's hint names the isolation level and
 // recommends READ COMMITTED.
 func TestI7_StrictClaim(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it calls functions in a query over the tables")
+	NotOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
-	e := newEnv(t)
-	id := e.add(t, gen.EnqueueParams{})
-	lease := e.lease(t, time.Hour)
-	for _, level := range []string{repeatableRead, serializable} {
-		conn := e.session(t, level)
-		exec(t, conn, "begin")
-		value[int](t, conn, "select count(*) from pgqueue.task") // takes the snapshot
-		task := e.claim(t, e.session(t, readCommitted), lease, id)
-		_, err := gen.Claim(t.Context(), conn, gen.ClaimParams{LeaseID: lease, Namespace: &e.ns})
-		if failed := wantError(t, err, "40001"); !strings.Contains(failed.Hint, "Claim at READ COMMITTED") || !strings.Contains(failed.Hint, strings.ToUpper(level)) {
+	e := NewEnv(t)
+	id := e.Add(t, gen.EnqueueParams{})
+	lease := e.Lease(t, time.Hour)
+	for _, level := range []string{RepeatableRead, Serializable} {
+		conn := e.Session(t, level)
+		Exec(t, conn, "begin")
+		Value[int](t, conn, "select count(*) from pgqueue.task") // takes the snapshot
+		task := e.Claim(t, e.Session(t, ReadCommitted), lease, id)
+		_, err := gen.Claim(t.Context(), conn, gen.ClaimParams{LeaseID: lease, Namespace: &e.NS})
+		if failed := WantError(t, err, "40001"); !strings.Contains(failed.Hint, "Claim at READ COMMITTED") || !strings.Contains(failed.Hint, strings.ToUpper(level)) {
 			t.Errorf("the hint is %q", failed.Hint)
 		}
-		exec(t, conn, "rollback")
-		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
+		Exec(t, conn, "rollback")
+		if _, err := gen.Snooze(t.Context(), e.Pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
-		e.claim(t, conn, lease, id) // without a concurrent claim, a claim at this isolation level succeeds
-		exec(t, e.pool, "select pgqueue.snooze(id, lease_number, '0', namespace) from pgqueue.task where id = $1::uuid", id.String())
+		e.Claim(t, conn, lease, id) // without a concurrent claim, a claim at this isolation level succeeds
+		Exec(t, e.Pool, "select pgqueue.snooze(id, lease_number, '0', namespace) from pgqueue.task where id = $1::uuid", id.String())
 	}
 }

@@ -1,56 +1,40 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// openTransaction starts a transaction in a new session, and takes its snapshot.
-func (e *env) openTransaction(t testing.TB, level string) *pgx.Conn {
+func closeLeaseKeeping(t testing.TB, e *Env, db gen.DB, lease uuid.UUID, keep ...uuid.UUID) int64 {
 	t.Helper()
-	conn := e.session(t, level)
-	exec(t, conn, "begin")
-	exec(t, conn, "select 1")
-	return conn
-}
-
-func (e *env) closeLeaseKeeping(t testing.TB, db gen.DB, lease uuid.UUID, keep ...uuid.UUID) int64 {
-	t.Helper()
-	released, err := gen.CloseLease(t.Context(), db, gen.CloseLeaseParams{LeaseID: lease, Keep: keep, Namespace: &e.ns})
+	released, err := gen.CloseLease(t.Context(), db, gen.CloseLeaseParams{LeaseID: lease, Keep: keep, Namespace: &e.NS})
 	if err != nil {
 		t.Fatalf("close_lease: %v", err)
 	}
 	return released
 }
 
-func (e *env) wantAttempt(t testing.TB, id uuid.UUID, status gen.TaskStatus, attempt int) {
+func wantRenewal(t testing.TB, e *Env, lease uuid.UUID, want bool) {
 	t.Helper()
-	if task := e.task(t, id); task.Status != status || task.Attempt != attempt {
-		t.Fatalf("the task is %s with attempt %d, want %s with %d", task.Status, task.Attempt, status, attempt)
-	}
-}
-
-func (e *env) wantRenewal(t testing.TB, lease uuid.UUID, want bool) {
-	t.Helper()
-	renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
+	renewal, err := gen.RenewLease(t.Context(), e.Pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.NS})
 	if err != nil || renewal.Renewed != want {
-		t.Fatalf("renew_lease: %s, %v; want renewed = %t", show(renewal), err, want)
+		t.Fatalf("renew_lease: %s, %v; want renewed = %t", Show(renewal), err, want)
 	}
 }
 
-func (e *env) wantAllLeasesClosed(t testing.TB) {
+func wantAllLeasesClosed(t testing.TB, e *Env) {
 	t.Helper()
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where namespace = $1::text and closed_at is null", e.ns); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.lease where namespace = $1::text and closed_at is null", e.NS); n != 0 {
 		t.Errorf("%d leases are not closed", n)
 	}
-	e.checkNamespace(t)
+	e.CheckNamespace(t)
 }
 
 // L26: above READ COMMITTED, close_lease and reap_lost cannot see a claim that commits after their snapshot was taken. A later call must
@@ -58,44 +42,44 @@ func (e *env) wantAllLeasesClosed(t testing.TB) {
 func TestL26_ClaimAfterSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	database := newEnv(t)
-	for _, level := range []string{repeatableRead, serializable} {
+	database := NewEnv(t)
+	for _, level := range []string{RepeatableRead, Serializable} {
 		for _, call := range []string{"close_lease", "reap_lost"} {
 			t.Run(level+"/"+call, func(t *testing.T) {
-				e := database.newNamespace()
-				lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
-				claimer := e.openTransaction(t, readCommitted)
-				e.claim(t, claimer, lease, id)
+				e := database.NewNamespace()
+				lease, id := e.Lease(t, time.Hour), e.Add(t, gen.EnqueueParams{})
+				claimer := e.OpenTransaction(t, ReadCommitted)
+				e.Claim(t, claimer, lease, id)
 				attempts := 0
 				if call == "reap_lost" {
-					e.expire(t, lease)
+					e.Expire(t, lease)
 					attempts = 1
 				}
-				strict := e.openTransaction(t, level)
-				exec(t, claimer, "commit")
+				strict := e.OpenTransaction(t, level)
+				Exec(t, claimer, "commit")
 				if call == "close_lease" {
-					e.closeLeaseKeeping(t, strict, lease)
+					closeLeaseKeeping(t, e, strict, lease)
 				}
-				e.reap(t, strict)
-				e.reap(t, strict)
-				exec(t, strict, "commit")
-				e.checkNamespace(t)
-				e.wantRenewal(t, lease, false)
-				e.reap(t, strict)
-				e.wantAttempt(t, id, gen.TaskStatusReady, attempts)
-				e.wantAllLeasesClosed(t)
+				e.Reap(t, strict)
+				e.Reap(t, strict)
+				Exec(t, strict, "commit")
+				e.CheckNamespace(t)
+				wantRenewal(t, e, lease, false)
+				e.Reap(t, strict)
+				e.WantAttempt(t, id, gen.TaskStatusReady, attempts)
+				wantAllLeasesClosed(t, e)
 			})
 		}
 		t.Run(level+"/kept", func(t *testing.T) {
-			e := database.newNamespace()
-			lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
-			strict := e.openTransaction(t, level)
-			e.claim(t, e.pool, lease, id)
-			e.closeLeaseKeeping(t, strict, lease, id)
-			exec(t, strict, "commit")
-			e.reap(t, e.pool)
-			e.wantRenewal(t, lease, true)
-			e.wantAttempt(t, id, gen.TaskStatusRunning, 1)
+			e := database.NewNamespace()
+			lease, id := e.Lease(t, time.Hour), e.Add(t, gen.EnqueueParams{})
+			strict := e.OpenTransaction(t, level)
+			e.Claim(t, e.Pool, lease, id)
+			closeLeaseKeeping(t, e, strict, lease, id)
+			Exec(t, strict, "commit")
+			e.Reap(t, e.Pool)
+			wantRenewal(t, e, lease, true)
+			e.WantAttempt(t, id, gen.TaskStatusRunning, 1)
 		})
 	}
 }
@@ -104,19 +88,19 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 // schema version 13 can contain such orphaned tasks.
 func TestL26_OrphanedTasks(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	var leases, ids []uuid.UUID
 	for i := range 5 {
-		leases, ids = append(leases, e.lease(t, time.Hour)), append(ids, e.add(t, gen.EnqueueParams{Queue: ptr(string(rune('a' + i)))}))
-		e.claim(t, e.pool, leases[i], ids[i], string(rune('a'+i)))
+		leases, ids = append(leases, e.Lease(t, time.Hour)), append(ids, e.Add(t, gen.EnqueueParams{Queue: Ptr(string(rune('a' + i)))}))
+		e.Claim(t, e.Pool, leases[i], ids[i], string(rune('a'+i)))
 	}
-	exec(t, e.pool, "delete from pgqueue.lease where namespace = $1::text and id in ($2::uuid, $3::uuid)", e.ns, leases[0], leases[4])
-	exec(t, e.pool, "update pgqueue.lease set closed_at = now(), expires_at = null where namespace = $1::text and id = $2::uuid", e.ns, leases[2])
-	e.reap(t, e.pool)
+	Exec(t, e.Pool, "delete from pgqueue.lease where namespace = $1::text and id in ($2::uuid, $3::uuid)", e.NS, leases[0], leases[4])
+	Exec(t, e.Pool, "update pgqueue.lease set closed_at = now(), expires_at = null where namespace = $1::text and id = $2::uuid", e.NS, leases[2])
+	e.Reap(t, e.Pool)
 	for i, status := range []gen.TaskStatus{"READY", "RUNNING", "READY", "RUNNING", "READY"} {
-		e.wantAttempt(t, ids[i], status, 1)
+		e.WantAttempt(t, ids[i], status, 1)
 	}
-	e.checkNamespace(t)
+	e.CheckNamespace(t)
 }
 
 // L27: if another transaction has locked one task of a lease, close_lease and reap_lost still release the lease's other tasks. The locked
@@ -124,28 +108,28 @@ func TestL26_OrphanedTasks(t *testing.T) {
 func TestL27_LockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	database := newEnv(t)
+	database := NewEnv(t)
 	for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
 		t.Run(call, func(t *testing.T) {
-			e := database.newNamespace()
-			lease := e.lease(t, time.Hour)
-			locked := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
-			free := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
-			handler := e.openTransaction(t, readCommitted)
-			exec(t, handler, "select pgqueue.guard($1::uuid, $2::integer, $3::text)", locked.ID, locked.LeaseNumber, e.ns)
+			e := database.NewNamespace()
+			lease := e.Lease(t, time.Hour)
+			locked := e.Claim(t, e.Pool, lease, e.Add(t, gen.EnqueueParams{}))
+			free := e.Claim(t, e.Pool, lease, e.Add(t, gen.EnqueueParams{}))
+			handler := e.OpenTransaction(t, ReadCommitted)
+			Exec(t, handler, "select pgqueue.guard($1::uuid, $2::integer, $3::text)", locked.ID, locked.LeaseNumber, e.NS)
 			if call == "reap_lost" {
-				e.expire(t, lease)
-			} else if released := e.closeLeaseKeeping(t, e.pool, lease); released != 1 {
+				e.Expire(t, lease)
+			} else if released := closeLeaseKeeping(t, e, e.Pool, lease); released != 1 {
 				t.Errorf("close_lease released %d tasks, want 1", released)
 			}
-			e.reap(t, e.pool)
-			e.wantAttempt(t, free.ID, gen.TaskStatusReady, attempts)
-			e.wantAttempt(t, locked.ID, gen.TaskStatusRunning, 1)
-			e.checkNamespace(t)
-			exec(t, handler, "rollback")
-			e.reap(t, e.pool)
-			e.wantAttempt(t, locked.ID, gen.TaskStatusReady, attempts)
-			e.wantAllLeasesClosed(t)
+			e.Reap(t, e.Pool)
+			e.WantAttempt(t, free.ID, gen.TaskStatusReady, attempts)
+			e.WantAttempt(t, locked.ID, gen.TaskStatusRunning, 1)
+			e.CheckNamespace(t)
+			Exec(t, handler, "rollback")
+			e.Reap(t, e.Pool)
+			e.WantAttempt(t, locked.ID, gen.TaskStatusReady, attempts)
+			wantAllLeasesClosed(t, e)
 		})
 	}
 }
@@ -155,37 +139,37 @@ func TestL27_LockedTask(t *testing.T) {
 func TestL27_LockedLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	database := newEnv(t)
+	database := NewEnv(t)
 	for _, stalledIn := range []string{"claim", "heartbeat"} {
 		for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
 			t.Run(stalledIn+"/"+call, func(t *testing.T) {
-				e := database.newNamespace()
-				lease := e.lease(t, time.Hour)
-				earlier := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
-				later := e.add(t, gen.EnqueueParams{})
-				stalled := e.openTransaction(t, readCommitted)
-				e.claim(t, stalled, lease, later)
+				e := database.NewNamespace()
+				lease := e.Lease(t, time.Hour)
+				earlier := e.Claim(t, e.Pool, lease, e.Add(t, gen.EnqueueParams{}))
+				later := e.Add(t, gen.EnqueueParams{})
+				stalled := e.OpenTransaction(t, ReadCommitted)
+				e.Claim(t, stalled, lease, later)
 				if call == "reap_lost" {
-					e.expire(t, lease)
+					e.Expire(t, lease)
 				}
 				if stalledIn == "heartbeat" {
-					exec(t, stalled, "select pgqueue.renew_lease($1::uuid, $2::text)", lease, e.ns)
+					Exec(t, stalled, "select pgqueue.renew_lease($1::uuid, $2::text)", lease, e.NS)
 				}
 				if call == "close_lease" {
-					e.closeLeaseKeeping(t, e.pool, lease)
+					closeLeaseKeeping(t, e, e.Pool, lease)
 				}
-				e.reap(t, e.pool)
-				e.wantAttempt(t, earlier.ID, gen.TaskStatusReady, attempts)
-				exec(t, stalled, "commit")
-				e.checkNamespace(t)
-				e.wantRenewal(t, lease, stalledIn == "heartbeat")
+				e.Reap(t, e.Pool)
+				e.WantAttempt(t, earlier.ID, gen.TaskStatusReady, attempts)
+				Exec(t, stalled, "commit")
+				e.CheckNamespace(t)
+				wantRenewal(t, e, lease, stalledIn == "heartbeat")
 				if stalledIn == "heartbeat" {
-					e.closeLeaseKeeping(t, e.pool, lease)
+					closeLeaseKeeping(t, e, e.Pool, lease)
 					attempts = 0
 				}
-				e.reap(t, e.pool)
-				e.wantAttempt(t, later, gen.TaskStatusReady, attempts)
-				e.wantAllLeasesClosed(t)
+				e.Reap(t, e.Pool)
+				e.WantAttempt(t, later, gen.TaskStatusReady, attempts)
+				wantAllLeasesClosed(t, e)
 			})
 		}
 	}
@@ -195,25 +179,25 @@ func TestL27_LockedLease(t *testing.T) {
 // close_lease must wait for it, and then release the task that it claimed.
 func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
-	kept := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
-	lost := e.add(t, gen.EnqueueParams{})
-	claimer, closer := e.openTransaction(t, readCommitted), e.session(t, readCommitted)
-	e.claim(t, claimer, lease, lost)
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
+	kept := e.Claim(t, e.Pool, lease, e.Add(t, gen.EnqueueParams{}))
+	lost := e.Add(t, gen.EnqueueParams{})
+	claimer, closer := e.OpenTransaction(t, ReadCommitted), e.Session(t, ReadCommitted)
+	e.Claim(t, claimer, lease, lost)
 	done := make(chan error, 1)
 	go func() {
-		_, err := gen.CloseLease(t.Context(), closer, gen.CloseLeaseParams{LeaseID: lease, Keep: []uuid.UUID{kept.ID}, Namespace: &e.ns})
+		_, err := gen.CloseLease(t.Context(), closer, gen.CloseLeaseParams{LeaseID: lease, Keep: []uuid.UUID{kept.ID}, Namespace: &e.NS})
 		done <- err
 	}()
-	pgtest.WaitBlocked(t, e.pool, closer.PgConn().PID())
-	exec(t, claimer, "commit")
-	if err := wait(t, done); err != nil {
+	pgtest.WaitBlocked(t, e.Pool, closer.PgConn().PID())
+	Exec(t, claimer, "commit")
+	if err := Wait(t, done); err != nil {
 		t.Fatal(err)
 	}
-	e.wantAttempt(t, lost, gen.TaskStatusReady, 0)
-	e.wantAttempt(t, kept.ID, gen.TaskStatusRunning, 1)
-	e.wantRenewal(t, lease, true)
+	e.WantAttempt(t, lost, gen.TaskStatusReady, 0)
+	e.WantAttempt(t, kept.ID, gen.TaskStatusRunning, 1)
+	wantRenewal(t, e, lease, true)
 }
 
 // A21: _lockable returns false for a task that an uncommitted claim has updated. If that claim committed during a SKIP LOCKED query, the
@@ -221,31 +205,31 @@ func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 // claim has rolled back, and for a task that _pin_tasks has only locked FOR KEY SHARE.
 func TestA21_RowsOfAnOpenClaim(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "the test reads system columns")
+	NotOnCitus(t, "the test reads system columns")
 	t.Parallel()
-	database := newEnv(t)
+	database := NewEnv(t)
 	for name, c := range map[string]struct {
 		fairnessKey *string
 		weighted    bool
-	}{"plain": {}, "fair": {fairnessKey: ptr("a")}, "weighted": {ptr("a"), true}} {
+	}{"plain": {}, "fair": {fairnessKey: Ptr("a")}, "weighted": {Ptr("a"), true}} {
 		t.Run(name, func(t *testing.T) {
-			e := database.newNamespace()
+			e := database.NewNamespace()
 			if c.weighted {
-				exec(t, e.pool, "select pgqueue.set_fairness_weight('a', 2, $1::text)", e.ns)
+				Exec(t, e.Pool, "select pgqueue.set_fairness_weight('a', 2, $1::text)", e.NS)
 			}
-			id, other := e.add(t, gen.EnqueueParams{FairnessKey: c.fairnessKey}), e.openTransaction(t, readCommitted)
+			id, other := e.Add(t, gen.EnqueueParams{FairnessKey: c.fairnessKey}), e.OpenTransaction(t, ReadCommitted)
 			wantLockable := func(want bool) {
 				t.Helper()
-				if got := value[bool](t, e.pool, "select pgqueue._lockable(xmin, xmax, tableoid, ctid) from pgqueue.task_live where id = $1::uuid", id); got != want {
+				if got := Value[bool](t, e.Pool, "select pgqueue._lockable(xmin, xmax, tableoid, ctid) from pgqueue.task_live where id = $1::uuid", id); got != want {
 					t.Errorf("_lockable is %t, want %t", got, want)
 				}
 			}
-			exec(t, other, "savepoint claim")
-			e.claim(t, other, e.lease(t, time.Hour), id)
+			Exec(t, other, "savepoint claim")
+			e.Claim(t, other, e.Lease(t, time.Hour), id)
 			wantLockable(false)
-			exec(t, other, "rollback to savepoint claim")
+			Exec(t, other, "rollback to savepoint claim")
 			wantLockable(true)
-			exec(t, other, "select pgqueue._pin_tasks($1::text, array[$2::uuid])", e.ns, id)
+			Exec(t, other, "select pgqueue._pin_tasks($1::text, array[$2::uuid])", e.NS, id)
 			wantLockable(true)
 		})
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -14,10 +15,10 @@ import (
 // can be written again, maintenance processes them too.
 func TestM6_BadBatches(t *testing.T) {
 	slow.Long(t)
-	notOnCitus(t, "the test adds a trigger")
+	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	exec(t, e.pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
 	const (
 		finish  = "perform pgqueue.discard((pgqueue.enqueue(name, namespace => ns)).task_id, ns);"
 		archive = finish + "perform pgqueue._archive_step(ns, 'infinity', 10);"
@@ -87,23 +88,23 @@ func TestM6_BadBatches(t *testing.T) {
 		},
 	} {
 		t.Run(job, func(t *testing.T) {
-			e := e.newNamespace()
+			e := e.NewNamespace()
 			bad := cmp.Or(c.bad, 5)
 			for _, rows := range []string{fmt.Sprintf("'bad' || generate_series(1, %d)", bad), "'good' || generate_series(1, 3)"} {
-				exec(t, e.pool, `do $$ #variable_conflict use_variable
-					declare ns text := '`+e.ns+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); name text;
+				Exec(t, e.Pool, `do $$ #variable_conflict use_variable
+					declare ns text := '`+e.NS+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); name text;
 					begin for name in select `+rows+` loop `+c.setup+` end loop; end $$`)
-				clock.forward(t, 2*time.Minute)
+				clock.Forward(t, 2*time.Minute)
 			}
-			exec(t, e.pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
+			Exec(t, e.Pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
 				for each row when (`+c.label+` like 'bad%') execute function pgqueue_test.reject()`)
-			dropTrigger := func() { exec(t, e.pool, "drop trigger if exists reject on pgqueue."+c.table) }
+			dropTrigger := func() { Exec(t, e.Pool, "drop trigger if exists reject on pgqueue."+c.table) }
 			defer dropTrigger()
-			clock.forward(t, 400*24*time.Hour)
+			clock.Forward(t, 400*24*time.Hour)
 			pending := func(label string) int {
 				t.Helper()
-				return value[int](t, e.pool, "select count(*) from pgqueue."+c.table+" old where namespace = $1::text and "+
-					cmp.Or(c.pending, "true")+" and "+c.label+" "+label, e.ns)
+				return Value[int](t, e.Pool, "select count(*) from pgqueue."+c.table+" old where namespace = $1::text and "+
+					cmp.Or(c.pending, "true")+" and "+c.label+" "+label, e.NS)
 			}
 			maintainUntil := func(label string) {
 				t.Helper()
@@ -114,7 +115,7 @@ func TestM6_BadBatches(t *testing.T) {
 					if steps == 50 {
 						t.Fatalf("%d rows are left that are %s", pending(label), label)
 					}
-					exec(t, e.pool, "select pgqueue.maintain(max_tasks => $1, namespace => $2)", cmp.Or(c.maxTasks, 2), e.ns)
+					Exec(t, e.Pool, "select pgqueue.maintain(max_tasks => $1, namespace => $2)", cmp.Or(c.maxTasks, 2), e.NS)
 				}
 			}
 			before := pending("like 'bad%'")
@@ -133,38 +134,38 @@ func TestM6_BadBatches(t *testing.T) {
 func TestDiagnoseDetectsSubstituteMaintenance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
-	ids := e.graph(t, nil, []int{1})
-	e.complete(t, e.session(t, repeatableRead), e.wantDue(t, ids[0])[0])
-	clock.forward(t, time.Second)
-	stalled := e.session(t, readCommitted)
-	exec(t, stalled, "begin")
-	exec(t, stalled, "select pgqueue.wake_step($1)", e.ns)
-	e.blockOnResourceKey(t, 1, "k")
-	clock.forward(t, 6*time.Minute)
-	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
-	exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the resource key, too late for the wake_step above
-	if said := e.stuckFindings(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
+	ids := e.Graph(t, nil, []int{1})
+	e.Complete(t, e.Session(t, RepeatableRead), e.WantDue(t, ids[0])[0])
+	clock.Forward(t, time.Second)
+	stalled := e.Session(t, ReadCommitted)
+	Exec(t, stalled, "begin")
+	Exec(t, stalled, "select pgqueue.wake_step($1)", e.NS)
+	e.BlockOnResourceKey(t, 1, "k")
+	clock.Forward(t, 6*time.Minute)
+	Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
+	Exec(t, e.Pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the resource key, too late for the wake_step above
+	if said := e.StuckFindings(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
 		t.Errorf("diagnose says %q", said)
 	}
 	const keys = "select count(*) from pgqueue.diagnose(namespace => $1) where check_name = 'resource_keys' and severity <> 'OK'"
-	if value[int](t, e.pool, keys, e.ns) != 0 {
+	if Value[int](t, e.Pool, keys, e.NS) != 0 {
 		t.Error("diagnose reports a resource key that the substitute is about to wake")
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 func TestMetricsCountWorkersNotLeases(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.enqueue('t', namespace => $1)", e.ns)
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.enqueue('t', namespace => $1)", e.NS)
 	for _, details := range []string{`{"pgqueue_instance": "a"}`, `{"pgqueue_instance": "a"}`, `{"pgqueue_instance": "b"}`, `{}`, `{}`} {
-		exec(t, e.pool, "select pgqueue.open_lease('w', '1 hour', details => $1::text::jsonb, namespace => $2)", details, e.ns)
+		Exec(t, e.Pool, "select pgqueue.open_lease('w', '1 hour', details => $1::text::jsonb, namespace => $2)", details, e.NS)
 	}
-	counted := value[int](t, e.pool, "select workers from pgqueue.metrics where namespace = $1::text", e.ns)
-	if listed := value[int](t, e.pool, "select count(*) from pgqueue.list_workers($1)", e.ns); counted != 4 || listed != 4 {
+	counted := Value[int](t, e.Pool, "select workers from pgqueue.metrics where namespace = $1::text", e.NS)
+	if listed := Value[int](t, e.Pool, "select count(*) from pgqueue.list_workers($1)", e.NS); counted != 4 || listed != 4 {
 		t.Errorf("metrics has %d workers and list_workers %d, want 4", counted, listed)
 	}
 }

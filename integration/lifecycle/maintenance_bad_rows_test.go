@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,10 +18,10 @@ import (
 // processes the task once its row can be written again.
 func TestM6_BadRow(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "the test adds a trigger")
+	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
-	exec(t, e.pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
+	e, clock := NewClockEnv(t, pgtest.Private())
+	Exec(t, e.Pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
 	// Each case's setup runs five times, with n from 1 to 5 as the payload. The field pending is a SQL condition that selects the tasks
 	// that maintenance has not processed yet.
 	for name, c := range map[string]struct{ setup, table, pending string }{
@@ -43,21 +44,21 @@ func TestM6_BadRow(t *testing.T) {
 			perform pgqueue.send_signal('s', task_id => id, namespace => ns)`, "task_live", "generation is null"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			exec(t, e.pool, `do $$ declare ns text := '`+e.ns+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); id uuid; member uuid;
+			e := e.NewNamespace()
+			Exec(t, e.Pool, `do $$ declare ns text := '`+e.NS+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); id uuid; member uuid;
 				begin for n in 1 .. 5 loop `+c.setup+`; end loop; end $$`)
-			exec(t, e.pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
+			Exec(t, e.Pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
 				for each row when (old.payload = '3') execute function pgqueue_test.reject()`)
-			clock.forward(t, time.Hour)
+			clock.Forward(t, time.Hour)
 			var warnings []string
-			conn := e.session(t, readCommitted, pgtest.Configure(func(config *pgxpool.Config) {
+			conn := e.Session(t, ReadCommitted, pgtest.Configure(func(config *pgxpool.Config) {
 				config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) { warnings = append(warnings, notice.Message) }
 			}))
 			wantPending := func(want string) {
 				t.Helper()
-				exec(t, conn, "call pgqueue.maintain_all(namespace => '"+e.ns+"')")
-				if got := value[string](t, e.pool, "select coalesce(string_agg(payload::text, ' '), '') from pgqueue."+c.table+
-					" where namespace = $1::text and "+c.pending, e.ns); got != want {
+				Exec(t, conn, "call pgqueue.maintain_all(namespace => '"+e.NS+"')")
+				if got := Value[string](t, e.Pool, "select coalesce(string_agg(payload::text, ' '), '') from pgqueue."+c.table+
+					" where namespace = $1::text and "+c.pending, e.NS); got != want {
 					t.Errorf("maintenance has left the tasks %q, want %q", got, want)
 				}
 			}
@@ -65,9 +66,9 @@ func TestM6_BadRow(t *testing.T) {
 			if len(warnings) == 0 || !strings.Contains(warnings[0], "bad row") {
 				t.Errorf("the warnings are %q", warnings)
 			}
-			exec(t, e.pool, "drop trigger reject on pgqueue."+c.table)
+			Exec(t, e.Pool, "drop trigger reject on pgqueue."+c.table)
 			wantPending("")
-			e.checkNamespace(t)
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -76,13 +77,13 @@ func TestM6_BadRow(t *testing.T) {
 func TestM6_Extremes(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
 	run := func(statements ...string) {
 		t.Helper()
 		for _, statement := range statements {
-			exec(t, e.pool, strings.NewReplacer("{ns}", "namespace => '"+e.ns+"'",
-				"{lease}", "pgqueue.open_lease('w', '30 days', namespace => '"+e.ns+"')").Replace(statement))
+			Exec(t, e.Pool, strings.NewReplacer("{ns}", "namespace => '"+e.NS+"'",
+				"{lease}", "pgqueue.open_lease('w', '30 days', namespace => '"+e.NS+"')").Replace(statement))
 		}
 	}
 	const ancient = 4000 // tasks due in the year 1; their total wait exceeds 2^31 days
@@ -101,37 +102,37 @@ func TestM6_Extremes(t *testing.T) {
 		`select pgqueue.set_retention('200 years', '100000 years -36000000 days', {ns})`,
 		`select pgqueue.declare_schedule('a', '{"task_name": "scheduled"}', every => '1 day', catch_up => '178000000 years', {ns})`,
 		`select pgqueue.declare_schedule('b', '{"task_name": "scheduled"}', every => '900000 days -21599999 hours', {ns})`)
-	_, err := e.pool.Exec(t.Context(), "select pgqueue.declare_scope('k', rate => 1, per => '80000000 days -1919999999 hours')")
-	wantError(t, err, "22023")
+	_, err := e.Pool.Exec(t.Context(), "select pgqueue.declare_scope('k', rate => 1, per => '80000000 days -1919999999 hours')")
+	WantError(t, err, "22023")
 
-	conn := e.session(t, readCommitted, pgtest.Configure(func(config *pgxpool.Config) {
+	conn := e.Session(t, ReadCommitted, pgtest.Configure(func(config *pgxpool.Config) {
 		config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) { t.Errorf("warning: %s", notice.Message) }
 	}))
-	calls := value[[]string](t, e.pool, functionsSQL+`select array_agg(name) from function
+	calls := Value[[]string](t, e.Pool, FunctionsSQL+`select array_agg(name) from function
 		where public and prokind = 'f' and pronargs = pronargdefaults and 'namespace' = any (parameters)
 			and (provolatile = 's' and name <> 'namespace_node' or name ~ '_step$|^(maintain|prune|reap_lost|run_schedules|recount_tasks)$')`)
 	everything := func() {
 		t.Helper()
 		for _, function := range calls {
-			exec(t, conn, "select from pgqueue."+function+"(namespace => $1::text)", e.ns)
+			Exec(t, conn, "select from pgqueue."+function+"(namespace => $1::text)", e.NS)
 		}
-		exec(t, conn, "select from pgqueue.maintain(max_tasks => 2147483647, namespace => $1::text)", e.ns)
+		Exec(t, conn, "select from pgqueue.maintain(max_tasks => 2147483647, namespace => $1::text)", e.NS)
 		run(`select * from pgqueue.metrics`, `select * from pgqueue.counters`,
 			`select pgqueue.queue_activity(s::timestamptz, i::interval, {ns})
 			from unnest('{-infinity,0001-01-01 UTC,9999-12-31 UTC,infinity}'::text[]) s, unnest('{1 second,1 day,999999 days}'::text[]) i`)
 	}
 	everything()
-	waited := value[float64](t, e.pool, "select waited_seconds_total from pgqueue.counters where namespace = $1::text and task_name = 'ancient'", e.ns)
-	if want := float64(ancient * (noon.Unix() - time.Time{}.Unix())); waited != want {
+	waited := Value[float64](t, e.Pool, "select waited_seconds_total from pgqueue.counters where namespace = $1::text and task_name = 'ancient'", e.NS)
+	if want := float64(ancient * (Noon.Unix() - time.Time{}.Unix())); waited != want {
 		t.Errorf("the tasks waited %f seconds, want %f", waited, want)
 	}
-	activity, err := gen.QueueActivity(t.Context(), e.pool, gen.QueueActivityParams{TaskName: ptr("ancient"), Namespace: &e.ns})
+	activity, err := gen.QueueActivity(t.Context(), e.Pool, gen.QueueActivityParams{TaskName: Ptr("ancient"), Namespace: &e.NS})
 	if err != nil || activity[0].Successful != ancient || *activity[0].WaitedP50 < 290*365*24*time.Hour {
-		t.Errorf("queue_activity: %s, %v", show(activity), err)
+		t.Errorf("queue_activity: %s, %v", Show(activity), err)
 	}
-	clock.forward(t, 400*24*time.Hour)
+	clock.Forward(t, 400*24*time.Hour)
 	everything()
-	if failed := value[int](t, e.pool, "select count(error) from pgqueue.list_schedules(namespace => $1::text)", e.ns); failed > 0 {
+	if failed := Value[int](t, e.Pool, "select count(error) from pgqueue.list_schedules(namespace => $1::text)", e.NS); failed > 0 {
 		t.Errorf("%d schedules have an error", failed)
 	}
 }

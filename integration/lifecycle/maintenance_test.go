@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"testing"
@@ -8,28 +8,29 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // settled makes a task of each settled status.
-func (e *env) settled(t testing.TB) map[gen.TaskStatus]uuid.UUID {
+func settled(t testing.TB, e *Env) map[gen.TaskStatus]uuid.UUID {
 	t.Helper()
 	made := map[gen.TaskStatus]uuid.UUID{}
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {
-		id := e.add(t, gen.EnqueueParams{Queue: ptr(string(status)), MaxAttempts: ptr(1)})
-		lease := e.lease(t, time.Hour)
-		task := e.claim(t, e.pool, lease, id, string(status))
+		id := e.Add(t, gen.EnqueueParams{Queue: Ptr(string(status)), MaxAttempts: Ptr(1)})
+		lease := e.Lease(t, time.Hour)
+		task := e.Claim(t, e.Pool, lease, id, string(status))
 		switch status {
 		case gen.TaskStatusSuccessful:
-			e.complete(t, e.pool, task)
+			e.Complete(t, e.Pool, task)
 		case gen.TaskStatusLost:
-			e.expire(t, lease)
-			e.reap(t, e.pool)
+			e.Expire(t, lease)
+			e.Reap(t, e.Pool)
 		default:
-			e.fail(t, e.pool, task, gen.TaskStatusFailed)
+			e.Fail(t, e.Pool, task, gen.TaskStatusFailed)
 			if status == gen.TaskStatusDiscarded {
-				e.discard(t, e.pool, id)
+				e.Discard(t, e.Pool, id)
 			}
 		}
 		made[status] = id
@@ -41,52 +42,52 @@ func (e *env) settled(t testing.TB) map[gen.TaskStatus]uuid.UUID {
 func TestPruneRetention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	made := e.settled(t)
-	pending := e.add(t, gen.EnqueueParams{Delay: ptr(time.Hour)})
-	window := e.create(t, e.window("w", time.Hour))
-	e.discard(t, e.pool, window)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	made := settled(t, e)
+	pending := e.Add(t, gen.EnqueueParams{Delay: Ptr(time.Hour)})
+	window := e.Create(t, e.Window("w", time.Hour))
+	e.Discard(t, e.Pool, window)
 	prune := func(p gen.PruneParams, want int64, left ...gen.TaskStatus) {
 		t.Helper()
-		p.Namespace = &e.ns
-		preview, err := gen.PreviewPrune(t.Context(), e.pool, gen.PreviewPruneParams{Retention: p.Retention, FailedRetention: p.FailedRetention, Namespace: &e.ns})
+		p.Namespace = &e.NS
+		preview, err := gen.PreviewPrune(t.Context(), e.Pool, gen.PreviewPruneParams{Retention: p.Retention, FailedRetention: p.FailedRetention, Namespace: &e.NS})
 		counted := int64(0)
 		for _, c := range preview {
 			counted += c.Tasks
 		}
 		if err != nil || counted != want {
-			t.Errorf("the preview has %s, %v; want %d tasks", show(preview), err, want)
+			t.Errorf("the preview has %s, %v; want %d tasks", Show(preview), err, want)
 		}
-		pruned, err := gen.Prune(t.Context(), e.pool, p)
+		pruned, err := gen.Prune(t.Context(), e.Pool, p)
 		if err != nil || pruned.Tasks != want {
-			t.Errorf("pruned %s, %v; want %d tasks", show(pruned), err, want)
+			t.Errorf("pruned %s, %v; want %d tasks", Show(pruned), err, want)
 		}
 		for _, status := range left {
-			e.task(t, made[status])
+			e.Task(t, made[status])
 		}
-		e.task(t, pending)
+		e.Task(t, pending)
 	}
 	others := []gen.TaskStatus{gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded}
 	prune(gen.PruneParams{}, 0, append(others, gen.TaskStatusSuccessful)...)
-	clock.forward(t, 7*24*time.Hour-time.Second)
+	clock.Forward(t, 7*24*time.Hour-time.Second)
 	prune(gen.PruneParams{}, 0, append(others, gen.TaskStatusSuccessful)...)
-	clock.forward(t, time.Second)
-	prune(gen.PruneParams{Retention: ptr(8 * 24 * time.Hour)}, 0, append(others, gen.TaskStatusSuccessful)...)
+	clock.Forward(t, time.Second)
+	prune(gen.PruneParams{Retention: Ptr(8 * 24 * time.Hour)}, 0, append(others, gen.TaskStatusSuccessful)...)
 	prune(gen.PruneParams{}, 1, others...)
-	clock.forward(t, 23*24*time.Hour-time.Second)
+	clock.Forward(t, 23*24*time.Hour-time.Second)
 	prune(gen.PruneParams{}, 0, others...)
-	prune(gen.PruneParams{FailedRetention: ptr(31 * 24 * time.Hour)}, 0, others...)
-	clock.forward(t, time.Second)
+	prune(gen.PruneParams{FailedRetention: Ptr(31 * 24 * time.Hour)}, 0, others...)
+	clock.Forward(t, time.Second)
 	prune(gen.PruneParams{}, 4) // the three in others, plus the discarded task with the window key
 	for _, table := range []string{"unique_window", "attempt"} {
-		if n := value[int](t, e.pool, "select count(*) from pgqueue."+table+" where namespace = $1::text", e.ns); n != 0 {
+		if n := Value[int](t, e.Pool, "select count(*) from pgqueue."+table+" where namespace = $1::text", e.NS); n != 0 {
 			t.Errorf("%d rows are left in %s", n, table)
 		}
 	}
-	_, err := gen.Prune(t.Context(), e.pool, gen.PruneParams{Retention: ptr(-time.Hour)})
-	wantInvalidArgument(t, err, "retention is -01:00:00, it must be from 0 to 200 years")
-	checkInvariants(t, e.pool)
+	_, err := gen.Prune(t.Context(), e.Pool, gen.PruneParams{Retention: Ptr(-time.Hour)})
+	WantInvalidArgument(t, err, "retention is -01:00:00, it must be from 0 to 200 years")
+	CheckInvariants(t, e.Pool)
 }
 
 // L10: prune works in bounded batches, and its last_id result lets the next call continue the scan. It skips rows that another session has
@@ -94,26 +95,26 @@ func TestPruneRetention(t *testing.T) {
 func TestPruneInBatches(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 250) offset 0) s", e.ns)
-	p := gen.PruneParams{FailedRetention: ptr(time.Duration(0)), MaxTasks: ptr(100), Namespace: &e.ns}
-	first := e.session(t, readCommitted)
-	exec(t, first, "begin")
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 250) offset 0) s", e.NS)
+	p := gen.PruneParams{FailedRetention: Ptr(time.Duration(0)), MaxTasks: Ptr(100), Namespace: &e.NS}
+	first := e.Session(t, ReadCommitted)
+	Exec(t, first, "begin")
 	pruned, err := gen.Prune(t.Context(), first, p)
 	if err != nil || pruned.Tasks != 100 || pruned.LastID == nil {
-		t.Fatalf("pruned %s, %v", show(pruned), err)
+		t.Fatalf("pruned %s, %v", Show(pruned), err)
 	}
-	second := e.session(t, readCommitted)
-	exec(t, second, "set lock_timeout = '1ms'")
+	second := e.Session(t, ReadCommitted)
+	Exec(t, second, "set lock_timeout = '1ms'")
 	for _, want := range []int64{100, 50, 0} {
 		pruned, err := gen.Prune(t.Context(), second, p)
 		if err != nil || pruned.Tasks != want {
-			t.Fatalf("the second pruned %s, %v; want %d", show(pruned), err, want)
+			t.Fatalf("the second pruned %s, %v; want %d", Show(pruned), err, want)
 		}
 		p.After = pruned.LastID
 	}
-	exec(t, first, "commit")
-	if n := e.tasks(t); n != 0 {
+	Exec(t, first, "commit")
+	if n := e.Tasks(t); n != 0 {
 		t.Errorf("%d tasks are left", n)
 	}
 }
@@ -121,23 +122,23 @@ func TestPruneInBatches(t *testing.T) {
 // L10: maintain_all commits after each batch, so the finished batches stay committed if it is cancelled.
 func TestMaintainAll(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 30) offset 0) s", e.ns)
-	conn := e.session(t, readCommitted)
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 30) offset 0) s", e.NS)
+	conn := e.Session(t, ReadCommitted)
 	// The third batch is cancelled.
-	exec(t, e.pool, `create function public.stop() returns trigger language plpgsql as $$
+	Exec(t, e.Pool, `create function public.stop() returns trigger language plpgsql as $$
 		begin if (select count(*) from pgqueue.task) <= 10 then raise query_canceled; end if; return old; end $$`)
-	exec(t, e.pool, "create trigger stop before delete on pgqueue.task for each row execute function public.stop()")
-	_, err := conn.Exec(t.Context(), "call pgqueue.maintain_all(failed_retention => '0', batch => 10, namespace => '"+e.ns+"')")
-	wantError(t, err, "57014")
-	if n := e.tasks(t); n != 10 {
+	Exec(t, e.Pool, "create trigger stop before delete on pgqueue.task for each row execute function public.stop()")
+	_, err := conn.Exec(t.Context(), "call pgqueue.maintain_all(failed_retention => '0', batch => 10, namespace => '"+e.NS+"')")
+	WantError(t, err, "57014")
+	if n := e.Tasks(t); n != 10 {
 		t.Errorf("%d tasks are left, want those of the batch that failed", n)
 	}
-	exec(t, e.pool, "drop trigger stop on pgqueue.task")
-	exec(t, conn, "call pgqueue.maintain_all(failed_retention => '0', batch => 10, namespace => '"+e.ns+"')")
-	if n := e.tasks(t); n != 0 {
+	Exec(t, e.Pool, "drop trigger stop on pgqueue.task")
+	Exec(t, conn, "call pgqueue.maintain_all(failed_retention => '0', batch => 10, namespace => '"+e.NS+"')")
+	if n := e.Tasks(t); n != 0 {
 		t.Errorf("%d tasks are left", n)
 	}
 }
@@ -145,30 +146,30 @@ func TestMaintainAll(t *testing.T) {
 // L11, Case42: delays, leases and windows use the server's clock, so they work even if the client's clock is far off.
 func TestServerTime(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	server := time.Now().Add(-1000 * 24 * time.Hour).UTC().Truncate(time.Microsecond) // far from this process's clock
-	clock.stop(t, server)
-	delayed := e.add(t, gen.EnqueueParams{Delay: ptr(time.Minute)})
-	window := e.create(t, e.window("w", time.Minute))
-	e.discard(t, e.pool, window)
-	if task := e.task(t, delayed); !task.CreatedAt.Equal(server) || !task.RunAfter.Equal(server.Add(time.Minute)) {
-		t.Errorf("task is %s, the server's time %s", show(task), server)
+	clock.Stop(t, server)
+	delayed := e.Add(t, gen.EnqueueParams{Delay: Ptr(time.Minute)})
+	window := e.Create(t, e.Window("w", time.Minute))
+	e.Discard(t, e.Pool, window)
+	if task := e.Task(t, delayed); !task.CreatedAt.Equal(server) || !task.RunAfter.Equal(server.Add(time.Minute)) {
+		t.Errorf("task is %s, the server's time %s", Show(task), server)
 	}
-	lease := e.lease(t, 2*time.Minute)
-	if c := e.claimMany(t, e.pool, lease, 1); len(c) != 0 {
-		t.Errorf("claimed before it was due: %s", show(c))
+	lease := e.Lease(t, 2*time.Minute)
+	if c := e.ClaimMany(t, e.Pool, lease, 1); len(c) != 0 {
+		t.Errorf("claimed before it was due: %s", Show(c))
 	}
-	clock.forward(t, time.Minute)
-	task := e.claim(t, e.pool, lease, delayed)
-	wantCreated(t, e.enqueue(t, e.window("w", time.Minute)))
-	if reaped := e.reap(t, e.pool); reaped.Requeued != 0 {
-		t.Errorf("reaped %s before the lease's end", show(reaped))
+	clock.Forward(t, time.Minute)
+	task := e.Claim(t, e.Pool, lease, delayed)
+	WantCreated(t, e.Enqueue(t, e.Window("w", time.Minute)))
+	if reaped := e.Reap(t, e.Pool); reaped.Requeued != 0 {
+		t.Errorf("reaped %s before the lease's end", Show(reaped))
 	}
-	clock.forward(t, time.Minute)
-	if reaped := e.reap(t, e.pool); reaped.Requeued != 1 {
-		t.Errorf("reaped %s at the lease's end", show(reaped))
+	clock.Forward(t, time.Minute)
+	if reaped := e.Reap(t, e.Pool); reaped.Requeued != 1 {
+		t.Errorf("reaped %s at the lease's end", Show(reaped))
 	}
-	e.wantFenced(t, e.pool, task)
+	e.WantFenced(t, e.Pool, task)
 }
 
 // I4, implemented in SQL: an enqueue returns REUSED if the active key's holder changed after the transaction's snapshot but is still
@@ -177,32 +178,32 @@ func TestServerTime(t *testing.T) {
 func TestFreshReadOverDblink(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	e.loopback(t)
-	exec(t, e.pool, "select public.dblink_connect('probe', 'pgqueue_loopback'), public.dblink_disconnect('probe')")
-	for _, level := range []string{repeatableRead, serializable} {
-		e := e.newNamespace()
-		id := e.create(t, e.active("k"))
-		conn := e.session(t, level)
-		exec(t, conn, "begin")
-		exec(t, conn, "select count(*) from pgqueue.task")
-		exec(t, e.pool, "update pgqueue.task set priority = 9 where id = $1::uuid", id.String())
-		exec(t, conn, "savepoint s")
-		receipt, err := untilFresh(func() (gen.Receipt, error) {
-			exec(t, conn, "rollback to savepoint s")
-			return gen.EnqueueUnique(t.Context(), conn, e.active("k"))
+	e := NewEnv(t, pgtest.Private())
+	loopback(t, e)
+	Exec(t, e.Pool, "select public.dblink_connect('probe', 'pgqueue_loopback'), public.dblink_disconnect('probe')")
+	for _, level := range []string{RepeatableRead, Serializable} {
+		e := e.NewNamespace()
+		id := e.Create(t, e.Active("k"))
+		conn := e.Session(t, level)
+		Exec(t, conn, "begin")
+		Exec(t, conn, "select count(*) from pgqueue.task")
+		Exec(t, e.Pool, "update pgqueue.task set priority = 9 where id = $1::uuid", id.String())
+		Exec(t, conn, "savepoint s")
+		receipt, err := UntilFresh(func() (gen.Receipt, error) {
+			Exec(t, conn, "rollback to savepoint s")
+			return gen.EnqueueUnique(t.Context(), conn, e.Active("k"))
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantReused(t, receipt, id, gen.DuplicateMatchActive)
+		WantReused(t, receipt, id, gen.DuplicateMatchActive)
 		if *receipt.Priority != 9 {
-			t.Errorf("%s is not the fresh row", show(receipt))
+			t.Errorf("%s is not the fresh row", Show(receipt))
 		}
-		e.discard(t, e.pool, id)
-		wantRejection(t, tryEnqueue(t, conn, e.active("k")), "40001")
-		exec(t, conn, "commit")
-		if open := value[bool](t, conn, "select public.dblink_get_connections() is null"); !open {
+		e.Discard(t, e.Pool, id)
+		WantRejection(t, TryEnqueue(t, conn, e.Active("k")), "40001")
+		Exec(t, conn, "commit")
+		if open := Value[bool](t, conn, "select public.dblink_get_connections() is null"); !open {
 			t.Error("a dblink connection is left open")
 		}
 	}
@@ -210,17 +211,17 @@ func TestFreshReadOverDblink(t *testing.T) {
 
 // loopback creates the foreign server pgqueue_loopback, as described in docs/isolation.md. PostgreSQL connects to itself, so the socket
 // directory and port come from its own settings rather than from the test's URL.
-func (e *env) loopback(t testing.TB) {
+func loopback(t testing.TB, e *Env) {
 	t.Helper()
-	exec(t, e.pool, "create extension dblink schema public")
-	port := value[string](t, e.pool, "select current_setting('port')")
-	host := value[string](t, e.pool, "select btrim(split_part(current_setting('unix_socket_directories'), ',', 1), '\"')")
-	config, err := pgx.ParseConfig(e.db.URL())
+	Exec(t, e.Pool, "create extension dblink schema public")
+	port := Value[string](t, e.Pool, "select current_setting('port')")
+	host := Value[string](t, e.Pool, "select btrim(split_part(current_setting('unix_socket_directories'), ',', 1), '\"')")
+	config, err := pgx.ParseConfig(e.DB.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
-	quote := func(s string) string { return value[string](t, e.pool, "select quote_literal($1::text)", s) }
-	exec(t, e.pool, "create server pgqueue_loopback foreign data wrapper dblink_fdw options (host "+quote(host)+", port "+quote(port)+
-		", dbname "+quote(e.db.Name)+", connect_timeout '2')")
-	exec(t, e.pool, "create user mapping for current_user server pgqueue_loopback options (user "+quote(config.User)+", password "+quote(config.Password)+")")
+	quote := func(s string) string { return Value[string](t, e.Pool, "select quote_literal($1::text)", s) }
+	Exec(t, e.Pool, "create server pgqueue_loopback foreign data wrapper dblink_fdw options (host "+quote(host)+", port "+quote(port)+
+		", dbname "+quote(e.DB.Name)+", connect_timeout '2')")
+	Exec(t, e.Pool, "create user mapping for current_user server pgqueue_loopback options (user "+quote(config.User)+", password "+quote(config.Password)+")")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -17,54 +18,54 @@ import (
 func TestDeleteNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	role := e.role(t, "tenant")
+	e := NewEnv(t, pgtest.Private())
+	role := e.Role(t, "tenant")
 	for _, ns := range []string{"a", "b"} {
-		e.newBystander(t, ns, "party of "+ns, role)
-		e.grant(t, gen.RoleKindProducer, role, ns)
-		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
-		exec(t, e.pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
-		exec(t, e.pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
-		exec(t, e.pool, "select pgqueue._defer_group_check($1, array[gen_random_uuid()], false)", ns)
-		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1), pgqueue.retry(r.task_id, $1) from pgqueue.enqueue('retried', namespace => $1) r", ns)
-		exec(t, e.pool, `select pgqueue.declare_task('refund', 'refunds', namespace => $1),
+		e.NewBystander(t, ns, "party of "+ns, role)
+		e.Grant(t, gen.RoleKindProducer, role, ns)
+		Exec(t, e.Pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
+		Exec(t, e.Pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
+		Exec(t, e.Pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
+		Exec(t, e.Pool, "select pgqueue._defer_group_check($1, array[gen_random_uuid()], false)", ns)
+		Exec(t, e.Pool, "select pgqueue.discard(r.task_id, $1), pgqueue.retry(r.task_id, $1) from pgqueue.enqueue('retried', namespace => $1) r", ns)
+		Exec(t, e.Pool, `select pgqueue.declare_task('refund', 'refunds', namespace => $1),
 			pgqueue.declare_task('order', on_failure => 'refund', on_failure_discarded => true, namespace => $1)`, ns)
-		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1) from pgqueue.enqueue('order', namespace => $1) r", ns)
-		exec(t, e.pool, "select pgqueue.enqueue('t', queue => 'ordered', sequence_key => 's', namespace => $1)", ns)
-		exec(t, e.pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
-		exec(t, e.pool, `select pgqueue.pause_tasks('held', namespace => $1), pgqueue.copy_task(r.task_id, namespace => $1)
+		Exec(t, e.Pool, "select pgqueue.discard(r.task_id, $1) from pgqueue.enqueue('order', namespace => $1) r", ns)
+		Exec(t, e.Pool, "select pgqueue.enqueue('t', queue => 'ordered', sequence_key => 's', namespace => $1)", ns)
+		Exec(t, e.Pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
+		Exec(t, e.Pool, `select pgqueue.pause_tasks('held', namespace => $1), pgqueue.copy_task(r.task_id, namespace => $1)
 			from pgqueue.enqueue('held', namespace => $1) r`, ns)
 		for range 9 { // a key gets a row in resource_state on its eighth write (see _save_holders), not counting the first claim's insert
-			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
-			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
+			Exec(t, e.Pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
+			Exec(t, e.Pool, `select pgqueue.complete(id, lease_number, namespace => $1)
 				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)
 		}
-		exec(t, e.pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._load_position($1, '{none}', null, now()), 1000)", ns)
-		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
-		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
+		Exec(t, e.Pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._load_position($1, '{none}', null, now()), 1000)", ns)
+		running := Value[string](t, e.Pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
+		Exec(t, e.Pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}
-	tables := value[[]string](t, e.pool, `select array_agg(a.attrelid::regclass::text) from pg_catalog.pg_attribute a join pg_catalog.pg_class c on c.oid = a.attrelid
+	tables := Value[[]string](t, e.Pool, `select array_agg(a.attrelid::regclass::text) from pg_catalog.pg_attribute a join pg_catalog.pg_class c on c.oid = a.attrelid
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and a.attname = 'namespace'`)
 	count := func(ns string) map[string]int {
 		t.Helper()
 		rows := map[string]int{}
 		for _, table := range tables {
-			rows[table] = value[int](t, e.pool, "select count(*) from "+table+" where namespace = $1::text", ns)
+			rows[table] = Value[int](t, e.Pool, "select count(*) from "+table+" where namespace = $1::text", ns)
 		}
 		return rows
 	}
-	deleted := func(p gen.DeleteNamespaceParams) (int64, error) { return gen.DeleteNamespace(t.Context(), e.pool, p) }
+	deleted := func(p gen.DeleteNamespaceParams) (int64, error) { return gen.DeleteNamespace(t.Context(), e.Pool, p) }
 
 	before, other := count("a"), count("b")
-	_, err := deleted(gen.DeleteNamespaceParams{Force: ptr(true)})
-	wantError(t, err, "22004")
-	_, err = deleted(gen.DeleteNamespaceParams{Namespace: ptr("a")})
-	wantError(t, err, "PQ009")
-	if now := count("a"); show(now) != show(before) {
-		t.Errorf("a refused call has changed %s to %s", show(before), show(now))
+	_, err := deleted(gen.DeleteNamespaceParams{Force: Ptr(true)})
+	WantError(t, err, "22004")
+	_, err = deleted(gen.DeleteNamespaceParams{Namespace: Ptr("a")})
+	WantError(t, err, "PQ009")
+	if now := count("a"); Show(now) != Show(before) {
+		t.Errorf("a refused call has changed %s to %s", Show(before), Show(now))
 	}
-	exec(t, e.pool, "update pgqueue.lease set expires_at = 'epoch' where namespace = 'a'")
-	if n, err := deleted(gen.DeleteNamespaceParams{Namespace: ptr("a")}); err != nil || n != int64(before["pgqueue.task_live"]+before["pgqueue.task_history"]) {
+	Exec(t, e.Pool, "update pgqueue.lease set expires_at = 'epoch' where namespace = 'a'")
+	if n, err := deleted(gen.DeleteNamespaceParams{Namespace: Ptr("a")}); err != nil || n != int64(before["pgqueue.task_live"]+before["pgqueue.task_history"]) {
 		t.Errorf("%d tasks deleted, want %d: %v", n, before["pgqueue.task_live"]+before["pgqueue.task_history"], err)
 	}
 	for table, n := range count("a") {
@@ -75,26 +76,26 @@ func TestDeleteNamespace(t *testing.T) {
 			t.Errorf("%s has %d rows of the namespace, of %d", table, n, before[table])
 		}
 	}
-	if now := count("b"); show(now) != show(other) {
-		t.Errorf("another namespace had %s, and has %s", show(other), show(now))
+	if now := count("b"); Show(now) != Show(other) {
+		t.Errorf("another namespace had %s, and has %s", Show(other), Show(now))
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // A worker that is idle while its namespace is deleted is still notified of the next task.
 func TestDeleteNamespaceOfWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
 	var queue string
-	h.awaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
-	conn := h.db.Conn(t, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout))
-	if _, err := gen.DeleteNamespace(t.Context(), conn, gen.DeleteNamespaceParams{Force: ptr(true), Namespace: ptr("default")}); err != nil {
+	h.AwaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
+	conn := h.DB.Conn(t, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout))
+	if _, err := gen.DeleteNamespace(t.Context(), conn, gen.DeleteNamespaceParams{Force: Ptr(true), Namespace: Ptr("default")}); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	h.AwaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -16,7 +17,7 @@ import (
 // idleWorker simulates, with SQL calls, a worker that listens for notifications on one queue. It claims with a wait_for of 3 seconds, so it
 // is notified of tasks that are due within that time. The database's clock is stopped, and advances only when the test calls w.forward.
 type idleWorker struct {
-	*env
+	*Env
 	queue    string
 	lease    uuid.UUID
 	listener *pgx.Conn
@@ -25,11 +26,11 @@ type idleWorker struct {
 
 func newIdleWorker(t *testing.T, queue string) *idleWorker {
 	t.Helper()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	w := &idleWorker{env: e, queue: queue, listener: e.session(t, readCommitted), forward: func(d time.Duration) { clock.forward(t, d) }}
-	w.lease = value[uuid.UUID](t, e.pool, "select pgqueue.open_lease('w', '1 hour', queues => array[$1::text], namespace => $2)", queue, e.ns)
-	exec(t, w.listener, `listen "pgqueue:`+e.ns+`"`)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	w := &idleWorker{Env: e, queue: queue, listener: e.Session(t, ReadCommitted), forward: func(d time.Duration) { clock.Forward(t, d) }}
+	w.lease = Value[uuid.UUID](t, e.Pool, "select pgqueue.open_lease('w', '1 hour', queues => array[$1::text], namespace => $2)", queue, e.NS)
+	Exec(t, w.listener, `listen "pgqueue:`+e.NS+`"`)
 	w.poll(t, 0, false)
 	return w
 }
@@ -38,12 +39,12 @@ func newIdleWorker(t *testing.T, queue string) *idleWorker {
 // true.
 func (w *idleWorker) expect(t *testing.T, notified bool, sql string, args ...any) {
 	t.Helper()
-	exec(t, w.pool, sql, append([]any{w.ns}, args...)...)
+	Exec(t, w.Pool, sql, append([]any{w.NS}, args...)...)
 	var want []string
 	if notified {
 		want = []string{w.queue}
 	}
-	if got := w.notifications(t, w.listener); !slices.Equal(got, want) {
+	if got := w.Notifications(t, w.listener); !slices.Equal(got, want) {
 		t.Errorf("%s: notified %q, want %q", sql, got, want)
 	}
 }
@@ -73,8 +74,8 @@ func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
 		w.expect(t, false, sql, "3 s")
 		w.expect(t, false, "select pgqueue.pause_queue('default', $1)")
 		w.expect(t, false, sql, "0")
-		exec(t, w.pool, "select pgqueue.resume_queue('default', $1)", w.ns)
-		if got := w.notifications(t, w.listener); !slices.Contains(got, "default") {
+		Exec(t, w.Pool, "select pgqueue.resume_queue('default', $1)", w.NS)
+		if got := w.Notifications(t, w.listener); !slices.Contains(got, "default") {
 			t.Errorf("resume_queue notified %q", got)
 		}
 	}
@@ -104,11 +105,11 @@ func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
 func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	t.Parallel()
 	w := newIdleWorker(t, "default")
-	producer := w.session(t, readCommitted)
-	exec(t, producer, "begin")
-	exec(t, producer, "select pgqueue.enqueue('a', delay => '3 s', namespace => $1)", w.ns)
+	producer := w.Session(t, ReadCommitted)
+	Exec(t, producer, "begin")
+	Exec(t, producer, "select pgqueue.enqueue('a', delay => '3 s', namespace => $1)", w.NS)
 	w.poll(t, time.Second, false)
-	exec(t, producer, "commit")
+	Exec(t, producer, "commit")
 	w.poll(t, time.Second, true)
 }
 
@@ -150,7 +151,7 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	w.forward(time.Second)
 	w.expect(t, false, claim, w.lease)
 	w.expect(t, false, enqueue)
-	exec(t, w.pool, "select pgqueue.open_lease('other', namespace => $1)", w.ns)
+	Exec(t, w.Pool, "select pgqueue.open_lease('other', namespace => $1)", w.NS)
 	w.expect(t, true, claim, w.lease)
 	w.expect(t, true, enqueue)
 }
@@ -170,22 +171,22 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			h := newClientEnv(t)
-			h.exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")
-			w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
-			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-			startWorker(t, w)
-			h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
-			conn := h.conn(t)
-			for deadline := time.Now().Add(time.Minute); value[bool](t, conn, "select waiting_until is not null from pgqueue.queue"); {
+			h := NewClientEnv(t)
+			h.Exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")
+			w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+			StartWorker(t, w)
+			h.AwaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+			conn := h.Conn(t)
+			for deadline := time.Now().Add(time.Minute); Value[bool](t, conn, "select waiting_until is not null from pgqueue.queue"); {
 				if time.Now().After(deadline) {
 					t.Fatal("notifications stay on")
 				}
-				exec(t, conn, enqueue)
+				Exec(t, conn, enqueue)
 			}
-			h.exec(t, "select pgqueue.enqueue('job', '{}')")
-			h.awaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
-			h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+			h.Exec(t, "select pgqueue.enqueue('job', '{}')")
+			h.AwaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
+			h.AwaitRow(t, "select from pgqueue.queue where waiting_until is not null")
 		})
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"testing"
@@ -7,73 +7,30 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
-
-// endings lists every way to settle a task. Each function takes a READY task, and claims it first if necessary. Tests use it to check that
-// a task releases what it holds, such as its active key, however it is settled.
-var endings = map[string]func(t testing.TB, e *env, id uuid.UUID){
-	"complete": func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusSuccessful) },
-	"complete_many": func(t testing.TB, e *env, id uuid.UUID) {
-		task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
-		lost, err := gen.CompleteMany(t.Context(), e.pool, gen.CompleteManyParams{
-			TaskIDs: []uuid.UUID{id}, LeaseNumbers: []int{task.LeaseNumber}, Namespace: &e.ns})
-		if err != nil || len(lost) != 0 {
-			t.Fatalf("complete_many: %v, %v", lost, err)
-		}
-	},
-	"complete, not to be kept": func(t testing.TB, e *env, id uuid.UUID) {
-		e.keepNothing(t, "")
-		e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id))
-	},
-	"fail":      func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusFailed) },
-	"reap_lost": func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusLost) },
-	"discard":   func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusDiscarded) },
-	"cancel":    func(t testing.TB, e *env, id uuid.UUID) { e.cancel(t, id) },
-	"snooze": func(t testing.TB, e *env, id uuid.UUID) {
-		task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
-		e.cancel(t, id)
-		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
-			t.Fatal(err)
-		}
-	},
-	"close_lease": func(t testing.TB, e *env, id uuid.UUID) {
-		lease := e.lease(t, time.Hour)
-		e.claim(t, e.pool, lease, id)
-		e.cancel(t, id)
-		if _, err := gen.CloseLease(t.Context(), e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil {
-			t.Fatal(err)
-		}
-	},
-}
-
-func (e *env) cancel(t testing.TB, id uuid.UUID) {
-	t.Helper()
-	if _, err := gen.Cancel(t.Context(), e.pool, gen.CancelParams{TaskID: id, Namespace: &e.ns}); err != nil {
-		t.Fatalf("cancel: %v", err)
-	}
-}
 
 // A3: every call that settles a task also deletes the row of the task's active key. If another transaction has locked that row, the call
 // leaves the row in place instead of waiting.
 func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for name, end := range endings {
+	e := NewEnv(t)
+	for name, end := range Endings {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
-			end(t, e, e.create(t, e.active("k")))
-			if holder := e.keyHolder(t); holder != uuid.Nil {
+			e := e.NewNamespace()
+			end(t, e, e.Create(t, e.Active("k")))
+			if holder := e.KeyHolder(t); holder != uuid.Nil {
 				t.Errorf("the key still points to %s", holder)
 			}
-			id := e.create(t, e.active("k"))
-			e.leaveStale(t, func() { end(t, e, id) })
-			if holder := e.keyHolder(t); holder != id {
+			id := e.Create(t, e.Active("k"))
+			e.LeaveStale(t, func() { end(t, e, id) })
+			if holder := e.KeyHolder(t); holder != id {
 				t.Errorf("the key that somebody had locked points to %s, want %s", holder, id)
 			}
-			e.create(t, e.active("k"))
-			e.checkNamespace(t)
+			e.Create(t, e.Active("k"))
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -83,35 +40,35 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for name, end := range endings {
+	e := NewEnv(t)
+	for name, end := range Endings {
 		t.Run(name, func(t *testing.T) {
-			e := e.newNamespace()
+			e := e.NewNamespace()
 			var old []uuid.UUID
 			for range 3 {
-				id := e.create(t, e.active("k"))
-				e.discard(t, e.pool, id)
+				id := e.Create(t, e.Active("k"))
+				e.Discard(t, e.Pool, id)
 				old = append(old, id)
 			}
-			newest := e.create(t, e.active("k"))
+			newest := e.Create(t, e.Active("k"))
 			for _, id := range old {
-				if r := e.retry(t, e.pool, id); r.KeyHolderID == nil || *r.KeyHolderID != newest {
-					t.Fatalf("retried %s, want it beside %s", show(r), newest)
+				if r := e.Retry(t, e.Pool, id); r.KeyHolderID == nil || *r.KeyHolderID != newest {
+					t.Fatalf("retried %s, want it beside %s", Show(r), newest)
 				}
 			}
-			e.checkNamespace(t)
-			e.discard(t, e.pool, old[0])
-			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id <> $2::uuid", e.ns, newest.String())
+			e.CheckNamespace(t)
+			e.Discard(t, e.Pool, old[0])
+			Exec(t, e.Pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id <> $2::uuid", e.NS, newest.String())
 			end(t, e, newest)
 			for _, id := range old[1:] {
-				if holder := e.keyHolder(t); holder != id {
+				if holder := e.KeyHolder(t); holder != id {
 					t.Errorf("the key points to %s, want %s", holder, id)
 				}
-				wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
-				e.discard(t, e.pool, id)
+				WantReused(t, e.Enqueue(t, e.Active("k")), id, gen.DuplicateMatchActive)
+				e.Discard(t, e.Pool, id)
 			}
-			e.create(t, e.active("k"))
-			e.checkNamespace(t)
+			e.Create(t, e.Active("k"))
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -123,31 +80,31 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 func TestL7_NextEnqueueTransfersTheKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	for _, level := range levels {
-		conn := e.session(t, level)
-		for name, enqueueDuplicate := range map[string]func(e *env) gen.Receipt{
-			"enqueue_unique": func(e *env) gen.Receipt { return enqueue(t, conn, e.active("k")) },
-			"enqueue_many":   func(e *env) gen.Receipt { return e.enqueueMany(t, conn, e.actives("k"))[0] },
+	e := NewEnv(t)
+	for _, level := range Levels {
+		conn := e.Session(t, level)
+		for name, enqueueDuplicate := range map[string]func(e *Env) gen.Receipt{
+			"enqueue_unique": func(e *Env) gen.Receipt { return Enqueue(t, conn, e.Active("k")) },
+			"enqueue_many":   func(e *Env) gen.Receipt { return e.EnqueueMany(t, conn, e.Actives("k"))[0] },
 		} {
 			for _, deleted := range []bool{true, false} {
-				e := e.newNamespace()
-				old := e.create(t, e.active("k"))
-				e.discard(t, e.pool, old)
-				newer := e.create(t, e.active("k"))
-				e.retry(t, e.pool, old)
-				e.leaveStale(t, func() { e.discard(t, e.pool, newer) })
+				e := e.NewNamespace()
+				old := e.Create(t, e.Active("k"))
+				e.Discard(t, e.Pool, old)
+				newer := e.Create(t, e.Active("k"))
+				e.Retry(t, e.Pool, old)
+				e.LeaveStale(t, func() { e.Discard(t, e.Pool, newer) })
 				if deleted {
-					exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.ns, newer.String())
+					Exec(t, e.Pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.NS, newer.String())
 				}
-				if released, err := gen.ReleaseStale(t.Context(), e.pool, gen.ReleaseStaleParams{Namespace: &e.ns}); err != nil || released != 0 {
+				if released, err := gen.ReleaseStale(t.Context(), e.Pool, gen.ReleaseStaleParams{Namespace: &e.NS}); err != nil || released != 0 {
 					t.Errorf("released %d, %v", released, err)
 				}
-				e.checkNamespace(t)
+				e.CheckNamespace(t)
 				if r := enqueueDuplicate(e); r.TaskID == nil || *r.TaskID != old {
-					t.Errorf("%s at %s: the receipt is %s, want REUSED %s", name, level, show(r), old)
+					t.Errorf("%s at %s: the receipt is %s, want REUSED %s", name, level, Show(r), old)
 				}
-				e.checkNamespace(t)
+				e.CheckNamespace(t)
 			}
 		}
 	}
@@ -157,25 +114,25 @@ func TestL7_NextEnqueueTransfersTheKey(t *testing.T) {
 // retried.
 func TestWaitingTaskIsNotWoken(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	id, lease := e.add(t, gen.EnqueueParams{}), e.lease(t, time.Hour)
-	exec(t, e.pool, "update pgqueue.task set claimable = false, waits_for = 'approval' where namespace = $1::text", e.ns)
+	e := NewEnv(t)
+	id, lease := e.Add(t, gen.EnqueueParams{}), e.Lease(t, time.Hour)
+	Exec(t, e.Pool, "update pgqueue.task set claimable = false, waits_for = 'approval' where namespace = $1::text", e.NS)
 	for name, scenario := range map[string]func(){
 		"none":  func() {},
-		"retry": func() { e.discard(t, e.pool, id); e.retry(t, e.pool, id) },
+		"retry": func() { e.Discard(t, e.Pool, id); e.Retry(t, e.Pool, id) },
 		"reschedule": func() {
-			if _, err := gen.Reschedule(t.Context(), e.pool, gen.RescheduleParams{TaskID: id, Delay: ptr(time.Duration(0)), Namespace: &e.ns}); err != nil {
+			if _, err := gen.Reschedule(t.Context(), e.Pool, gen.RescheduleParams{TaskID: id, Delay: Ptr(time.Duration(0)), Namespace: &e.NS}); err != nil {
 				t.Fatal(err)
 			}
 		},
 	} {
 		scenario()
-		if claimed := e.claimMany(t, e.pool, lease, 1); len(claimed) != 0 {
-			t.Errorf("%s: claimed %s", name, show(claimed))
+		if claimed := e.ClaimMany(t, e.Pool, lease, 1); len(claimed) != 0 {
+			t.Errorf("%s: claimed %s", name, Show(claimed))
 		}
-		if task := e.task(t, id); task.Status != gen.TaskStatusReady || task.WaitsFor == nil || *task.WaitsFor != "approval" {
-			t.Errorf("%s: the task is %s", name, show(task))
+		if task := e.Task(t, id); task.Status != gen.TaskStatusReady || task.WaitsFor == nil || *task.WaitsFor != "approval" {
+			t.Errorf("%s: the task is %s", name, Show(task))
 		}
-		checkInvariants(t, e.pool)
+		CheckInvariants(t, e.Pool)
 	}
 }

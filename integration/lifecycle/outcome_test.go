@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -16,7 +17,7 @@ import (
 func TestL8_OutcomeWaitsForConcurrentCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for call, want := range map[string]gen.TaskStatus{
 		"complete($1::uuid, $2::integer, namespace => $3)":                         gen.TaskStatusSuccessful,
 		"complete_many(array[$1::uuid], array[$2::integer], namespace => $3)":      gen.TaskStatusSuccessful,
@@ -24,28 +25,28 @@ func TestL8_OutcomeWaitsForConcurrentCancel(t *testing.T) {
 		"snooze_many(array[$1::uuid], array[$2::integer], '{0}', namespace => $3)": gen.TaskStatusDiscarded,
 	} {
 		t.Run(call, func(t *testing.T) {
-			e := e.newNamespace()
-			id := e.create(t, e.active("k"))
-			task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
-			operator, worker := e.session(t, "read committed"), e.session(t, "read committed")
-			exec(t, operator, "begin")
-			if _, err := gen.Cancel(t.Context(), operator, gen.CancelParams{TaskID: id, Namespace: &e.ns}); err != nil {
+			e := e.NewNamespace()
+			id := e.Create(t, e.Active("k"))
+			task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
+			operator, worker := e.Session(t, "read committed"), e.Session(t, "read committed")
+			Exec(t, operator, "begin")
+			if _, err := gen.Cancel(t.Context(), operator, gen.CancelParams{TaskID: id, Namespace: &e.NS}); err != nil {
 				t.Fatal(err)
 			}
 			written := make(chan error, 1)
 			go func() {
-				_, err := worker.Exec(t.Context(), "select pgqueue."+call, id, task.LeaseNumber, e.ns)
+				_, err := worker.Exec(t.Context(), "select pgqueue."+call, id, task.LeaseNumber, e.NS)
 				written <- err
 			}()
-			pgtest.WaitBlocked(t, e.pool, worker.PgConn().PID())
-			exec(t, operator, "commit")
+			pgtest.WaitBlocked(t, e.Pool, worker.PgConn().PID())
+			Exec(t, operator, "commit")
 			if err := <-written; err != nil {
 				t.Fatal(err)
 			}
-			if got := e.task(t, id).Status; got != want {
+			if got := e.Task(t, id).Status; got != want {
 				t.Errorf("the task is %s, want %s", got, want)
 			}
-			e.checkNamespace(t)
+			e.CheckNamespace(t)
 		})
 	}
 }
@@ -53,45 +54,45 @@ func TestL8_OutcomeWaitsForConcurrentCancel(t *testing.T) {
 // L4: the delay doubles with each attempt up to its maximum, with 10% jitter.
 func TestBackoffGrows(t *testing.T) {
 	t.Parallel()
-	e, clock := newClockEnv(t)
+	e, clock := NewClockEnv(t)
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	clock.stop(t, now)
-	id := e.add(t, gen.EnqueueParams{Backoff: ptr(10 * time.Second), MaxBackoff: ptr(60 * time.Second), MaxAttempts: ptr(6)})
-	lease := e.lease(t, 30*24*time.Hour)
+	clock.Stop(t, now)
+	id := e.Add(t, gen.EnqueueParams{Backoff: Ptr(10 * time.Second), MaxBackoff: Ptr(60 * time.Second), MaxAttempts: Ptr(6)})
+	lease := e.Lease(t, 30*24*time.Hour)
 	for attempt, want := range []time.Duration{10, 20, 40, 60, 60} {
-		task := e.claim(t, e.pool, lease, id)
-		failure, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: "no", Namespace: &e.ns})
+		task := e.Claim(t, e.Pool, lease, id)
+		failure, err := gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: "no", Namespace: &e.NS})
 		if err != nil || failure.Status != gen.TaskStatusReady {
-			t.Fatalf("failure %s, %v", show(failure), err)
+			t.Fatalf("failure %s, %v", Show(failure), err)
 		}
 		delay, want := failure.RunAfter.Sub(now), want*time.Second
 		if delay < want*9/10 || delay > want*11/10 {
 			t.Errorf("delay after attempt %d is %s, want %s give or take a tenth", attempt+1, delay, want)
 		}
-		if c := e.claimMany(t, e.pool, lease, 1); len(c) != 0 {
-			t.Fatalf("claimed in its backoff: %s", show(c))
+		if c := e.ClaimMany(t, e.Pool, lease, 1); len(c) != 0 {
+			t.Fatalf("claimed in its backoff: %s", Show(c))
 		}
-		clock.forward(t, delay)
+		clock.Forward(t, delay)
 		now = now.Add(delay)
 	}
-	e.fail(t, e.pool, e.claim(t, e.pool, lease, id), gen.TaskStatusFailed)
-	attempts, err := gen.ListAttempts(t.Context(), e.pool, gen.ListAttemptsParams{TaskID: id, Namespace: &e.ns})
+	e.Fail(t, e.Pool, e.Claim(t, e.Pool, lease, id), gen.TaskStatusFailed)
+	attempts, err := gen.ListAttempts(t.Context(), e.Pool, gen.ListAttemptsParams{TaskID: id, Namespace: &e.NS})
 	if err != nil || len(attempts) != 6 || attempts[5].Attempt != 6 || *attempts[0].Error != "no" || *attempts[0].Worker != "w" {
-		t.Errorf("attempts %s, %v", show(attempts), err)
+		t.Errorf("attempts %s, %v", Show(attempts), err)
 	}
 }
 
 // L4: an error text of any length is accepted and truncated.
 func TestLongErrorIsTruncated(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	id := e.add(t, gen.EnqueueParams{})
-	task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
+	e := NewEnv(t)
+	id := e.Add(t, gen.EnqueueParams{})
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
 	long := strings.Repeat("é", 100_000)
-	if _, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: long, Namespace: &e.ns}); err != nil {
+	if _, err := gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: long, Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
-	attempts, err := gen.ListAttempts(t.Context(), e.pool, gen.ListAttemptsParams{TaskID: id, Namespace: &e.ns})
+	attempts, err := gen.ListAttempts(t.Context(), e.Pool, gen.ListAttemptsParams{TaskID: id, Namespace: &e.NS})
 	if err != nil || *attempts[0].Error != long[:2*65536] {
 		t.Errorf("%d bytes stored, %v", len(*attempts[0].Error), err)
 	}
@@ -101,41 +102,41 @@ func TestLongErrorIsTruncated(t *testing.T) {
 // lease.
 func TestReapFindsExpiredLease(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	exec(t, e.pool, "select pgqueue.enqueue('work', namespace => $1::text) from generate_series(1, 500)", e.ns)
-	live := e.lease(t, time.Hour)
-	if c := e.claimMany(t, e.pool, live, 500); len(c) != 500 {
+	e := NewEnv(t)
+	Exec(t, e.Pool, "select pgqueue.enqueue('work', namespace => $1::text) from generate_series(1, 500)", e.NS)
+	live := e.Lease(t, time.Hour)
+	if c := e.ClaimMany(t, e.Pool, live, 500); len(c) != 500 {
 		t.Fatalf("claimed %d", len(c))
 	}
-	id, dead := e.add(t, gen.EnqueueParams{}), e.lease(t, time.Hour)
-	e.claim(t, e.pool, dead, id)
-	e.expire(t, dead)
-	reaped, err := gen.ReapLost(t.Context(), e.pool, gen.ReapLostParams{MaxTasks: ptr(100), Namespace: &e.ns})
+	id, dead := e.Add(t, gen.EnqueueParams{}), e.Lease(t, time.Hour)
+	e.Claim(t, e.Pool, dead, id)
+	e.Expire(t, dead)
+	reaped, err := gen.ReapLost(t.Context(), e.Pool, gen.ReapLostParams{MaxTasks: Ptr(100), Namespace: &e.NS})
 	if err != nil || reaped.Requeued != 1 || reaped.Lost != 0 {
-		t.Errorf("reaped %s, %v", show(reaped), err)
+		t.Errorf("reaped %s, %v", Show(reaped), err)
 	}
-	if task := e.task(t, id); task.Status != gen.TaskStatusReady {
-		t.Errorf("task is %s", show(task))
+	if task := e.Task(t, id); task.Status != gen.TaskStatusReady {
+		t.Errorf("task is %s", Show(task))
 	}
 }
 
 // L5: reap_lost reclaims at most max_tasks tasks per call, and skips locked tasks and leases. Later calls reclaim the remaining tasks.
 func TestReapIsBoundedAndSkipsLockedRows(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	dead := e.lease(t, time.Hour)
+	e := NewEnv(t)
+	dead := e.Lease(t, time.Hour)
 	var ids []uuid.UUID
 	for range 5 {
-		ids = append(ids, e.add(t, gen.EnqueueParams{}))
+		ids = append(ids, e.Add(t, gen.EnqueueParams{}))
 	}
-	e.claimMany(t, e.pool, dead, 5)
-	e.expire(t, dead)
-	holder := e.session(t, readCommitted)
-	exec(t, holder, "begin")
-	exec(t, holder, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.ns, ids[0].String())
+	e.ClaimMany(t, e.Pool, dead, 5)
+	e.Expire(t, dead)
+	holder := e.Session(t, ReadCommitted)
+	Exec(t, holder, "begin")
+	Exec(t, holder, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.NS, ids[0].String())
 	reap := func(limit int) int64 {
 		t.Helper()
-		reaped, err := gen.ReapLost(t.Context(), e.pool, gen.ReapLostParams{MaxTasks: &limit, Namespace: &e.ns})
+		reaped, err := gen.ReapLost(t.Context(), e.Pool, gen.ReapLostParams{MaxTasks: &limit, Namespace: &e.NS})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,33 +147,33 @@ func TestReapIsBoundedAndSkipsLockedRows(t *testing.T) {
 			t.Errorf("reaped %d, want %d", got, want)
 		}
 	}
-	exec(t, holder, "rollback")
+	Exec(t, holder, "rollback")
 	if got := reap(2); got != 1 {
 		t.Errorf("reaped %d, want the last", got)
 	}
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where closed_at is null and namespace = $1::text", e.ns); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.lease where closed_at is null and namespace = $1::text", e.NS); n != 0 {
 		t.Errorf("%d leases are left", n)
 	}
-	checkInvariants(t, e.pool)
+	CheckInvariants(t, e.Pool)
 }
 
 // L5: if reap_lost cannot update one task's row, it still reclaims the other tasks.
 func TestReapSurvivesBadRow(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	dead, other := e.lease(t, time.Hour), e.lease(t, time.Hour)
-	ids := []uuid.UUID{e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{}), e.add(t, gen.EnqueueParams{})}
-	e.claimMany(t, e.pool, dead, 2)
-	e.claimMany(t, e.pool, other, 1)
-	exec(t, e.pool, "alter table pgqueue.task add constraint bad check (id <> '"+ids[0].String()+"' or status <> 'READY') not valid")
-	e.expire(t, dead)
-	e.expire(t, other)
-	if reaped := e.reap(t, e.pool); reaped.Requeued != 2 {
-		t.Errorf("reaped %s, want 2", show(reaped))
+	e := NewEnv(t, pgtest.Private())
+	dead, other := e.Lease(t, time.Hour), e.Lease(t, time.Hour)
+	ids := []uuid.UUID{e.Add(t, gen.EnqueueParams{}), e.Add(t, gen.EnqueueParams{}), e.Add(t, gen.EnqueueParams{})}
+	e.ClaimMany(t, e.Pool, dead, 2)
+	e.ClaimMany(t, e.Pool, other, 1)
+	Exec(t, e.Pool, "alter table pgqueue.task add constraint bad check (id <> '"+ids[0].String()+"' or status <> 'READY') not valid")
+	e.Expire(t, dead)
+	e.Expire(t, other)
+	if reaped := e.Reap(t, e.Pool); reaped.Requeued != 2 {
+		t.Errorf("reaped %s, want 2", Show(reaped))
 	}
-	exec(t, e.pool, "alter table pgqueue.task drop constraint bad")
-	if reaped := e.reap(t, e.pool); reaped.Requeued != 1 {
-		t.Errorf("reaped %s, want the bad row", show(reaped))
+	Exec(t, e.Pool, "alter table pgqueue.task drop constraint bad")
+	if reaped := e.Reap(t, e.Pool); reaped.Requeued != 1 {
+		t.Errorf("reaped %s, want the bad row", Show(reaped))
 	}
 }
 
@@ -180,38 +181,38 @@ func TestReapSurvivesBadRow(t *testing.T) {
 // newer task has taken the active key in the meantime, it keeps the key. See Case20 in docs/cases.md.
 func TestLostExecutionReportsLate(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for name, report := range map[string]func(c gen.ClaimedTask) gen.TaskStatus{
 		"success": func(c gen.ClaimedTask) gen.TaskStatus {
-			e.complete(t, e.pool, c)
+			e.Complete(t, e.Pool, c)
 			return gen.TaskStatusSuccessful
 		},
 		"failure": func(c gen.ClaimedTask) gen.TaskStatus {
 			// The task becomes FAILED instead of READY, because a LOST task is never retried automatically.
-			e.fail(t, e.pool, c, gen.TaskStatusFailed)
+			e.Fail(t, e.Pool, c, gen.TaskStatusFailed)
 			return gen.TaskStatusFailed
 		},
 	} {
-		r := e.active(name)
-		r.MaxAttempts = ptr(1)
-		id := e.create(t, r)
-		dead := e.lease(t, time.Hour)
-		late := e.claim(t, e.pool, dead, id)
-		e.expire(t, dead)
-		if reaped := e.reap(t, e.pool); reaped.Lost != 1 {
-			t.Fatalf("reaped %s", show(reaped))
+		r := e.Active(name)
+		r.MaxAttempts = Ptr(1)
+		id := e.Create(t, r)
+		dead := e.Lease(t, time.Hour)
+		late := e.Claim(t, e.Pool, dead, id)
+		e.Expire(t, dead)
+		if reaped := e.Reap(t, e.Pool); reaped.Lost != 1 {
+			t.Fatalf("reaped %s", Show(reaped))
 		}
-		newer := e.create(t, e.active(name))
+		newer := e.Create(t, e.Active(name))
 		wrongLeaseNumber := late
 		wrongLeaseNumber.LeaseNumber++
-		e.wantFenced(t, e.pool, wrongLeaseNumber)
-		if status := report(late); e.task(t, id).Status != status {
-			t.Errorf("%s: task is %s", name, show(e.task(t, id)))
+		e.WantFenced(t, e.Pool, wrongLeaseNumber)
+		if status := report(late); e.Task(t, id).Status != status {
+			t.Errorf("%s: task is %s", name, Show(e.Task(t, id)))
 		}
-		wantReused(t, e.enqueue(t, e.active(name)), newer, gen.DuplicateMatchActive)
-		e.wantFenced(t, e.pool, late)
-		e.discard(t, e.pool, newer)
-		checkInvariants(t, e.pool)
+		WantReused(t, e.Enqueue(t, e.Active(name)), newer, gen.DuplicateMatchActive)
+		e.WantFenced(t, e.Pool, late)
+		e.Discard(t, e.Pool, newer)
+		CheckInvariants(t, e.Pool)
 	}
 }
 
@@ -219,70 +220,70 @@ func TestLostExecutionReportsLate(t *testing.T) {
 // holder. See Case19 in docs/cases.md.
 func TestRetryWithNewerHolder(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	old := e.create(t, e.active("k"))
-	e.discard(t, e.pool, old)
-	if r := e.retry(t, e.pool, old); r.HoldsKey == nil || !*r.HoldsKey || r.KeyHolderID != nil {
-		t.Errorf("the key was free: %s", show(r))
+	e := NewEnv(t)
+	old := e.Create(t, e.Active("k"))
+	e.Discard(t, e.Pool, old)
+	if r := e.Retry(t, e.Pool, old); r.HoldsKey == nil || !*r.HoldsKey || r.KeyHolderID != nil {
+		t.Errorf("the key was free: %s", Show(r))
 	}
-	wantReused(t, e.enqueue(t, e.active("k")), old, gen.DuplicateMatchActive)
-	e.discard(t, e.pool, old)
-	newer := e.create(t, e.active("k"))
-	r := e.retry(t, e.pool, old)
+	WantReused(t, e.Enqueue(t, e.Active("k")), old, gen.DuplicateMatchActive)
+	e.Discard(t, e.Pool, old)
+	newer := e.Create(t, e.Active("k"))
+	r := e.Retry(t, e.Pool, old)
 	if r.HoldsKey == nil || *r.HoldsKey || r.KeyHolderID == nil || *r.KeyHolderID != newer {
-		t.Errorf("the key is the newer one's: %s", show(r))
+		t.Errorf("the key is the newer one's: %s", Show(r))
 	}
-	if c := e.claimMany(t, e.pool, e.lease(t, time.Hour), 10); len(c) != 2 {
-		t.Errorf("claimed %s, want both", show(c))
+	if c := e.ClaimMany(t, e.Pool, e.Lease(t, time.Hour), 10); len(c) != 2 {
+		t.Errorf("claimed %s, want both", Show(c))
 	}
-	wantReused(t, e.enqueue(t, e.active("k")), newer, gen.DuplicateMatchActive)
-	checkInvariants(t, e.pool)
+	WantReused(t, e.Enqueue(t, e.Active("k")), newer, gen.DuplicateMatchActive)
+	CheckInvariants(t, e.Pool)
 
-	spent := e.add(t, gen.EnqueueParams{Queue: ptr("q"), MaxAttempts: ptr(1)})
-	e.fail(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), spent, "q"), gen.TaskStatusFailed)
-	e.retry(t, e.pool, spent)
-	if again := e.claim(t, e.pool, e.lease(t, time.Hour), spent, "q"); again.Attempt != 2 || again.MaxAttempts != 2 {
-		t.Errorf("one more attempt is %s", show(again))
+	spent := e.Add(t, gen.EnqueueParams{Queue: Ptr("q"), MaxAttempts: Ptr(1)})
+	e.Fail(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), spent, "q"), gen.TaskStatusFailed)
+	e.Retry(t, e.Pool, spent)
+	if again := e.Claim(t, e.Pool, e.Lease(t, time.Hour), spent, "q"); again.Attempt != 2 || again.MaxAttempts != 2 {
+		t.Errorf("one more attempt is %s", Show(again))
 	}
-	_, err := gen.Retry(t.Context(), e.pool, gen.RetryParams{TaskID: spent, Namespace: &e.ns})
-	wantError(t, err, "PQ009")
+	_, err := gen.Retry(t.Context(), e.Pool, gen.RetryParams{TaskID: spent, Namespace: &e.NS})
+	WantError(t, err, "PQ009")
 }
 
 // L8: this test checks in which statuses a task can be discarded or cancelled.
 func TestDiscardAndCancelStates(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
 	discard := func(id uuid.UUID) error {
-		return gen.Discard(t.Context(), e.pool, gen.DiscardParams{TaskID: id, Namespace: &e.ns})
+		return gen.Discard(t.Context(), e.Pool, gen.DiscardParams{TaskID: id, Namespace: &e.NS})
 	}
 	cancel := func(id uuid.UUID) (gen.TaskStatus, error) {
-		return gen.Cancel(t.Context(), e.pool, gen.CancelParams{TaskID: id, Namespace: &e.ns})
+		return gen.Cancel(t.Context(), e.Pool, gen.CancelParams{TaskID: id, Namespace: &e.NS})
 	}
-	running := e.add(t, gen.EnqueueParams{})
-	task := e.claim(t, e.pool, lease, running)
-	wantError(t, discard(running), "PQ009")
+	running := e.Add(t, gen.EnqueueParams{})
+	task := e.Claim(t, e.Pool, lease, running)
+	WantError(t, discard(running), "PQ009")
 	if status, err := cancel(running); err != nil || status != gen.TaskStatusRunning {
 		t.Errorf("cancel: %s, %v", status, err)
 	}
-	renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
+	renewal, err := gen.RenewLease(t.Context(), e.Pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.NS})
 	if err != nil || len(renewal.Cancelled) != 1 || renewal.Cancelled[0] != running {
-		t.Errorf("renewal %s, %v", show(renewal), err)
+		t.Errorf("renewal %s, %v", Show(renewal), err)
 	}
-	e.fail(t, e.pool, task, gen.TaskStatusDiscarded)
+	e.Fail(t, e.Pool, task, gen.TaskStatusDiscarded)
 	_, err = cancel(running)
-	wantError(t, err, "PQ009")
-	wantError(t, discard(running), "PQ009")
+	WantError(t, err, "PQ009")
+	WantError(t, discard(running), "PQ009")
 
-	ready := e.add(t, gen.EnqueueParams{})
+	ready := e.Add(t, gen.EnqueueParams{})
 	if status, err := cancel(ready); err != nil || status != gen.TaskStatusDiscarded {
 		t.Errorf("cancel of a READY task: %s, %v", status, err)
 	}
-	if c := e.claimMany(t, e.pool, lease, 1); len(c) != 0 {
-		t.Errorf("claimed a cancelled task: %s", show(c))
+	if c := e.ClaimMany(t, e.Pool, lease, 1); len(c) != 0 {
+		t.Errorf("claimed a cancelled task: %s", Show(c))
 	}
 	_, err = cancel(uuid.New())
-	wantError(t, err, "PQ008")
-	wantError(t, discard(uuid.New()), "PQ008")
-	checkInvariants(t, e.pool)
+	WantError(t, err, "PQ008")
+	WantError(t, discard(uuid.New()), "PQ008")
+	CheckInvariants(t, e.Pool)
 }

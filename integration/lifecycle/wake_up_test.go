@@ -1,4 +1,4 @@
-package integration_test
+package lifecycle_test
 
 import (
 	"fmt"
@@ -6,57 +6,38 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
-
-// notifications returns the payloads received since the last call, in commit order.
-func (e *env) notifications(t *testing.T, listener *pgx.Conn) (payloads []string) {
-	t.Helper()
-	end := uuid.NewString()
-	exec(t, e.pool, "select pg_notify($1::text, $2::text)", "pgqueue:"+e.ns, end)
-	for {
-		got, err := listener.WaitForNotification(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got.Payload == end {
-			return payloads
-		}
-		payloads = append(payloads, got.Payload)
-	}
-}
 
 // An enqueue sends a notification while a worker is waiting for one, but not while a worker is actively polling the queue. When the polling
 // worker has no free slots, notifications resume, so that other workers claim the remaining tasks.
 func TestNotificationsFollowWorkers(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	lease := e.lease(t, time.Hour)
-	listener := e.session(t, readCommitted)
-	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
+	e := NewEnv(t)
+	lease := e.Lease(t, time.Hour)
+	listener := e.Session(t, ReadCommitted)
+	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
 	claim := func(maxTasks int, wait time.Duration, want int) {
 		t.Helper()
-		claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{
-			LeaseID: lease, Queues: []string{"q"}, MaxTasks: &maxTasks, WaitFor: &wait, Namespace: &e.ns,
+		claimed, err := gen.Claim(t.Context(), e.Pool, gen.ClaimParams{
+			LeaseID: lease, Queues: []string{"q"}, MaxTasks: &maxTasks, WaitFor: &wait, Namespace: &e.NS,
 		})
 		if err != nil || len(claimed) != want {
-			t.Fatalf("claimed %s, %v; want %d", show(claimed), err, want)
+			t.Fatalf("claimed %s, %v; want %d", Show(claimed), err, want)
 		}
 	}
 	add := func(n int) {
 		t.Helper()
 		for range n {
-			e.add(t, gen.EnqueueParams{Queue: ptr("q")})
+			e.Add(t, gen.EnqueueParams{Queue: Ptr("q")})
 		}
 	}
 	expect := func(what string, want int) {
 		t.Helper()
-		if got := e.notifications(t, listener); len(got) != want {
+		if got := e.Notifications(t, listener); len(got) != want {
 			t.Errorf("%s: %d notifications, want %d", what, len(got), want)
 		}
 	}
@@ -86,7 +67,7 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 	add(1)
 	expect("it waits again", 1)
 	claim(10, 0, 1)
-	if _, err := gen.CloseLease(t.Context(), e.pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.ns}); err != nil {
+	if _, err := gen.CloseLease(t.Context(), e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
 	expect("it is gone, others may wait", 1)
@@ -98,38 +79,38 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 // (see _reject_restricted_operation), which must not prevent PREPARE TRANSACTION in a listening session.
 func TestI9_PreparedEnqueue(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it prepares a transaction itself")
+	NotOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	lease := e.lease(t, time.Hour)
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "listen elsewhere")
-	e.grant(t, gen.RoleKindProducer, e.role(t, "bound"), e.ns)
+	e := NewEnv(t, pgtest.Private())
+	lease := e.Lease(t, time.Hour)
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "listen elsewhere")
+	e.Grant(t, gen.RoleKindProducer, e.Role(t, "bound"), e.NS)
 	for function, arguments := range map[string]string{
 		"enqueue": "'a'", "enqueue_unique": "'b'", "try_enqueue": "'c'", "try_enqueue_unique": "'d'",
 		"enqueue_many": `'[{"task_name": "e"}]'`, "enqueue_arrays": "'{f}'",
 	} {
 		claim := func(want int) {
 			t.Helper()
-			claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(10), WaitFor: ptr(time.Hour), Namespace: &e.ns})
+			claimed, err := gen.Claim(t.Context(), e.Pool, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(10), WaitFor: Ptr(time.Hour), Namespace: &e.NS})
 			if err != nil || len(claimed) != want {
-				t.Fatalf("%s: claimed %s, %v; want %d", function, show(claimed), err, want)
+				t.Fatalf("%s: claimed %s, %v; want %d", function, Show(claimed), err, want)
 			}
 		}
-		prepare := "prepare transaction '" + e.db.Name + "'"
-		enqueue := fmt.Sprintf("select pgqueue.%s(%s, namespace => '%s')", function, arguments, e.ns)
+		prepare := "prepare transaction '" + e.DB.Name + "'"
+		enqueue := fmt.Sprintf("select pgqueue.%s(%s, namespace => '%s')", function, arguments, e.NS)
 		claim(0)
-		exec(t, conn, "begin")
-		exec(t, conn, enqueue)
+		Exec(t, conn, "begin")
+		Exec(t, conn, enqueue)
 		_, err := conn.Exec(t.Context(), prepare)
-		wantError(t, err, "0A000")
+		WantError(t, err, "0A000")
 
-		exec(t, conn, "begin")
-		exec(t, conn, "set local pgqueue.notify = off")
-		exec(t, conn, enqueue)
-		exec(t, conn, prepare)
+		Exec(t, conn, "begin")
+		Exec(t, conn, "set local pgqueue.notify = off")
+		Exec(t, conn, enqueue)
+		Exec(t, conn, prepare)
 		claim(0)
-		exec(t, conn, "commit prepared '"+e.db.Name+"'")
+		Exec(t, conn, "commit prepared '"+e.DB.Name+"'")
 		claim(1)
 	}
 }
@@ -149,30 +130,30 @@ func TestNotificationsForOtherTypes(t *testing.T) {
 		{nil, []string{"*"}, 1},
 		{[]string{"new"}, []string{"elsewhere"}, 0},
 	} {
-		e := newEnv(t)
-		listener := e.session(t, readCommitted)
-		exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
+		e := NewEnv(t)
+		listener := e.Session(t, ReadCommitted)
+		Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
 		for _, worker := range []struct {
 			names, queues []string
 			wait          time.Duration
 		}{{c.waiting, c.queues, time.Hour}, {[]string{"old", "older"}, nil, 0}} {
-			lease, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Queues: worker.queues, TaskNames: worker.names, Namespace: &e.ns})
+			lease, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "w", Queues: worker.queues, TaskNames: worker.names, Namespace: &e.NS})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if worker.wait == 0 {
-				e.add(t, gen.EnqueueParams{TaskName: "old"})
+				e.Add(t, gen.EnqueueParams{TaskName: "old"})
 			}
 			// The first worker finds no task, and registers for notifications. The second finds a task, and passes a wait_for of 0 because
 			// it will poll instead.
-			_, err = gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"default"}, MaxTasks: ptr(2), WaitFor: &worker.wait, Namespace: &e.ns})
+			_, err = gen.Claim(t.Context(), e.Pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"default"}, MaxTasks: Ptr(2), WaitFor: &worker.wait, Namespace: &e.NS})
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		e.notifications(t, listener)
-		e.add(t, gen.EnqueueParams{TaskName: "new"})
-		if got := e.notifications(t, listener); len(got) != c.want {
+		e.Notifications(t, listener)
+		e.Add(t, gen.EnqueueParams{TaskName: "new"})
+		if got := e.Notifications(t, listener); len(got) != c.want {
 			t.Errorf("a worker for %q in %q waits: notifications %q, want %d", c.waiting, c.queues, got, c.want)
 		}
 	}
@@ -181,28 +162,28 @@ func TestNotificationsForOtherTypes(t *testing.T) {
 // L14: a worker that claims from every queue is notified of tasks in each, including a new queue.
 func TestL14_NotificationsOfEveryQueue(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	lease, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Queues: []string{"*"}, Namespace: &e.ns})
+	e := NewEnv(t)
+	lease, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "w", Queues: []string{"*"}, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener := e.session(t, readCommitted)
-	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
-	if _, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, WaitFor: ptr(time.Hour), Namespace: &e.ns}); err != nil {
+	listener := e.Session(t, ReadCommitted)
+	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
+	if _, err := gen.Claim(t.Context(), e.Pool, gen.ClaimParams{LeaseID: lease, WaitFor: Ptr(time.Hour), Namespace: &e.NS}); err != nil {
 		t.Fatal(err)
 	}
-	e.add(t, gen.EnqueueParams{Queue: ptr("new")})
-	e.create(t, request{TaskName: "t", ActiveKey: ptr("k"), Queue: ptr("newer"), Namespace: &e.ns})
-	e.enqueueMany(t, e.pool, []batchItem{{request: request{TaskName: "t", Queue: ptr("newest"), Namespace: &e.ns}}})
+	e.Add(t, gen.EnqueueParams{Queue: Ptr("new")})
+	e.Create(t, Request{TaskName: "t", ActiveKey: Ptr("k"), Queue: Ptr("newer"), Namespace: &e.NS})
+	e.EnqueueMany(t, e.Pool, []BatchItem{{Request: Request{TaskName: "t", Queue: Ptr("newest"), Namespace: &e.NS}}})
 	for range 2 {
-		exec(t, e.pool, "select pgqueue.pause_queue('new', $1::text)", e.ns)
-		exec(t, e.pool, "select pgqueue.resume_queue('new', $1::text)", e.ns)
+		Exec(t, e.Pool, "select pgqueue.pause_queue('new', $1::text)", e.NS)
+		Exec(t, e.Pool, "select pgqueue.resume_queue('new', $1::text)", e.NS)
 	}
-	if got := strings.Join(e.notifications(t, listener), " "); got != "* * * new * new *" {
+	if got := strings.Join(e.Notifications(t, listener), " "); got != "* * * new * new *" {
 		t.Errorf("notifications are %q", got)
 	}
-	stats, err := gen.QueueStats(t.Context(), e.pool, gen.QueueStatsParams{Namespace: &e.ns})
+	stats, err := gen.QueueStats(t.Context(), e.Pool, gen.QueueStatsParams{Namespace: &e.NS})
 	if err != nil || len(stats) != 3 {
-		t.Errorf("queues are %s, %v; want those that have tasks", show(stats), err)
+		t.Errorf("queues are %s, %v; want those that have tasks", Show(stats), err)
 	}
 }

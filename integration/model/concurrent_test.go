@@ -17,7 +17,7 @@ import (
 func TestConcurrent(t *testing.T) {
 	slow.Test(t)
 	explore(t, newDatabase(t, 4), func(h *history) variant {
-		h.uses["expiry"] = false // the ledger does not model expiry; see integration/expiry_races_test.go
+		h.uses["expiry"] = false // the ledger does not model expiry; see integration/feature/expiry_races_test.go
 		c := &concurrent{history: h, ledger: newLedger(h)}
 		for i, s := range h.db.others {
 			c.clients = append(c.clients, &client{session: s, name: fmt.Sprintf("[%d] ", i)})

@@ -13,7 +13,7 @@ var pauseTargets = []args{
 }
 
 // useRepairs makes one random operator call, such as pausing tasks, changing them or deleting a step. TestConcurrent does not make these
-// calls; integration/repair_races_test.go tests them under concurrency.
+// calls; integration/operate/repair_races_test.go tests them under concurrency.
 func (s *sequential) useRepairs(level string) {
 	g := s.generator
 	var c *call

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,7 +18,7 @@ import (
 func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	newEnv(t, pgtest.Private()).runInNamespaces(t, map[string]func(*testing.T, *env){
+	runInNamespaces(t, NewEnv(t, pgtest.Private()), map[string]func(*testing.T, *Env){
 		"every action":        auditEveryAction,
 		"repeated cancel":     auditRepeatedCancel,
 		"rollback":            auditRollback,
@@ -27,10 +28,10 @@ func TestQ6_Recording(t *testing.T) {
 	})
 }
 
-func auditEveryAction(t *testing.T, e *env) {
-	id, role := e.delayedTasks(t, 1)[0].String(), e.role(t, "audited")
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "set pgqueue.actor = 'ada'; set pgqueue.reason = 'incident'")
+func auditEveryAction(t *testing.T, e *Env) {
+	id, role := delayedTasks(t, e, 1)[0].String(), e.Role(t, "audited")
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "set pgqueue.actor = 'ada'; set pgqueue.reason = 'incident'")
 	const schedule = `'s', '{"task_name": "t", "payload": "secret", "window_key": "w", "window_length": "1 hour"}'`
 	for _, step := range []struct {
 		call, arguments string // arguments is JSON that the call's audit entry must contain. If it is empty, the call need not add an entry.
@@ -76,71 +77,71 @@ func auditEveryAction(t *testing.T, e *env) {
 		{call: "revoke_grants('" + role + "')", arguments: `{"role_name": "` + role + `"}`},
 		{call: "delete_namespace()", arguments: `{}`, count: 1, once: true},
 	} {
-		before := len(e.auditLog(t))
-		query := e.inNamespace(strings.Replace(step.call, "ID", id, 1))
-		if exec(t, conn, query); !step.once {
-			exec(t, conn, query)
+		before := len(auditLog(t, e))
+		query := inNamespace(e, strings.Replace(step.call, "ID", id, 1))
+		if Exec(t, conn, query); !step.once {
+			Exec(t, conn, query)
 		}
-		added := e.auditLog(t)[before:]
+		added := auditLog(t, e)[before:]
 		if step.arguments == "" && len(added) == 0 {
 			continue
 		}
 		if action, _, _ := strings.Cut(step.call, "("); len(added) != 1 || added[0].Action != action || added[0].Count != step.count ||
-			show([]*string{added[0].Actor, added[0].Reason}) != show([]string{"ada", "incident"}) || strings.Contains(show(added), "secret") ||
-			!value[bool](t, e.pool, "select $1::jsonb @> $2::jsonb", string(added[0].Arguments), step.arguments) {
-			t.Errorf("%s recorded %s, want one entry with count %d and %s", step.call, show(added), step.count, step.arguments)
+			Show([]*string{added[0].Actor, added[0].Reason}) != Show([]string{"ada", "incident"}) || strings.Contains(Show(added), "secret") ||
+			!Value[bool](t, e.Pool, "select $1::jsonb @> $2::jsonb", string(added[0].Arguments), step.arguments) {
+			t.Errorf("%s recorded %s, want one entry with count %d and %s", step.call, Show(added), step.count, step.arguments)
 		}
 	}
 	const want = "discard retry cancel adopt_pending send_signal reschedule run_now"
-	if got := value[string](t, e.pool, `select string_agg(a.action, ' ' order by a.ordinality)
-		from pgqueue.list_task_actions($1::uuid, namespace => $2::text) with ordinality a`, id, e.ns); got != want {
+	if got := Value[string](t, e.Pool, `select string_agg(a.action, ' ' order by a.ordinality)
+		from pgqueue.list_task_actions($1::uuid, namespace => $2::text) with ordinality a`, id, e.NS); got != want {
 		t.Errorf("the deleted task's actions are %q, want %q", got, want)
 	}
 }
 
-func auditRepeatedCancel(t *testing.T, e *env) {
-	id := e.create(t, e.active("k"))
-	e.claim(t, e.pool, e.lease(t, time.Hour), id)
+func auditRepeatedCancel(t *testing.T, e *Env) {
+	id := e.Create(t, e.Active("k"))
+	e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
 	for _, step := range []struct {
 		force  bool
 		status string
 	}{{false, "RUNNING"}, {false, "RUNNING"}, {true, "DISCARDED"}} {
-		if got := value[string](t, e.pool, "select pgqueue.cancel($1::uuid, $2::text, $3::boolean)::text", id, e.ns, step.force); got != step.status {
+		if got := Value[string](t, e.Pool, "select pgqueue.cancel($1::uuid, $2::text, $3::boolean)::text", id, e.NS, step.force); got != step.status {
 			t.Errorf("cancel returns %s, want %s", got, step.status)
 		}
 	}
-	e.wantAudit(t, "cancel 1", "cancel 1")
+	wantAudit(t, e, "cancel 1", "cancel 1")
 }
 
-func auditRollback(t *testing.T, e *env) {
-	ids := e.delayedTasks(t, 3)
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "begin")
-	e.discard(t, conn, ids[0])
-	exec(t, conn, "rollback; begin; savepoint first")
-	e.discard(t, conn, ids[0])
-	exec(t, conn, "rollback to first")
-	e.discard(t, conn, ids[1])
-	exec(t, conn, "savepoint second")
-	e.discard(t, conn, ids[0])
-	exec(t, conn, "rollback to second")
-	e.discard(t, conn, ids[2])
-	e.wantAudit(t)
-	exec(t, conn, "commit")
-	entry := e.wantAudit(t, "discard 2")[0]
-	e.wantAuditedTasks(t, entry.ID, ids[1:])
-	if login := value[string](t, conn, "select session_user::text"); entry.RoleName != login || entry.LoginName != login || *entry.TaskID != ids[1] {
-		t.Errorf("the entry is %s", show(entry))
+func auditRollback(t *testing.T, e *Env) {
+	ids := delayedTasks(t, e, 3)
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "begin")
+	e.Discard(t, conn, ids[0])
+	Exec(t, conn, "rollback; begin; savepoint first")
+	e.Discard(t, conn, ids[0])
+	Exec(t, conn, "rollback to first")
+	e.Discard(t, conn, ids[1])
+	Exec(t, conn, "savepoint second")
+	e.Discard(t, conn, ids[0])
+	Exec(t, conn, "rollback to second")
+	e.Discard(t, conn, ids[2])
+	wantAudit(t, e)
+	Exec(t, conn, "commit")
+	entry := wantAudit(t, e, "discard 2")[0]
+	wantAuditedTasks(t, e, entry.ID, ids[1:])
+	if login := Value[string](t, conn, "select session_user::text"); entry.RoleName != login || entry.LoginName != login || *entry.TaskID != ids[1] {
+		t.Errorf("the entry is %s", Show(entry))
 	}
 }
 
 // wantAuditedTasks reads the tasks of an audit entry page by page, and checks that they equal want.
-func (e *env) wantAuditedTasks(t *testing.T, entry uuid.UUID, want []uuid.UUID) {
+func wantAuditedTasks(t *testing.T, e *Env, entry uuid.UUID, want []uuid.UUID) {
 	t.Helper()
 	var got []string
 	for more, size := true, len(want)/3+1; more; {
-		page, err := gen.ListAuditTasks(t.Context(), e.pool, gen.ListAuditTasksParams{
-			EntryID: entry, Skip: ptr(int64(len(got))), MaxTasks: &size, Namespace: &e.ns,
+		page, err := gen.ListAuditTasks(t.Context(), e.Pool, gen.ListAuditTasksParams{
+			EntryID: entry, Skip: Ptr(int64(len(got))), MaxTasks: &size, Namespace: &e.NS,
 		})
 		if err != nil || len(page) > size {
 			t.Fatalf("list_audit_tasks: %d rows, %v", len(page), err)
@@ -155,74 +156,74 @@ func (e *env) wantAuditedTasks(t *testing.T, entry uuid.UUID, want []uuid.UUID) 
 	}
 }
 
-func auditApplicationTraffic(t *testing.T, e *env) {
-	id := e.create(t, e.active("k"))
+func auditApplicationTraffic(t *testing.T, e *Env) {
+	id := e.Create(t, e.Active("k"))
 	signal := func(name string) string {
-		return e.inNamespace("send_signal('" + name + "', task_id => '" + id.String() + "')")
+		return inNamespace(e, "send_signal('"+name+"', task_id => '"+id.String()+"')")
 	}
-	closeScope := e.inNamespace("close_scope('api', delay => '1 second')")
-	exec(t, e.pool, signal("a")+";"+closeScope)
-	exec(t, e.session(t, readCommitted, pgtest.RuntimeParam("application_name", "psql")), signal("b")+";"+closeScope)
-	e.wantAudit(t, "send_signal 1", "close_scope 0")
+	closeScope := inNamespace(e, "close_scope('api', delay => '1 second')")
+	Exec(t, e.Pool, signal("a")+";"+closeScope)
+	Exec(t, e.Session(t, ReadCommitted, pgtest.RuntimeParam("application_name", "psql")), signal("b")+";"+closeScope)
+	wantAudit(t, e, "send_signal 1", "close_scope 0")
 
-	conn := e.session(t, readCommitted)
-	exec(t, conn, "set pgqueue.actor = 'ada'")
-	enqueue(t, conn, e.active("k"))
-	e.complete(t, conn, e.claim(t, conn, e.lease(t, time.Minute), id))
-	exec(t, conn, e.inNamespace("prune()")+";"+e.inNamespace("maintain('0')"))
-	e.wantAudit(t, "send_signal 1", "close_scope 0")
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "set pgqueue.actor = 'ada'")
+	Enqueue(t, conn, e.Active("k"))
+	e.Complete(t, conn, e.Claim(t, conn, e.Lease(t, time.Minute), id))
+	Exec(t, conn, inNamespace(e, "prune()")+";"+inNamespace(e, "maintain('0')"))
+	wantAudit(t, e, "send_signal 1", "close_scope 0")
 }
 
-func auditContextRules(t *testing.T, e *env) {
-	conn := e.session(t, readCommitted)
+func auditContextRules(t *testing.T, e *Env) {
+	conn := e.Session(t, ReadCommitted)
 	for _, arguments := range []string{"repeat('a', 201)", "reason => repeat('a', 1001)", "selection => repeat('a', 2001)"} {
 		_, err := conn.Exec(t.Context(), "select pgqueue.set_audit_context("+arguments+")")
-		wantError(t, err, "22023")
+		WantError(t, err, "22023")
 	}
-	exec(t, conn, "select pgqueue.set_audit_context('ada');"+e.inNamespace("pause_queue('a')"))
-	exec(t, conn, e.inNamespace("pause_queue('b')"))
-	exec(t, conn, "set pgqueue.actor = '"+strings.Repeat("b", 5000)+"'")
-	exec(t, conn, "select pgqueue.set_audit_context(reason => 'why');"+e.inNamespace("pause_queue('c')"))
-	e.wantAudit(t, "pause_queue 0 ada", "pause_queue 0", "pause_queue 0 "+strings.Repeat("b", 200))
+	Exec(t, conn, "select pgqueue.set_audit_context('ada');"+inNamespace(e, "pause_queue('a')"))
+	Exec(t, conn, inNamespace(e, "pause_queue('b')"))
+	Exec(t, conn, "set pgqueue.actor = '"+strings.Repeat("b", 5000)+"'")
+	Exec(t, conn, "select pgqueue.set_audit_context(reason => 'why');"+inNamespace(e, "pause_queue('c')"))
+	wantAudit(t, e, "pause_queue 0 ada", "pause_queue 0", "pause_queue 0 "+strings.Repeat("b", 200))
 }
 
-func auditPaging(t *testing.T, e *env) {
+func auditPaging(t *testing.T, e *Env) {
 	// At REPEATABLE READ, each transaction of a bulk action adds its own audit_part row to the entry. list_audit must still return the
 	// entry only once, on whichever page it falls.
-	conn, bulk := e.session(t, repeatableRead), uuid.New()
-	for i, id := range e.delayedTasks(t, 7) {
+	conn, bulk := e.Session(t, RepeatableRead), uuid.New()
+	for i, id := range delayedTasks(t, e, 7) {
 		if i%3 == 0 {
-			exec(t, e.pool, e.inNamespace("pause_queue('"+id.String()+"')"))
+			Exec(t, e.Pool, inNamespace(e, "pause_queue('"+id.String()+"')"))
 		}
-		e.cancelInBulk(t, conn, bulk, id)
-		exec(t, conn, "commit")
+		cancelInBulk(t, e, conn, bulk, id)
+		Exec(t, conn, "commit")
 	}
-	all := e.wantAudit(t, "pause_queue 0", "cancel 7 ada", "pause_queue 0", "pause_queue 0")
+	all := wantAudit(t, e, "pause_queue 0", "cancel 7 ada", "pause_queue 0", "pause_queue 0")
 	for _, c := range []struct {
 		filter gen.ListAuditParams
 		want   []int
 	}{
-		{gen.ListAuditParams{MaxEntries: ptr(2)}, []int{3, 2}},
-		{gen.ListAuditParams{MaxEntries: ptr(1), Before: &all[2].ID}, []int{1}},
-		{gen.ListAuditParams{Action: ptr("pause_queue"), Before: &all[3].ID}, []int{2, 0}},
-		{gen.ListAuditParams{Actor: ptr("ada"), MaxEntries: ptr(1)}, []int{1}},
-		{gen.ListAuditParams{Actor: ptr("ada"), Action: ptr("pause_queue")}, nil},
+		{gen.ListAuditParams{MaxEntries: Ptr(2)}, []int{3, 2}},
+		{gen.ListAuditParams{MaxEntries: Ptr(1), Before: &all[2].ID}, []int{1}},
+		{gen.ListAuditParams{Action: Ptr("pause_queue"), Before: &all[3].ID}, []int{2, 0}},
+		{gen.ListAuditParams{Actor: Ptr("ada"), MaxEntries: Ptr(1)}, []int{1}},
+		{gen.ListAuditParams{Actor: Ptr("ada"), Action: Ptr("pause_queue")}, nil},
 		{gen.ListAuditParams{Since: &all[2].StartedAt}, []int{3, 2}},
 		{gen.ListAuditParams{ID: &all[1].ID}, []int{1}},
 		{gen.ListAuditParams{ID: &bulk}, nil},
 	} {
-		c.filter.Namespace = &e.ns
-		got, err := gen.ListAudit(t.Context(), e.pool, c.filter)
-		if err != nil || !slices.EqualFunc(got, c.want, func(entry gen.AuditEntry, i int) bool { return show(entry) == show(all[i]) }) {
-			t.Errorf("%s: %s, %v; want entries %d", show(c.filter), show(got), err, c.want)
+		c.filter.Namespace = &e.NS
+		got, err := gen.ListAudit(t.Context(), e.Pool, c.filter)
+		if err != nil || !slices.EqualFunc(got, c.want, func(entry gen.AuditEntry, i int) bool { return Show(entry) == Show(all[i]) }) {
+			t.Errorf("%s: %s, %v; want entries %d", Show(c.filter), Show(got), err, c.want)
 		}
 	}
 	for _, call := range []string{
 		"list_audit(max_entries => 0)", "list_task_actions(null, 1001)", "list_audit_tasks(null, -1)", "list_audit_tasks(null, 0, 0)",
 		"set_audit_retention('-1 day')",
 	} {
-		_, err := e.pool.Exec(t.Context(), e.inNamespace(call))
-		wantError(t, err, "22023")
+		_, err := e.Pool.Exec(t.Context(), inNamespace(e, call))
+		WantError(t, err, "22023")
 	}
 }
 
@@ -230,40 +231,40 @@ func auditPaging(t *testing.T, e *env) {
 func TestQ11_Retention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Private())
 	const day = 24 * time.Hour
-	deleted, database := e.newNamespace(), e.newNamespace()
-	database.ns = ""
-	exec(t, e.pool, "select pgqueue.run_now($1::uuid[], namespace => $2::text)", uuid.UUIDs(e.delayedTasks(t, 25)).Strings(), e.ns)
-	exec(t, e.pool, deleted.inNamespace("delete_namespace()"))
-	e.grant(t, gen.RoleKindReader, e.role(t, "reader"))
+	deleted, database := e.NewNamespace(), e.NewNamespace()
+	database.NS = ""
+	Exec(t, e.Pool, "select pgqueue.run_now($1::uuid[], namespace => $2::text)", uuid.UUIDs(delayedTasks(t, e, 25)).Strings(), e.NS)
+	Exec(t, e.Pool, inNamespace(deleted, "delete_namespace()"))
+	e.Grant(t, gen.RoleKindReader, e.Role(t, "reader"))
 
-	clock.forward(t, 90*day)
-	exec(t, e.pool, "call pgqueue.maintain_all()")
-	exec(t, e.pool, e.inNamespace("pause_queue('q')"))
-	e.wantAudit(t, "run_now 25", "pause_queue 0")
-	deleted.wantAudit(t, "delete_namespace 0")
-	database.wantAudit(t, "grant_reader 0")
+	clock.Forward(t, 90*day)
+	Exec(t, e.Pool, "call pgqueue.maintain_all()")
+	Exec(t, e.Pool, inNamespace(e, "pause_queue('q')"))
+	wantAudit(t, e, "run_now 25", "pause_queue 0")
+	wantAudit(t, deleted, "delete_namespace 0")
+	wantAudit(t, database, "grant_reader 0")
 
-	clock.forward(t, day+time.Hour)
-	stalled := e.session(t, readCommitted)
-	exec(t, e.pool, e.inNamespace("maintain(max_tasks => 10)"))
-	exec(t, stalled, "begin;"+e.inNamespace("maintain(max_tasks => 10)"))
-	exec(t, e.pool, e.inNamespace("maintain(max_tasks => 10)"))
-	if n := e.auditRows(t, "audit_task"); n != 15 {
+	clock.Forward(t, day+time.Hour)
+	stalled := e.Session(t, ReadCommitted)
+	Exec(t, e.Pool, inNamespace(e, "maintain(max_tasks => 10)"))
+	Exec(t, stalled, "begin;"+inNamespace(e, "maintain(max_tasks => 10)"))
+	Exec(t, e.Pool, inNamespace(e, "maintain(max_tasks => 10)"))
+	if n := auditRows(t, e, "audit_task"); n != 15 {
 		t.Errorf("%d of 25 rows are left after a step of 10", n)
 	}
-	exec(t, stalled, "rollback")
-	exec(t, e.pool, "call pgqueue.maintain_all(batch => 10)")
-	e.wantAudit(t, "pause_queue 0")
-	deleted.wantAudit(t)
-	database.wantAudit(t)
-	if n := e.auditRows(t, "audit_task"); n != 0 {
+	Exec(t, stalled, "rollback")
+	Exec(t, e.Pool, "call pgqueue.maintain_all(batch => 10)")
+	wantAudit(t, e, "pause_queue 0")
+	wantAudit(t, deleted)
+	wantAudit(t, database)
+	if n := auditRows(t, e, "audit_task"); n != 0 {
 		t.Errorf("%d rows are left", n)
 	}
 
-	clock.forward(t, 2*day)
-	exec(t, e.pool, e.inNamespace("set_audit_retention('0')"))
-	exec(t, e.pool, e.inNamespace("prune_step()"))
-	e.wantAudit(t, "set_audit_retention 0")
+	clock.Forward(t, 2*day)
+	Exec(t, e.Pool, inNamespace(e, "set_audit_retention('0')"))
+	Exec(t, e.Pool, inNamespace(e, "prune_step()"))
+	wantAudit(t, e, "set_audit_retention 0")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -17,72 +18,72 @@ import (
 // cliCommands tests the commands for operators.
 func cliCommands(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
-	s.run(t, "", "stats")
-	held := s.created(t, "t", "--active-key", "k", "--max-attempts", "1")
-	s.run(t, "", "work", "--exec", "echo broken >&2; exit 1", "--drain")
-	newer := s.created(t, "t", "--active-key", "k", "--delay", "1h")
+	s.Run(t, "", "stats")
+	held := createdID(t, s, "t", "--active-key", "k", "--max-attempts", "1")
+	s.Run(t, "", "work", "--exec", "echo broken >&2; exit 1", "--drain")
+	newer := createdID(t, s, "t", "--active-key", "k", "--delay", "1h")
 
-	if out := s.run(t, "", "retry", held); out != "RETRIED "+held+": in addition to "+newer+", a newer task that holds its key\n" {
+	if out := s.Run(t, "", "retry", held); out != "RETRIED "+held+": in addition to "+newer+", a newer task that holds its key\n" {
 		t.Errorf("retry prints %q", out)
 	}
 	const unknown = "0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e"
-	if out := s.fails(t, 1, "", "unknown task", "discard", unknown, held); out != "DISCARDED "+held+"\n" {
+	if out := s.Fails(t, 1, "", "unknown task", "discard", unknown, held); out != "DISCARDED "+held+"\n" {
 		t.Errorf("discard prints %q", out)
 	}
-	s.fails(t, 1, "", "invalid state", "discard", held)
-	if out := s.run(t, "", "cancel", newer); out != "DISCARDED "+newer+"\n" {
+	s.Fails(t, 1, "", "invalid state", "discard", held)
+	if out := s.Run(t, "", "cancel", newer); out != "DISCARDED "+newer+"\n" {
 		t.Errorf("cancel prints %q", out)
 	}
-	if out := s.run(t, "", "retry", newer, "--json"); !strings.Contains(out, `"done":"RETRIED","status":"READY"`) {
+	if out := s.Run(t, "", "retry", newer, "--json"); !strings.Contains(out, `"done":"RETRIED","status":"READY"`) {
 		t.Errorf("retry --json prints %q", out)
 	}
-	shown := s.run(t, "", "task", held)
+	shown := s.Run(t, "", "task", held)
 	for _, want := range []string{held, "DISCARDED", "active key    k", "attempt 1    FAILED", "exit status 1: broken"} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("task does not show %q:\n%s", want, shown)
 		}
 	}
 
-	stats := lines(s.run(t, "", "stats"))
+	stats := Lines(s.Run(t, "", "stats"))
 	if fmt.Sprint(stats[0]) != "[QUEUE READY SCHEDULED RUNNING SUCCESSFUL FAILED LOST DISCARDED OLDEST RETRYING BLOCKED]" ||
 		!strings.HasPrefix(fmt.Sprint(stats[1]), "[default 1 0 0 0 0 0 1 ") {
 		t.Errorf("stats prints %q", stats)
 	}
-	if out := s.run(t, "", "stats", "--namespace", "other"); !strings.Contains(out, `no tasks in namespace "other"`) {
+	if out := s.Run(t, "", "stats", "--namespace", "other"); !strings.Contains(out, `no tasks in namespace "other"`) {
 		t.Errorf("stats of an empty namespace prints %q", out)
 	}
 
-	if out := s.run(t, "", "prune", "--retention", "7d"); !strings.HasPrefix(out, "deleted 0 tasks") {
+	if out := s.Run(t, "", "prune", "--retention", "7d"); !strings.HasPrefix(out, "deleted 0 tasks") {
 		t.Errorf("prune prints %q", out)
 	}
-	if out := s.run(t, "", "prune", "--retention", "0s", "--failed-retention", "0s", "--yes", "--json"); !strings.Contains(out, `"tasks":1`) {
+	if out := s.Run(t, "", "prune", "--retention", "0s", "--failed-retention", "0s", "--yes", "--json"); !strings.Contains(out, `"tasks":1`) {
 		t.Errorf("prune --json prints %q", out)
 	}
-	if out := s.run(t, "", "reap"); out != "0 tasks back in the queue, 0 lost, 0 discarded\n" {
+	if out := s.Run(t, "", "reap"); out != "0 tasks back in the queue, 0 lost, 0 discarded\n" {
 		t.Errorf("reap prints %q", out)
 	}
 }
 
 // cliHelp checks that each listed command appears in pgqueue --help, and that its own help has a usage section and an example.
 func cliHelp(t *testing.T, bin string) {
-	s := cliWithURL(bin, "")
+	s := CLIWithURL(bin, "")
 	for _, name := range []string{
 		"migrate", "sql", "uninstall", "dev", "enqueue", "work", "stats", "tasks", "task", "key", "windows", "scopes", "workers", "retry", "discard", "cancel",
 		"pause", "resume", "adopt", "prune", "reap", "completion", "doctor", "version",
 	} {
-		if out := s.run(t, "", name, "--help"); !strings.Contains(out, "Usage:") || !strings.Contains(out, "Examples:\n  pgqueue "+name) {
+		if out := s.Run(t, "", name, "--help"); !strings.Contains(out, "Usage:") || !strings.Contains(out, "Examples:\n  pgqueue "+name) {
 			t.Errorf("help of %s:\n%s", name, out)
 		}
-		if !strings.Contains(s.run(t, "", "--help"), "\n  "+name+" ") {
+		if !strings.Contains(s.Run(t, "", "--help"), "\n  "+name+" ") {
 			t.Errorf("pgqueue --help has no %s", name)
 		}
 	}
 	var version struct{ Schema int }
-	decode(t, s.run(t, "", "version", "--json"), &version)
+	decode(t, s.Run(t, "", "version", "--json"), &version)
 	if version.Schema < 2 {
 		t.Errorf("the schema's version is %d", version.Schema)
 	}
-	if flag, command := s.run(t, "", "--version"), s.run(t, "", "version"); flag != command {
+	if flag, command := s.Run(t, "", "--version"), s.Run(t, "", "version"); flag != command {
 		t.Errorf("--version prints %q, version %q", flag, command)
 	}
 }
@@ -90,11 +91,11 @@ func cliHelp(t *testing.T, bin string) {
 // cliErrors checks the message and exit code of commands that fail.
 func cliErrors(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
-	nowhere := cliWithURL(bin, "postgres://me:secret@127.0.0.1:1/none")
-	bare := cliWithURL(bin, pgtest.Empty(t).URL())
+	nowhere := CLIWithURL(bin, "postgres://me:secret@127.0.0.1:1/none")
+	bare := CLIWithURL(bin, pgtest.Empty(t).URL())
 	const unknown = "0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e"
 	for _, c := range []struct {
-		site    cliEnv
+		site    CLIEnv
 		code    int
 		message string
 		args    string
@@ -141,34 +142,34 @@ func cliErrors(t *testing.T, bin string) {
 		{bare, 1, "run: pgqueue migrate", "work --exec true --drain"},
 		{nowhere, 1, `cannot connect to database "none" at 127.0.0.1:1 as user "me": connection refused`, "stats"},
 		{nowhere, 1, "cannot connect", "migrate"},
-		{cliWithURL(bin, "postgres://me:secret@host:port/none"), 1, "invalid database URL", "stats"},
+		{CLIWithURL(bin, "postgres://me:secret@host:port/none"), 1, "invalid database URL", "stats"},
 	} {
-		c.site.fails(t, c.code, "", c.message, strings.Split(c.args, " ")...)
+		c.site.Fails(t, c.code, "", c.message, strings.Split(c.args, " ")...)
 	}
 
-	p := nowhere.start(t, "", "stats", "--json")
-	code := p.wait(t)
+	p := nowhere.Start(t, "", "stats", "--json")
+	code := p.Wait(t)
 	var failure struct {
 		Error struct{ Message, Hint string }
 	}
-	decode(t, p.stderr.String(), &failure)
-	if code != 1 || !strings.Contains(failure.Error.Message, "cannot connect") || failure.Error.Hint == "" || strings.Contains(p.stderr.String(), "secret") {
-		t.Errorf("as JSON: exit code %d, %s", code, &p.stderr)
+	decode(t, p.Stderr.String(), &failure)
+	if code != 1 || !strings.Contains(failure.Error.Message, "cannot connect") || failure.Error.Hint == "" || strings.Contains(p.Stderr.String(), "secret") {
+		t.Errorf("as JSON: exit code %d, %s", code, &p.Stderr)
 	}
 }
 
 // cliMigrate checks that migrate installs the schema in an empty database, and that running it again changes nothing.
 func cliMigrate(t *testing.T, bin string) {
-	s := cliWithURL(bin, pgtest.Empty(t).URL())
-	if out := s.run(t, "", "migrate"); !strings.HasPrefix(out, "schema installed: version ") {
+	s := CLIWithURL(bin, pgtest.Empty(t).URL())
+	if out := s.Run(t, "", "migrate"); !strings.HasPrefix(out, "schema installed: version ") {
 		t.Errorf("migrate prints %q", out)
 	}
-	if out := s.run(t, "", "migrate"); !strings.HasSuffix(out, ": up to date\n") {
+	if out := s.Run(t, "", "migrate"); !strings.HasSuffix(out, ": up to date\n") {
 		t.Errorf("migrate prints %q the second time", out)
 	}
-	s.created(t, "t")
+	createdID(t, s, "t")
 	var versions map[string]int
-	decode(t, s.run(t, "", "migrate", "--json"), &versions)
+	decode(t, s.Run(t, "", "migrate", "--json"), &versions)
 	if versions["before"] != versions["after"] || versions["after"] != versions["program"] {
 		t.Errorf("migrate --json prints %v", versions)
 	}
@@ -178,38 +179,38 @@ func cliMigrate(t *testing.T, bin string) {
 // using the queue's tables.
 func cliUninstall(t *testing.T, bin string) {
 	slow.Long(t)
-	s, e := newCLIEnv(t, bin)
-	s.created(t, "t")
-	for _, out := range []string{s.fails(t, 2, "", "nothing was done", "uninstall"), s.run(t, "", "uninstall", "--dry-run")} {
+	s, e := NewCLIEnv(t, bin)
+	createdID(t, s, "t")
+	for _, out := range []string{s.Fails(t, 2, "", "nothing was done", "uninstall"), s.Run(t, "", "uninstall", "--dry-run")} {
 		if !strings.HasSuffix(out, " has 1 task (1 pending, 0 of them running)\n") {
 			t.Errorf("uninstall prints %q", out)
 		}
 	}
-	reader := connectPlain(t, e.db.URL())
-	exec(t, reader, "begin")
-	exec(t, reader, "select from pgqueue.task")
-	p := s.start(t, "", "uninstall", "--yes")
-	p.stderr.await(t, fmt.Sprintf("pgqueue: the schema cannot be changed while the queue's tables are in use: process %d ", reader.PgConn().PID()), 1)
-	exec(t, reader, "commit")
-	if code := p.wait(t); code != 0 || !strings.HasPrefix(p.stdout.String(), "removed schema pgqueue from database ") {
-		t.Errorf("uninstall --yes: exit code %d, output %q, %s", code, &p.stdout, &p.stderr)
+	reader := ConnectPlain(t, e.DB.URL())
+	Exec(t, reader, "begin")
+	Exec(t, reader, "select from pgqueue.task")
+	p := s.Start(t, "", "uninstall", "--yes")
+	p.Stderr.Await(t, fmt.Sprintf("pgqueue: the schema cannot be changed while the queue's tables are in use: process %d ", reader.PgConn().PID()), 1)
+	Exec(t, reader, "commit")
+	if code := p.Wait(t); code != 0 || !strings.HasPrefix(p.Stdout.String(), "removed schema pgqueue from database ") {
+		t.Errorf("uninstall --yes: exit code %d, output %q, %s", code, &p.Stdout, &p.Stderr)
 	}
-	if out := s.run(t, "", "uninstall", "--yes", "--json"); !strings.Contains(out, `"installed":false`) {
+	if out := s.Run(t, "", "uninstall", "--yes", "--json"); !strings.Contains(out, `"installed":false`) {
 		t.Errorf("uninstall of nothing prints %q", out)
 	}
-	s.run(t, "", "migrate")
+	s.Run(t, "", "migrate")
 }
 
 // cliDev checks that the dev command keeps a development server running, which other commands can use, until the command is stopped.
 func cliDev(t *testing.T, bin string) {
 	s := cliWithDevServer(t, bin)
-	dev := s.start(t, "", "dev", "--json")
-	dev.stdout.await(t, "\n", 1)
+	dev := s.Start(t, "", "dev", "--json")
+	dev.Stdout.Await(t, "\n", 1)
 	var server struct {
 		URL     string
 		DataDir string `json:"data_dir"`
 	}
-	decode(t, dev.stdout.String(), &server)
+	decode(t, dev.Stdout.String(), &server)
 	conn, err := pgx.Connect(t.Context(), server.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -218,14 +219,14 @@ func cliDev(t *testing.T, bin string) {
 		t.Fatal(err)
 	}
 
-	enqueue := s.start(t, "", "enqueue", "t")
-	if code := enqueue.wait(t); code != 0 {
-		t.Fatalf("enqueue: exit code %d\n%s", code, &enqueue.stderr)
+	enqueue := s.Start(t, "", "enqueue", "t")
+	if code := enqueue.Wait(t); code != 0 {
+		t.Fatalf("enqueue: exit code %d\n%s", code, &enqueue.Stderr)
 	}
-	if text := enqueue.stderr.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, server.DataDir) {
+	if text := enqueue.Stderr.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, server.DataDir) {
 		t.Errorf("the notice is %q, want one line with %s", text, server.DataDir)
 	}
-	if ready := s.count(t, "ready"); ready != 1 {
+	if ready := count(t, s, "ready"); ready != 1 {
 		t.Errorf("%v tasks are READY", ready)
 	}
 
@@ -233,9 +234,9 @@ func cliDev(t *testing.T, bin string) {
 	if _, err := os.Stat(pidFile); err != nil {
 		t.Errorf("the server does not run on: %v", err)
 	}
-	dev.signal(t, syscall.SIGTERM)
-	if code := dev.wait(t); code != 0 {
-		t.Errorf("dev: exit code %d\n%s", code, &dev.stderr)
+	dev.Signal(t, syscall.SIGTERM)
+	if code := dev.Wait(t); code != 0 {
+		t.Errorf("dev: exit code %d\n%s", code, &dev.Stderr)
 	}
 	if _, err := os.Stat(pidFile); !os.IsNotExist(err) {
 		t.Errorf("the server runs on after its last user: %v", err)

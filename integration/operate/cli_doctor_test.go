@@ -1,52 +1,53 @@
-package integration_test
+package operate_test
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // cliDoctor tests pgqueue doctor on a healthy database and on an unhealthy one. Where a CLI command is equivalent to a suggested SQL fix,
 // doctor must print the command instead.
 func cliDoctor(t *testing.T, bin string) {
-	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
-		s.created(t, "t", "--delay", "1h")
-		out := s.run(t, "", "doctor", "--thorough")
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s CLIEnv) {
+		createdID(t, s, "t", "--delay", "1h")
+		out := s.Run(t, "", "doctor", "--thorough")
 		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n28 checks fine.\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("doctor does not print %q:\n%s", want, out)
 			}
 		}
-		if out := s.run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n18 checks fine.\n") {
+		if out := s.Run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n18 checks fine.\n") {
 			t.Errorf("doctor for one namespace prints:\n%s", out)
 		}
 	})
 
 	db := pgtest.New(t)
-	s := cliWithURL(bin, db.URL())
+	s := CLIWithURL(bin, db.URL())
 	conn := db.Conn(t)
-	exec(t, conn, "grant usage on schema pgqueue to public")
-	exec(t, conn, `select pgqueue.enqueue('t', queue => 'red', namespace => 'ns' || i) from generate_series(1, 5) i`)
-	exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-3 hours')")
+	Exec(t, conn, "grant usage on schema pgqueue to public")
+	Exec(t, conn, `select pgqueue.enqueue('t', queue => 'red', namespace => 'ns' || i) from generate_series(1, 5) i`)
+	Exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-3 hours')")
 	for _, queue := range [][2]string{{"default", "mail"}, {"default", "o'clock"}, {"shop", "mail"}} {
-		exec(t, conn, "select pgqueue.enqueue('t', queue => $2, namespace => $1)", queue[0], queue[1])
-		exec(t, conn, "select pgqueue.pause_queue($2, namespace => $1)", queue[0], queue[1])
+		Exec(t, conn, "select pgqueue.enqueue('t', queue => $2, namespace => $1)", queue[0], queue[1])
+		Exec(t, conn, "select pgqueue.pause_queue($2, namespace => $1)", queue[0], queue[1])
 	}
-	exec(t, conn, "select pgqueue.open_lease('w', '1 hour', queues => '{typed}', task_names => '{send}')")
-	exec(t, conn, "select pgqueue.enqueue('sennd', queue => 'typed')")
+	Exec(t, conn, "select pgqueue.open_lease('w', '1 hour', queues => '{typed}', task_names => '{send}')")
+	Exec(t, conn, "select pgqueue.enqueue('sennd', queue => 'typed')")
 	for name, attempts := range map[string]int{"spent": 1, "waiting": 9} {
-		exec(t, conn, "select pgqueue.enqueue($1, queue => 'failing', max_attempts => $2, backoff => '1 hour') from generate_series(1, 5)", name, attempts)
+		Exec(t, conn, "select pgqueue.enqueue($1, queue => 'failing', max_attempts => $2, backoff => '1 hour') from generate_series(1, 5)", name, attempts)
 	}
-	exec(t, conn, `with worker as materialized (select pgqueue.open_lease('w', '1 hour', queues => '{failing}') as id),
+	Exec(t, conn, `with worker as materialized (select pgqueue.open_lease('w', '1 hour', queues => '{failing}') as id),
 		claimed as materialized (select (pgqueue.claim(id, '{failing}', 10)).* from worker)
 		select pgqueue.fail(id, lease_number, 'boom') from claimed`)
-	exec(t, conn, "select pgqueue.close_scope('api:*', delay => '1 hour'), pgqueue.declare_scope('off', capacity => 0)")
-	exec(t, conn, "select pgqueue.enqueue('keyed', queue => 'keyed', resource_keys => array[k]) from unnest('{api:acme,off}'::text[]) k")
-	exec(t, conn, `with worker as materialized (select pgqueue.open_lease('w', '1 hour', queues => '{keyed}') as id)
+	Exec(t, conn, "select pgqueue.close_scope('api:*', delay => '1 hour'), pgqueue.declare_scope('off', capacity => 0)")
+	Exec(t, conn, "select pgqueue.enqueue('keyed', queue => 'keyed', resource_keys => array[k]) from unnest('{api:acme,off}'::text[]) k")
+	Exec(t, conn, `with worker as materialized (select pgqueue.open_lease('w', '1 hour', queues => '{keyed}') as id)
 		select pgqueue.claim(id, '{keyed}', 10) from worker`)
-	exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-10 minutes') where waits_for is not null")
-	out := s.fails(t, 1, "", "", "doctor")
+	Exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-10 minutes') where waits_for is not null")
+	out := s.Fails(t, 1, "", "", "doctor")
 	for _, want := range []string{
 		"\nCRITICAL  waiting tasks, namespace ns1\n    No worker serves queue red: a task has been due for 3 hours.\n    -> Start a worker for queue red. If",
 		"\n       `pgqueue --namespace ns1 change --queue red --set-queue RIGHT_QUEUE`.\n",
@@ -69,14 +70,14 @@ func cliDoctor(t *testing.T, bin string) {
 		}
 	}
 
-	out = s.fails(t, 1, "", "", "doctor", "--namespace", "default")
+	out = s.Fails(t, 1, "", "", "doctor", "--namespace", "default")
 	if !strings.Contains(out, " discard its\n       tasks: `pgqueue discard --status READY --name sennd`.") ||
 		!strings.Contains(out, " `pgqueue change --queue typed --name sennd --set-queue RIGHT_QUEUE`.\n") {
 		t.Errorf("doctor does not say how to discard or move tasks without a handler:\n%s", out)
 	}
 
 	counts := map[string]int{}
-	for line := range strings.Lines(s.fails(t, 1, "", "", "doctor", "--json")) {
+	for line := range strings.Lines(s.Fails(t, 1, "", "", "doctor", "--json")) {
 		var found struct{ Check, Severity, Description string }
 		decode(t, line, &found)
 		if found.Check == "" || found.Description == "" {
@@ -87,5 +88,5 @@ func cliDoctor(t *testing.T, bin string) {
 	if counts["OK"] != 22 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
-	cliWithURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")
+	CLIWithURL(bin, pgtest.Empty(t).URL()).Fails(t, 1, "", "run: pgqueue migrate", "doctor")
 }

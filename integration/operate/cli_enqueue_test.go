@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"fmt"
@@ -7,21 +7,23 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
 
 // cliLifecycle takes a task through its lifecycle with the CLI.
 func cliLifecycle(t *testing.T, bin string) {
-	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s CLIEnv) {
 		const line = `{"task":"t","payload":{"n":1}}` + "\n"
-		got := lines(s.run(t, line+line, "enqueue", "--unique", "--ndjson", "-"))
+		got := Lines(s.Run(t, line+line, "enqueue", "--unique", "--ndjson", "-"))
 		if len(got) != 2 || got[0][0] != "CREATED" || got[1][0] != "REUSED" || got[0][1] != got[1][1] {
 			t.Fatalf("enqueue twice prints %q, want CREATED and REUSED with one id", got)
 		}
-		s.run(t, "", "work", "--queue", "default", "--exec", "cat >/dev/null", "--drain")
-		if task := s.task(t, got[0][1]); task.Status != "SUCCESSFUL" {
+		s.Run(t, "", "work", "--queue", "default", "--exec", "cat >/dev/null", "--drain")
+		if task := task(t, s, got[0][1]); task.Status != "SUCCESSFUL" {
 			t.Errorf("after work the task is %s", task.Status)
 		}
-		third := lines(s.run(t, line, "enqueue", "--unique", "--ndjson", "-"))
+		third := Lines(s.Run(t, line, "enqueue", "--unique", "--ndjson", "-"))
 		if len(third) != 1 || third[0][0] != "CREATED" || third[0][1] == got[0][1] {
 			t.Errorf("the third enqueue prints %q, want CREATED with another id than %s", third, got[0][1])
 		}
@@ -32,30 +34,30 @@ func cliLifecycle(t *testing.T, bin string) {
 func cliEnqueue(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
 	const digits = "12345678901234567890.12345678901234567890"
-	id := s.created(t, "a", "--payload", `{"n":`+digits+`}`, "--metadata", `{"m":[1]}`, "--queue", "q", "--priority", "5",
+	id := createdID(t, s, "a", "--payload", `{"n":`+digits+`}`, "--metadata", `{"m":[1]}`, "--queue", "q", "--priority", "5",
 		"--delay", "7d", "--max-attempts", "3", "--backoff", "1m", "--max-backoff", "1h30m", "--timeout", "10s", "--active-key", "k")
-	if task := s.task(t, id); task.Status != "READY" || task.Queue != "q" || string(task.Payload) != `{"n": `+digits+`}` && string(task.Payload) != `{"n":`+digits+`}` {
+	if task := task(t, s, id); task.Status != "READY" || task.Queue != "q" || string(task.Payload) != `{"n": `+digits+`}` && string(task.Payload) != `{"n":`+digits+`}` {
 		t.Errorf("the task is %+v", task)
 	}
-	again := lines(s.run(t, "", "enqueue", "a", "--active-key", "k"))
+	again := Lines(s.Run(t, "", "enqueue", "a", "--active-key", "k"))
 	if fmt.Sprint(again) != fmt.Sprintf("[[REUSED %s ACTIVE READY]]", id) {
 		t.Errorf("the same key prints %q", again)
 	}
 
 	request := []string{"enqueue", "b", "--window-key", "r", "--window", "10m", "--payload", "-"}
-	first := lines(s.run(t, `[1.0]`, request...))
-	second := lines(s.run(t, ` [ 1.0 ] `, request...))
+	first := Lines(s.Run(t, `[1.0]`, request...))
+	second := Lines(s.Run(t, ` [ 1.0 ] `, request...))
 	if second[0][0] != "REUSED" || second[0][1] != first[0][1] || second[0][2] != "WINDOW" {
 		t.Errorf("the same request prints %q after %q", second, first)
 	}
-	s.fails(t, 1, `[1]`, first[0][1], request...)
+	s.Fails(t, 1, `[1]`, first[0][1], request...)
 
 	var receipt struct {
 		Disposition string
 		TaskID      string `json:"task_id"`
 		Match       string
 	}
-	decode(t, s.run(t, "", "enqueue", "a", "--active-key", "k", "--json"), &receipt)
+	decode(t, s.Run(t, "", "enqueue", "a", "--active-key", "k", "--json"), &receipt)
 	if receipt.Disposition != "REUSED" || receipt.TaskID != id || receipt.Match != "ACTIVE" {
 		t.Errorf("as JSON the receipt is %+v", receipt)
 	}
@@ -100,7 +102,7 @@ func cliBatch(t *testing.T, bin string) {
 	for _, c := range cases {
 		input += c.line + "\r\n\n"
 	}
-	got := strings.Split(strings.TrimSuffix(s.fails(t, 1, input, "30 lines tried: 5 created, 1 reused, 24 failed", "enqueue", "--unique", "--ndjson", "-"), "\n"), "\n")
+	got := strings.Split(strings.TrimSuffix(s.Fails(t, 1, input, "30 lines tried: 5 created, 1 reused, 24 failed", "enqueue", "--unique", "--ndjson", "-"), "\n"), "\n")
 	if len(got) != len(cases) {
 		t.Fatalf("%d lines of output for %d of input:\n%s", len(got), len(cases), strings.Join(got, "\n"))
 	}
@@ -116,7 +118,7 @@ func cliBatch(t *testing.T, bin string) {
 	if err := os.WriteFile(file, []byte("{}\n{\"priority\":500}\n{\"task\":\"z\"}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out := lines(s.fails(t, 1, "", "1 failed", "enqueue", "y", "--ndjson", file, "--fail-fast", "--queue", "other", "--json"))
+	out := Lines(s.Fails(t, 1, "", "1 failed", "enqueue", "y", "--ndjson", file, "--fail-fast", "--queue", "other", "--json"))
 	if len(out) != 2 {
 		t.Errorf("--fail-fast prints %q, want two lines", out)
 	}
@@ -132,8 +134,8 @@ func cliBatch(t *testing.T, bin string) {
 	// The flags provide defaults, and each field of an input line overrides the corresponding flag. A null field keeps the default, except
 	// in a field such as payload, where JSON null is a valid value.
 	defaults := []string{"enqueue", "d", "--ndjson", "-", "--queue", "other", "--payload", "1", "--delay", "1h"}
-	out = lines(s.run(t, `{"queue":null,"delay":null}`+"\n"+`{"task":"e","payload":null,"run_after":"2030-01-01T00:00:00Z"}`, defaults...))
-	kept, replaced := s.task(t, out[0][1]), s.task(t, out[1][1])
+	out = Lines(s.Run(t, `{"queue":null,"delay":null}`+"\n"+`{"task":"e","payload":null,"run_after":"2030-01-01T00:00:00Z"}`, defaults...))
+	kept, replaced := task(t, s, out[0][1]), task(t, s, out[1][1])
 	if kept.Name != "d" || kept.Queue != "other" || string(kept.Payload) != "1" || time.Until(kept.RunAfter) < time.Minute {
 		t.Errorf("the defaults make %+v", kept)
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/binary"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -23,14 +24,14 @@ func windowsText(text string) string {
 // variant must create the same tasks as the canonical input, which is in the constant named "clean".
 func cliFileForms(t *testing.T, bin string) {
 	slow.Long(t)
-	s, e := newCLIEnv(t, bin)
+	s, e := NewCLIEnv(t, bin)
 	const (
 		a     = `{"task":"a","payload":"é😀","delay":"10m","priority":5,"max_attempts":100,"active_key":"42","latest":true,"resource_keys":["7","x,y"]}`
 		b     = `{"task":"b","run_after":"2090-01-31T09:00:00Z","window_key":"12345678901234567890","window":"1d"}`
 		clean = a + "\n" + b + "\n"
 	)
 	stored := func(namespace string) string {
-		return value[string](t, e.pool, `select coalesce(string_agg(concat_ws(' ', name, queue, payload, priority, max_attempts, active_key, resource_keys,
+		return Value[string](t, e.Pool, `select coalesce(string_agg(concat_ws(' ', name, queue, payload, priority, max_attempts, active_key, resource_keys,
 			case name when 'a' then round(extract(epoch from run_after - created_at) / 60) else extract(epoch from run_after) end::bigint), '; ' order by name), '')
 			from pgqueue.task_view where namespace = $1`, namespace)
 	}
@@ -44,28 +45,28 @@ func cliFileForms(t *testing.T, bin string) {
 		"psql":      with("10m", "10 minutes", "31T09:00:00Z", "31 09:00:00+00", "1d", "24:00:00", "true", `"t"`),
 		"numbers":   with(":5,", `:" 5",`, ":100,", ":1.0e2,", `"42"`, "42", `"7"`, "7", `"12345678901234567890"`, "12345678901234567890"),
 	} {
-		s.run(t, file, "enqueue", "--ndjson", "-", "--namespace", name)
+		s.Run(t, file, "enqueue", "--ndjson", "-", "--namespace", name)
 		if got := stored(name); got != want {
 			t.Errorf("%s gives\n%s, want\n%s", name, got, want)
 		}
 		// Enqueue the canonical input into the same namespace. Its two requests must be duplicates of the tasks that the variant created:
 		// the first by its active key, and the second by its window key.
-		if got := lines(s.run(t, clean, "enqueue", "--ndjson", "-", "--namespace", name)); got[0][0] != "REPLACED" || got[1][0] != "REUSED" || len(got[1]) != 4 {
+		if got := Lines(s.Run(t, clean, "enqueue", "--ndjson", "-", "--namespace", name)); got[0][0] != "REPLACED" || got[1][0] != "REUSED" || len(got[1]) != 4 {
 			t.Errorf("the clean form after %s prints %q", name, got)
 		}
 	}
-	if out := s.run(t, `{"task_name":"a","active_key":42,"on_duplicate":"latest"}`, "enqueue", "--ndjson", "-", "--namespace", "clean"); !strings.HasPrefix(out, "REPLACED") {
+	if out := s.Run(t, `{"task_name":"a","active_key":42,"on_duplicate":"latest"}`, "enqueue", "--ndjson", "-", "--namespace", "clean"); !strings.HasPrefix(out, "REPLACED") {
 		t.Errorf("on_duplicate prints %q, want REPLACED", out)
 	}
-	s.run(t, windowsText(`"é😀"`), "enqueue", "a", "--namespace", "flags", "--payload", "-", "--delay", "10 Minutes", "--priority", "+5",
+	s.Run(t, windowsText(`"é😀"`), "enqueue", "a", "--namespace", "flags", "--payload", "-", "--delay", "10 Minutes", "--priority", "+5",
 		"--max-attempts", "100.0", "--active-key", "42", "--resource-key", "7", "--resource-key", "x,y")
 	if got := stored("flags"); !strings.HasPrefix(want, got+";") {
 		t.Errorf("flags give %s", got)
 	}
 
-	s.fails(t, 1, "[\n"+a+",\n"+b+",\n]", "line 3: trailing comma before ]; nothing was enqueued", "enqueue", "--ndjson", "-")
-	s.fails(t, 1, a+",\n"+b, "line 1: trailing comma", "enqueue", "--ndjson", "-")
-	out := s.fails(t, 1, `[{"task":"a","task_name":"b"},{"active_key":1e21},{"after":[1]},{"on_duplicate":"REUSE"}]`, "4 items tried", "enqueue", "t", "--ndjson", "-")
+	s.Fails(t, 1, "[\n"+a+",\n"+b+",\n]", "line 3: trailing comma before ]; nothing was enqueued", "enqueue", "--ndjson", "-")
+	s.Fails(t, 1, a+",\n"+b, "line 1: trailing comma", "enqueue", "--ndjson", "-")
+	out := s.Fails(t, 1, `[{"task":"a","task_name":"b"},{"active_key":1e21},{"after":[1]},{"on_duplicate":"REUSE"}]`, "4 items tried", "enqueue", "t", "--ndjson", "-")
 	if !regexp.MustCompile(`item 1: duplicate field.*\n.*item 2: .*rounded.*\n.*item 3: .*enqueue_many.*\n.*item 4: on_duplicate`).MatchString(out) {
 		t.Errorf("bad items print:\n%s", out)
 	}
@@ -78,9 +79,9 @@ func cliFileForms(t *testing.T, bin string) {
 // command runs in UTC, even if the value was printed in another time zone.
 func cliPasteValues(t *testing.T, bin string) {
 	slow.Long(t)
-	s, e := newCLIEnv(t, bin)
-	in := func(zone string) cliEnv {
-		return cliEnv{bin: bin, env: append(s.env[:len(s.env):len(s.env)], "TZ="+zone)}
+	s, e := NewCLIEnv(t, bin)
+	in := func(zone string) CLIEnv {
+		return CLIEnv{Bin: bin, Environ: append(s.Environ[:len(s.Environ):len(s.Environ)], "TZ="+zone)}
 	}
 	find := func(pattern, text string) []string {
 		m := regexp.MustCompile(pattern).FindStringSubmatch(text)
@@ -89,25 +90,25 @@ func cliPasteValues(t *testing.T, bin string) {
 		}
 		return m
 	}
-	id := s.created(t, "t", "--run-after", "2090-07-01T09:00:00.123Z")
-	want := s.task(t, id).RunAfter
+	id := createdID(t, s, "t", "--run-after", "2090-07-01T09:00:00.123Z")
+	want := task(t, s, id).RunAfter
 	for zone, pastedID := range map[string]string{"Europe/Berlin": " " + id + "\n", "Asia/Shanghai": " " + id[28:] + " ", "Asia/Kathmandu": strings.ToUpper(id)} {
-		out := in(zone).run(t, "", "task", pastedID)
+		out := in(zone).Run(t, "", "task", pastedID)
 		due, created := find(`due (.* \(in (.*)\))`, out), find(`created +(.*)`, out)[1]
-		if got := s.task(t, in("UTC").created(t, "copy", "--run-after", due[1])).RunAfter; !got.Equal(want) {
+		if got := task(t, s, createdID(t, in("UTC"), "copy", "--run-after", due[1])).RunAfter; !got.Equal(want) {
 			t.Errorf("%q reads back as %v, want %v", due[1], got, want)
 		}
-		find(id, in("UTC").run(t, "", "tasks", "--since", created, "--before", due[1]))
-		find(id, s.run(t, "", "tasks", "--since", due[2]+" ago"))
+		find(id, in("UTC").Run(t, "", "tasks", "--since", created, "--before", due[1]))
+		find(id, s.Run(t, "", "tasks", "--since", due[2]+" ago"))
 	}
 
-	exec(t, e.pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '26:00:01.5'), pgqueue.declare_schedule('w', '{"task_name": "t"}', '*/90 * * * *')`)
-	find(`warning +The step`, s.run(t, "", "schedules", "w"))
-	every := find(`every (.*)`, s.run(t, "", "schedules", "s"))[1]
-	timed := s.created(t, "t", "--timeout", every)
-	find(`policy +timeout 26h0m1\.5s`, s.run(t, "", "task", timed))
-	find(`"timeout\w*": ?93601500`, s.run(t, "", "task", timed, "--json"))
-	if !value[bool](t, e.pool, "select extract(epoch from pgqueue.next_tick($1, after => 'epoch')) = 93601.5", "@every "+every) {
+	Exec(t, e.Pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '26:00:01.5'), pgqueue.declare_schedule('w', '{"task_name": "t"}', '*/90 * * * *')`)
+	find(`warning +The step`, s.Run(t, "", "schedules", "w"))
+	every := find(`every (.*)`, s.Run(t, "", "schedules", "s"))[1]
+	timed := createdID(t, s, "t", "--timeout", every)
+	find(`policy +timeout 26h0m1\.5s`, s.Run(t, "", "task", timed))
+	find(`"timeout\w*": ?93601500`, s.Run(t, "", "task", timed, "--json"))
+	if !Value[bool](t, e.Pool, "select extract(epoch from pgqueue.next_tick($1, after => 'epoch')) = 93601.5", "@every "+every) {
 		t.Errorf("@every %s is another interval", every)
 	}
 }
@@ -116,30 +117,30 @@ func cliPasteValues(t *testing.T, bin string) {
 // suggested command in a shell or as SQL, and checks that the command affects the intended queue or schedule.
 func cliPasteRemedies(t *testing.T, bin string) {
 	slow.Long(t)
-	s, e := newCLIEnv(t, bin)
-	shell := cliEnv{bin: "sh", env: s.env}
+	s, e := NewCLIEnv(t, bin)
+	shell := CLIEnv{Bin: "sh", Environ: s.Environ}
 	for namespace, names := range map[string][]string{
 		"default": {"-x", "o'clock", "a `quoted`  name that is long enough to be wrapped, with one more ` in it"},
 		"-n":      {"--help", "$HOME \"a\"", "right\u200fto\\left"},
 	} {
 		for _, name := range names {
-			exec(t, e.pool, `select pgqueue.enqueue('t', queue => $2, namespace => $1), pgqueue.pause_queue($2, namespace => $1),
+			Exec(t, e.Pool, `select pgqueue.enqueue('t', queue => $2, namespace => $1), pgqueue.pause_queue($2, namespace => $1),
 				pgqueue.declare_schedule($2, '{"task_name": "t"}', '@daily', namespace => $1)`, namespace, name)
 		}
-		exec(t, e.pool, "update pgqueue.schedule set next_at = '2020-01-01Z', error = 'rejected', errors = 1 where namespace = $1", namespace)
-		out := s.fails(t, 1, "", "", "doctor", "--namespace", namespace)
+		Exec(t, e.Pool, "update pgqueue.schedule set next_at = '2020-01-01Z', error = 'rejected', errors = 1 where namespace = $1", namespace)
+		out := s.Fails(t, 1, "", "", "doctor", "--namespace", namespace)
 		remedies := regexp.MustCompile("`((?:select )?pgqueue.*(?:resume|schedule).*)`").FindAllStringSubmatch(out, -1)
 		if len(remedies) != 2*len(names) {
 			t.Fatalf("%d remedies in:\n%s", len(remedies), out)
 		}
 		for _, m := range remedies {
 			if arguments, ok := strings.CutPrefix(m[1], "pgqueue "); ok {
-				shell.run(t, "", "-c", fmt.Sprintf(`"$0" %s`, arguments), bin)
+				shell.Run(t, "", "-c", fmt.Sprintf(`"$0" %s`, arguments), bin)
 			} else {
-				exec(t, e.pool, m[1])
+				Exec(t, e.Pool, m[1])
 			}
 		}
-		if left := value[int](t, e.pool, `select count(*) from pgqueue.diagnose(namespace => $1) where remedy ~ 'resume_queue|end_schedule'`, namespace); left > 0 {
+		if left := Value[int](t, e.Pool, `select count(*) from pgqueue.diagnose(namespace => $1) where remedy ~ 'resume_queue|end_schedule'`, namespace); left > 0 {
 			t.Errorf("%d findings remain after the remedies of:\n%s", left, out)
 		}
 	}

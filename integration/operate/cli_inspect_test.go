@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -11,18 +11,19 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // cliTasks tests the filters and output of pgqueue tasks. Ages such as --since 2h are relative to the server's clock (L11).
 func cliTasks(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	failed := e.create(t, request{TaskName: "mail", ActiveKey: ptr("k"), Namespace: &e.ns})
-	e.settle(t, failed, pgqueue.Failed)
-	old := uuid.MustParse(value[string](t, e.pool, "select pgqueue._new_id(now() - interval '3 hours')::text"))
-	exec(t, e.pool, "update pgqueue.task set id = $1::uuid where id = $2::uuid", old.String(), failed.String())
-	exec(t, e.pool, "update pgqueue.attempt set task_id = $1::uuid", old.String())
-	ready := e.create(t, request{TaskName: "\u202eweird name", Queue: ptr("q"), Payload: []byte(`"\u001b[2J"`), Namespace: &e.ns})
+	s, e := NewCLIEnv(t, bin)
+	failed := e.Create(t, Request{TaskName: "mail", ActiveKey: Ptr("k"), Namespace: &e.NS})
+	e.Settle(t, failed, pgqueue.Failed)
+	old := uuid.MustParse(Value[string](t, e.Pool, "select pgqueue._new_id(now() - interval '3 hours')::text"))
+	Exec(t, e.Pool, "update pgqueue.task set id = $1::uuid where id = $2::uuid", old.String(), failed.String())
+	Exec(t, e.Pool, "update pgqueue.attempt set task_id = $1::uuid", old.String())
+	ready := e.Create(t, Request{TaskName: "\u202eweird name", Queue: Ptr("q"), Payload: []byte(`"\u001b[2J"`), Namespace: &e.NS})
 	for args, want := range map[string][]uuid.UUID{
 		"":                              {ready, old},
 		"--limit 1":                     {ready},
@@ -41,7 +42,7 @@ func cliTasks(t *testing.T, bin string) {
 		"--since 2000-01-01T00:00:00+02:00 --limit 0": {ready, old},
 	} {
 		var got []uuid.UUID
-		for line := range strings.Lines(s.run(t, "", append([]string{"tasks", "--json"}, strings.Fields(args)...)...)) {
+		for line := range strings.Lines(s.Run(t, "", append([]string{"tasks", "--json"}, strings.Fields(args)...)...)) {
 			var task struct{ ID uuid.UUID }
 			decode(t, line, &task)
 			got = append(got, task.ID)
@@ -50,26 +51,26 @@ func cliTasks(t *testing.T, bin string) {
 			t.Errorf("tasks %s lists %s, want %s", args, got, want)
 		}
 	}
-	listed := strings.Split(s.run(t, "", "tasks"), "\n")
+	listed := strings.Split(s.Run(t, "", "tasks"), "\n")
 	if len(listed) != 4 || strings.Join(strings.Fields(listed[0]), " ") != "ID STATUS AGE TRY TASK QUEUE DETAILS" ||
 		!strings.HasPrefix(listed[1], ready.String()+"  READY ") || !strings.HasSuffix(listed[1], `\u202eweird name  q        "\u001b[2J"`) ||
 		!strings.HasPrefix(listed[2], old.String()+"  FAILED ") || !strings.HasSuffix(listed[2], "boom") {
 		t.Errorf("tasks prints\n%s", strings.Join(listed, "\n"))
 	}
-	if out := s.run(t, "", "task", old.String()); !strings.Contains(out, " on w\n  BombError\n  boom\n") {
+	if out := s.Run(t, "", "task", old.String()); !strings.Contains(out, " on w\n  BombError\n  boom\n") {
 		t.Errorf("task does not show the error with its type:\n%s", out)
 	}
 }
 
 // cliKeys checks that the key and task commands show which task holds a key, and that key --forget expires a window key early (W8).
 func cliKeys(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	r := e.active("order:42")
-	r.WindowKey, r.WindowLength = ptr("request-1"), ptr(time.Hour)
-	first := e.create(t, r)
+	s, e := NewCLIEnv(t, bin)
+	r := e.Active("order:42")
+	r.WindowKey, r.WindowLength = Ptr("request-1"), Ptr(time.Hour)
+	first := e.Create(t, r)
 	shows := func(command string, words ...string) {
 		t.Helper()
-		out := s.run(t, "", strings.Fields(command)...)
+		out := s.Run(t, "", strings.Fields(command)...)
 		for _, word := range words {
 			if !strings.Contains(out, word) {
 				t.Errorf("%s does not show %q:\n%s", command, word, out)
@@ -83,22 +84,22 @@ func cliKeys(t *testing.T, bin string) {
 	shows("windows --name other", "")
 	shows("task "+first.String(), "active key    order:42, held by this task", "window key    request-1, for this task until ")
 
-	s.fails(t, 2, "y\n", "add --yes", "key", "send", "request-1", "--window", "--forget")
+	s.Fails(t, 2, "y\n", "add --yes", "key", "send", "request-1", "--window", "--forget")
 	shows("key send request-1 --window --forget --yes", "FORGOTTEN")
 	shows("key send request-1 --window --forget --yes", "The key is free")
-	e.discard(t, e.pool, first)
-	second := e.create(t, r)
+	e.Discard(t, e.Pool, first)
+	second := e.Create(t, r)
 	shows("task "+first.String(), "active key    order:42, held by "+second.String()+" now")
-	e.discard(t, e.pool, second)
+	e.Discard(t, e.Pool, second)
 	shows("task "+second.String(), "active key    order:42, free now")
 }
 
 // cliScopes checks that pgqueue scopes shows and changes the resource key limits that block tasks (S11, S15, S16).
 func cliScopes(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
+	s, e := NewCLIEnv(t, bin)
 	shows := func(command string, words ...string) {
 		t.Helper()
-		out := s.run(t, "", strings.Fields(command)...)
+		out := s.Run(t, "", strings.Fields(command)...)
 		for _, word := range words {
 			if !strings.Contains(out, word) {
 				t.Errorf("%s does not show %q:\n%s", command, word, out)
@@ -106,16 +107,16 @@ func cliScopes(t *testing.T, bin string) {
 		}
 	}
 	shows("scopes", "")
-	e.blockOnResourceKey(t, 2, "tenant:42")
-	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
-	waiting := value[string](t, e.pool, "select max(id::text) from pgqueue.task where status = 'READY'")
+	e.BlockOnResourceKey(t, 2, "tenant:42")
+	running := Value[string](t, e.Pool, "select id::text from pgqueue.task where status = 'RUNNING'")
+	waiting := Value[string](t, e.Pool, "select max(id::text) from pgqueue.task where status = 'READY'")
 	taken := "Its only slot is in use: task " + running + " has run for "
 	shows("task "+waiting, "\nwaits for     resource key tenant:42. "+taken)
 	shows("tasks --status READY", "  waits for key tenant:42\n")
 	shows("scopes tenant:42", "capacity      1\n", taken, "waiting       2 tasks or more\n")
 	shows("scopes tenant:* --capacity 1 --rate 5 --per 90m", "capacity      1\nrate          5 in 1h30m\n")
 	shows("scopes tenant:42 --close 2h", "rate          5 in 1h30m\n", "No task may start for another 1h59m")
-	listed := lines(s.run(t, "", "scopes"))
+	listed := Lines(s.Run(t, "", "scopes"))
 	if want := "[[KEY WAITING RUNNING CAPACITY RATE OPENS IN] [tenant:* 2 - 1 5 in 1h30m -] [tenant:42 2 1 1 5 in 1h30m 1h59m]]"; fmt.Sprint(listed) != want {
 		t.Errorf("scopes prints %v, want %s", listed, want)
 	}
@@ -128,24 +129,24 @@ func cliScopes(t *testing.T, bin string) {
 // cliGroups checks that pgqueue group shows the progress of a group's members (G1). When a member fails, the task that waits for the group
 // is discarded. cliGroups also checks that retrying the member makes that task wait for it again (G8).
 func cliGroups(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
+	s, e := NewCLIEnv(t, bin)
+	ids := e.Items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
 	report := ids[2].String()
 	shows := func(want string, args ...string) {
 		t.Helper()
-		if out := s.run(t, "", args...); !strings.Contains(out, want) {
+		if out := s.Run(t, "", args...); !strings.Contains(out, want) {
 			t.Errorf("%v does not show %q:\n%s", args, want, out)
 		}
 	}
 	shows("status        READY, waits until all members of its group have succeeded\nmembers       2: 2 READY\n", "group", report)
 	shows("READY, waits until all members of its group have succeeded", "task", report)
 	shows("members       none\n", "group", ids[0].String())
-	running := e.claimAllDue(t)
-	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
-	follow := s.start(t, "", "group", report, "--follow", "--json")
-	e.complete(t, e.pool, running[ids[0]])
-	if code := follow.wait(t); code != 0 || !strings.Contains(follow.stdout.String(), `"status":"DISCARDED","waits_for":"member `+ids[1].String()) {
-		t.Errorf("--follow ends with %d\n%s%s", code, &follow.stdout, &follow.stderr)
+	running := e.ClaimAllDue(t)
+	e.Fail(t, e.Pool, running[ids[1]], gen.TaskStatusFailed)
+	follow := s.Start(t, "", "group", report, "--follow", "--json")
+	e.Complete(t, e.Pool, running[ids[0]])
+	if code := follow.Wait(t); code != 0 || !strings.Contains(follow.Stdout.String(), `"status":"DISCARDED","waits_for":"member `+ids[1].String()) {
+		t.Errorf("--follow ends with %d\n%s%s", code, &follow.Stdout, &follow.Stderr)
 	}
 	shows("members       2: 1 FAILED, 1 SUCCESSFUL\n", "group", report)
 	shows("because "+ids[1].String()+" did not succeed", "tasks", "--status", "DISCARDED")
@@ -155,88 +156,88 @@ func cliGroups(t *testing.T, bin string) {
 // cliCauses checks that the command "pgqueue errors" groups similar error messages into one line, and that "pgqueue retry --error" retries
 // the tasks of one such line.
 func cliCauses(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	if out := s.run(t, "", "errors"); out != "" {
+	s, e := NewCLIEnv(t, bin)
+	if out := s.Run(t, "", "errors"); out != "" {
 		t.Errorf("without failures errors prints %s", out)
 	}
-	lease := e.lease(t, time.Hour)
+	lease := e.Lease(t, time.Hour)
 	for i, words := range []string{"order 1: no", "order 2: no", "boom"} {
-		id := e.create(t, e.active(fmt.Sprint(i)))
-		e.lastAttempt(t, id)
-		task := e.claim(t, e.pool, lease, id)
-		if _, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: words, Namespace: &e.ns}); err != nil {
+		id := e.Create(t, e.Active(fmt.Sprint(i)))
+		e.LastAttempt(t, id)
+		task := e.Claim(t, e.Pool, lease, id)
+		if _, err := gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: words, Namespace: &e.NS}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	listed := lines(s.run(t, "", "errors", "--causes=false", "--since", "1h"))
+	listed := Lines(s.Run(t, "", "errors", "--causes=false", "--since", "1h"))
 	if len(listed) != 3 || listed[1][0] != "2" || fmt.Sprint(listed[1][3:]) != "[send order #: no]" || listed[2][0] != "1" {
 		t.Errorf("errors prints %q", listed)
 	}
-	if out := s.run(t, "", "errors", "--json", "--name", "send"); strings.Count(out, "\n") != 2 || !strings.Contains(out, `"error":"boom","tasks":1,`) {
+	if out := s.Run(t, "", "errors", "--json", "--name", "send"); strings.Count(out, "\n") != 2 || !strings.Contains(out, `"error":"boom","tasks":1,`) {
 		t.Errorf("errors --json prints %s", out)
 	}
-	s.run(t, "", "retry", "--error", "order #: no", "--yes")
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.task where status = 'READY'"); n != 2 {
+	s.Run(t, "", "retry", "--error", "order #: no", "--yes")
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task where status = 'READY'"); n != 2 {
 		t.Errorf("%d tasks run again, want 2", n)
 	}
 }
 
 // cliSchedules lists schedules (T1) and runs the operator commands on them.
 func cliSchedules(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	e.schedule(t, gen.DeclareScheduleParams{Name: "daily report", Cron: ptr("0 9 * * mon-fri"), Zone: ptr("Europe/Berlin")})
-	e.schedule(t, gen.DeclareScheduleParams{Name: "sync", Every: ptr(90 * time.Minute), Task: json.RawMessage(`{"task_name": "sync", "active_key": "k"}`)})
-	listed := lines(s.run(t, "", "schedules"))
+	s, e := NewCLIEnv(t, bin)
+	e.Schedule(t, gen.DeclareScheduleParams{Name: "daily report", Cron: Ptr("0 9 * * mon-fri"), Zone: Ptr("Europe/Berlin")})
+	e.Schedule(t, gen.DeclareScheduleParams{Name: "sync", Every: Ptr(90 * time.Minute), Task: json.RawMessage(`{"task_name": "sync", "active_key": "k"}`)})
+	listed := Lines(s.Run(t, "", "schedules"))
 	if len(listed) != 3 || fmt.Sprint(listed[2]) != "[sync 1h29m every 1h30m0s -]" {
 		t.Errorf("schedules prints %v", listed)
 	}
-	if out := s.run(t, "", "schedules", "sync", "--run"); !strings.HasPrefix(out, "CREATED ") {
+	if out := s.Run(t, "", "schedules", "sync", "--run"); !strings.HasPrefix(out, "CREATED ") {
 		t.Errorf("--run prints %s", out)
 	}
-	if out := s.run(t, "", "schedules", "sync", "--pause"); !strings.Contains(out, "\nnext          paused\n") {
+	if out := s.Run(t, "", "schedules", "sync", "--pause"); !strings.Contains(out, "\nnext          paused\n") {
 		t.Errorf("--pause prints %s", out)
 	}
-	s.fails(t, 0, "", "no effect: the schedule was already paused", "schedules", "sync", "--pause")
-	if out := s.run(t, "", "schedules", "sync", "--resume"); !strings.Contains(out, "(in 1h29m)") {
+	s.Fails(t, 0, "", "no effect: the schedule was already paused", "schedules", "sync", "--pause")
+	if out := s.Run(t, "", "schedules", "sync", "--resume"); !strings.Contains(out, "(in 1h29m)") {
 		t.Errorf("--resume prints %s", out)
 	}
-	s.fails(t, 0, "", "no effect: the schedule was not paused", "schedules", "sync", "--resume")
-	s.run(t, "", "schedules", "daily report", "--end")
-	if out := s.run(t, "", "schedules", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"every_seconds":5400,`) {
+	s.Fails(t, 0, "", "no effect: the schedule was not paused", "schedules", "sync", "--resume")
+	s.Run(t, "", "schedules", "daily report", "--end")
+	if out := s.Run(t, "", "schedules", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"every_seconds":5400,`) {
 		t.Errorf("--json prints %s", out)
 	}
 }
 
 // cliQueues pauses and resumes queues (L9), and lists the workers.
 func cliQueues(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	task := e.create(t, request{TaskName: "t", Queue: ptr("mail"), Namespace: &e.ns})
-	p := s.start(t, "", "pause", "mail", "mial")
-	if code := p.wait(t); code != 0 || p.stdout.String() != "PAUSED mail\nPAUSED mial\n" || !strings.Contains(p.stderr.String(), `queue "mial" has no tasks; check the name`) ||
-		strings.Contains(p.stderr.String(), `"mail"`) {
-		t.Errorf("pause: exit code %d, output %q, %q", code, &p.stdout, &p.stderr)
+	s, e := NewCLIEnv(t, bin)
+	task := e.Create(t, Request{TaskName: "t", Queue: Ptr("mail"), Namespace: &e.NS})
+	p := s.Start(t, "", "pause", "mail", "mial")
+	if code := p.Wait(t); code != 0 || p.Stdout.String() != "PAUSED mail\nPAUSED mial\n" || !strings.Contains(p.Stderr.String(), `queue "mial" has no tasks; check the name`) ||
+		strings.Contains(p.Stderr.String(), `"mail"`) {
+		t.Errorf("pause: exit code %d, output %q, %q", code, &p.Stdout, &p.Stderr)
 	}
-	if out := s.run(t, "", "stats"); !strings.Contains(out, "mail (paused)") {
+	if out := s.Run(t, "", "stats"); !strings.Contains(out, "mail (paused)") {
 		t.Errorf("stats of a paused queue:\n%s", out)
 	}
-	s.run(t, "", "work", "--queue", "mail", "--exec", "true", "--drain")
-	if status := e.task(t, task).Status; status != pgqueue.Ready {
+	s.Run(t, "", "work", "--queue", "mail", "--exec", "true", "--drain")
+	if status := e.Task(t, task).Status; status != pgqueue.Ready {
 		t.Errorf("the task of a paused queue is %s", status)
 	}
-	if out := s.run(t, "", "resume", "mail", "--json"); out != `{"done":"RESUMED","queue":"mail"}`+"\n" {
+	if out := s.Run(t, "", "resume", "mail", "--json"); out != `{"done":"RESUMED","queue":"mail"}`+"\n" {
 		t.Errorf("resume --json prints %q", out)
 	}
-	lease := e.lease(t, time.Minute)
-	e.claim(t, e.pool, lease, task, "mail")
-	workers := lines(s.run(t, "", "workers"))
+	lease := e.Lease(t, time.Minute)
+	e.Claim(t, e.Pool, lease, task, "mail")
+	workers := Lines(s.Run(t, "", "workers"))
 	if len(workers) != 2 || workers[1][0] != "w" || workers[1][1] != "1" {
 		t.Errorf("workers prints %q", workers)
 	}
-	if out := s.run(t, "", "task", task.String()); !strings.Contains(out, "worker        w\nlease until   ") {
+	if out := s.Run(t, "", "task", task.String()); !strings.Contains(out, "worker        w\nlease until   ") {
 		t.Errorf("task does not show its lease:\n%s", out)
 	}
-	e.expireLeases(t)
-	if out := s.run(t, "", "workers"); !strings.Contains(out, "EXPIRED") {
+	e.ExpireLeases(t)
+	if out := s.Run(t, "", "workers"); !strings.Contains(out, "EXPIRED") {
 		t.Errorf("workers does not show that a lease is over:\n%s", out)
 	}
 }
@@ -244,19 +245,19 @@ func cliQueues(t *testing.T, bin string) {
 // cliAdopt tests D6: pgqueue adopt assigns a newly declared active key to existing tasks, and reports every key that several pending tasks
 // share.
 func cliAdopt(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
+	s, e := NewCLIEnv(t, bin)
 	var ids []string
 	for _, payload := range []string{`{"id":"a"}`, `{"id":"a"}`, `{"id":"b"}`, `{}`} {
-		ids = append(ids, s.created(t, "t", "--payload", payload))
+		ids = append(ids, createdID(t, s, "t", "--payload", payload))
 	}
-	exec(t, e.pool, "select pgqueue.declare_task('t', active_key_selector => '$.id')")
-	out := s.run(t, "", "adopt", "t")
+	Exec(t, e.Pool, "select pgqueue.declare_task('t', active_key_selector => '$.id')")
+	out := s.Run(t, "", "adopt", "t")
 	for _, want := range []string{"2 tasks took their key, 2 without one\n", ids[1] + "  " + ids[0] + "  a\n", ids[3] + "  -  "} {
 		if !strings.Contains(strings.ReplaceAll(out, strings.Repeat(" ", 35)+"  ", "  "), want) {
 			t.Errorf("adopt does not print %q:\n%s", want, out)
 		}
 	}
-	if again := lines(s.run(t, "", "adopt", "t", "--json")); len(again) != 2 {
+	if again := Lines(s.Run(t, "", "adopt", "t", "--json")); len(again) != 2 {
 		t.Errorf("adopt again prints %q, want the two tasks without a key", again)
 	}
 }
@@ -265,9 +266,9 @@ func cliAdopt(t *testing.T, bin string) {
 // queue names come from the database, so none are offered if no database is configured.
 func cliCompletion(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
-	s.created(t, "t", "--queue", "billing")
+	createdID(t, s, "t", "--queue", "billing")
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
-		if out := s.run(t, "", "completion", shell); !strings.Contains(out, "pgqueue") {
+		if out := s.Run(t, "", "completion", shell); !strings.Contains(out, "pgqueue") {
 			t.Errorf("completion %s prints %q", shell, out)
 		}
 	}
@@ -276,29 +277,29 @@ func cliCompletion(t *testing.T, bin string) {
 	} {
 		// On a busy machine the query may exceed the completion timeout and offer nothing, so retry.
 		out := ""
-		eventually(t, func() bool {
-			out = s.run(t, "", append([]string{"__complete"}, strings.Split(args, " ")...)...)
+		Eventually(t, func() bool {
+			out = s.Run(t, "", append([]string{"__complete"}, strings.Split(args, " ")...)...)
 			return strings.HasPrefix(out, want)
 		}, func() string { return fmt.Sprintf("%sTAB offers %q, want %q", args, out, want) })
 	}
 	nowhere := cliWithDevServer(t, bin)
-	if out := nowhere.run(t, "", "__complete", "pause", ""); out != ":4\n" {
+	if out := nowhere.Run(t, "", "__complete", "pause", ""); out != ":4\n" {
 		t.Errorf("without a database pause TAB offers %q", out)
 	}
 }
 
 // cliWatch checks that stats --watch keeps running after its database connections are terminated.
 func cliWatch(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	s.created(t, "t")
-	p := s.start(t, "", "stats", "--watch", "20ms", "--json")
-	p.stdout.await(t, `"ready":1`, 2)
-	exec(t, e.pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and application_name = 'pgqueue'")
-	p.stdout.await(t, `"ready":1`, strings.Count(p.stdout.String(), `"ready":1`)+10)
-	s.created(t, "t")
-	p.stdout.await(t, `"ready":2`, 1)
-	p.signal(t, os.Interrupt)
-	if code := p.wait(t); code != 0 {
-		t.Errorf("exit code %d: %s", code, &p.stderr)
+	s, e := NewCLIEnv(t, bin)
+	createdID(t, s, "t")
+	p := s.Start(t, "", "stats", "--watch", "20ms", "--json")
+	p.Stdout.Await(t, `"ready":1`, 2)
+	Exec(t, e.Pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and application_name = 'pgqueue'")
+	p.Stdout.Await(t, `"ready":1`, strings.Count(p.Stdout.String(), `"ready":1`)+10)
+	createdID(t, s, "t")
+	p.Stdout.Await(t, `"ready":2`, 1)
+	p.Signal(t, os.Interrupt)
+	if code := p.Wait(t); code != 0 {
+		t.Errorf("exit code %d: %s", code, &p.Stderr)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"fmt"
@@ -12,29 +12,30 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // maintenance is a running "pgqueue maintain" process.
 type maintenance struct {
-	*process
+	*Process
 
 	url string
 }
 
-func (s cliEnv) maintain(t *testing.T, args ...string) maintenance {
+func maintain(t *testing.T, s CLIEnv, args ...string) maintenance {
 	t.Helper()
-	p := s.start(t, "", append([]string{"maintain", "--address", "127.0.0.1:0"}, args...)...)
-	p.stderr.await(t, "maintenance started", 1)
-	return maintenance{p, "http://" + regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(p.stderr.String())[1]}
+	p := s.Start(t, "", append([]string{"maintain", "--address", "127.0.0.1:0"}, args...)...)
+	p.Stderr.Await(t, "maintenance started", 1)
+	return maintenance{p, "http://" + regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(p.Stderr.String())[1]}
 }
 
 func (m maintenance) stop(t *testing.T) {
 	t.Helper()
-	m.signal(t, syscall.SIGTERM)
-	if code := m.wait(t); code != 0 {
-		t.Errorf("exit code %d after SIGTERM:\n%s", code, &m.stderr)
+	m.Signal(t, syscall.SIGTERM)
+	if code := m.Wait(t); code != 0 {
+		t.Errorf("exit code %d after SIGTERM:\n%s", code, &m.Stderr)
 	}
 }
 
@@ -42,8 +43,8 @@ func (m maintenance) awaitHealth(t *testing.T, status int, text string) {
 	t.Helper()
 	var code int
 	var body string
-	eventually(t, func() bool {
-		code, body = fetch(t, m.url+"/healthz", "")
+	Eventually(t, func() bool {
+		code, body = Fetch(t, m.url+"/healthz", "")
 		return code == status && strings.Contains(body, text)
 	}, func() string { return fmt.Sprintf("health is %d %s, want %d with %q", code, body, status, text) })
 }
@@ -51,7 +52,7 @@ func (m maintenance) awaitHealth(t *testing.T, status int, text string) {
 // scrape fetches /metrics and returns the value of each sample, keyed by its metric name and labels.
 func (m maintenance) scrape(t *testing.T) map[string]float64 {
 	t.Helper()
-	code, body := fetch(t, m.url+"/metrics", "")
+	code, body := Fetch(t, m.url+"/metrics", "")
 	if code != http.StatusOK {
 		t.Fatalf("status %d: %s", code, body)
 	}
@@ -65,44 +66,44 @@ func (m maintenance) scrape(t *testing.T) map[string]float64 {
 	return samples
 }
 
-// cliAsRole creates a database role and grants it the given kinds of access to all namespaces. It returns a cliEnv that connects as the
+// cliAsRole creates a database role and grants it the given kinds of access to all namespaces. It returns a CLIEnv that connects as the
 // role, and the role's name.
-func (e *env) cliAsRole(t *testing.T, kinds ...gen.RoleKind) (cliEnv, string) {
+func cliAsRole(t *testing.T, e *Env, kinds ...gen.RoleKind) (CLIEnv, string) {
 	t.Helper()
-	role := e.role(t, "maintain")
+	role := e.Role(t, "maintain")
 	for _, kind := range kinds {
-		e.grant(t, kind, role)
+		e.Grant(t, kind, role)
 	}
-	return cliWithURL(cliBinary(t), e.db.URL("user", role, "password", rolePassword)), role
+	return CLIWithURL(CLIBinary(t), e.DB.URL("user", role, "password", RolePassword)), role
 }
 
 func TestMaintain_Jobs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
-	exec(t, e.pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.ns)
-	exec(t, e.pool, "select pgqueue.claim($1, namespace => $2::text)", e.lease(t, time.Hour), e.ns)
-	e.expireLeases(t)
-	m := s.maintain(t)
+	e := NewEnv(t, pgtest.Private())
+	s, role := cliAsRole(t, e, gen.RoleKindWorker, gen.RoleKindReader)
+	Exec(t, e.Pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.claim($1, namespace => $2::text)", e.Lease(t, time.Hour), e.NS)
+	e.ExpireLeases(t)
+	m := maintain(t, s)
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
 
 	// The running process must also maintain the namespace "later", which did not exist when it started.
-	exec(t, e.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "tick", "active_key": "k"}', every => '1 second', namespace => 'later')`)
-	exec(t, e.pool, "select pgqueue.set_retention(failed_retention => '0')")
-	exec(t, e.pool, "select pgqueue.enqueue('expired and pruned', expires_at => '2000-01-01Z')")
+	Exec(t, e.Pool, `select pgqueue.declare_schedule('tick', '{"task_name": "tick", "active_key": "k"}', every => '1 second', namespace => 'later')`)
+	Exec(t, e.Pool, "select pgqueue.set_retention(failed_retention => '0')")
+	Exec(t, e.Pool, "select pgqueue.enqueue('expired and pruned', expires_at => '2000-01-01Z')")
 	var tasks string
-	eventually(t, func() bool {
-		tasks = value[string](t, e.pool, "select string_agg(name || ' ' || status, ', ' order by name) from pgqueue.task_view")
+	Eventually(t, func() bool {
+		tasks = Value[string](t, e.Pool, "select string_agg(name || ' ' || status, ', ' order by name) from pgqueue.task_view")
 		return tasks == "crashed READY, tick READY"
 	}, func() string { return "the tasks are " + tasks })
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where worker is not null and namespace <> $1::text", e.ns); n != 0 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.lease where worker is not null and namespace <> $1::text", e.NS); n != 0 {
 		t.Errorf("it opened %d leases", n)
 	}
 
-	exec(t, e.pool, "revoke execute on function pgqueue.run_schedules from "+quoted(role))
+	Exec(t, e.Pool, "revoke execute on function pgqueue.run_schedules from "+Quoted(role))
 	m.awaitHealth(t, http.StatusServiceUnavailable, "schedules (SQLSTATE 42501)")
-	exec(t, e.pool, "select pgqueue.renew_grants()")
+	Exec(t, e.Pool, "select pgqueue.renew_grants()")
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
 	m.stop(t)
 }
@@ -110,31 +111,31 @@ func TestMaintain_Jobs(t *testing.T) {
 func TestMaintain_CannotStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	reader, _ := e.cliAsRole(t, gen.RoleKindReader)
-	reader.fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
-	worker, _ := e.cliAsRole(t, gen.RoleKindWorker)
-	worker.fails(t, 1, "", "permission denied for function list_namespaces", "maintain", "--address", "127.0.0.1:0")
-	worker.fails(t, 2, "", "--metrics-timeout must be positive", "maintain", "--address", "127.0.0.1:0", "--metrics-timeout", "0s")
-	worker.fails(t, 2, "", "it must be HOST:PORT", "maintain", "--address", "7433")
-	cliWithURL(cliBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").fails(t, 2, "", "no database: set DATABASE_URL", "stats")
+	e := NewEnv(t, pgtest.Private())
+	reader, _ := cliAsRole(t, e, gen.RoleKindReader)
+	reader.Fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
+	worker, _ := cliAsRole(t, e, gen.RoleKindWorker)
+	worker.Fails(t, 1, "", "permission denied for function list_namespaces", "maintain", "--address", "127.0.0.1:0")
+	worker.Fails(t, 2, "", "--metrics-timeout must be positive", "maintain", "--address", "127.0.0.1:0", "--metrics-timeout", "0s")
+	worker.Fails(t, 2, "", "it must be HOST:PORT", "maintain", "--address", "7433")
+	CLIWithURL(CLIBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").Fails(t, 2, "", "no database: set DATABASE_URL", "stats")
 
-	m := worker.maintain(t, "--namespace", "one")
+	m := maintain(t, worker, "--namespace", "one")
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
-	worker.fails(t, 1, "", "cannot listen on", "maintain", "--address", strings.TrimPrefix(m.url, "http://"))
+	worker.Fails(t, 1, "", "cannot listen on", "maintain", "--address", strings.TrimPrefix(m.url, "http://"))
 	m.stop(t)
 }
 
 func TestQ5_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
+	e := NewEnv(t, pgtest.Private())
+	s, role := cliAsRole(t, e, gen.RoleKindWorker, gen.RoleKindReader)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // on Citus, reading a view also requires SELECT on its tables
-		exec(t, e.pool, "grant pg_read_all_data to "+quoted(role))
+		Exec(t, e.Pool, "grant pg_read_all_data to "+Quoted(role))
 	}
 	// Give each status a different number of tasks, so that the test fails if a metric reads the wrong column.
-	exec(t, e.pool, `do $$
+	Exec(t, e.Pool, `do $$
 		declare
 			lease uuid := pgqueue.open_lease('w', '1 hour');
 		begin
@@ -146,7 +147,7 @@ func TestQ5_Metrics(t *testing.T) {
 			perform pgqueue.enqueue('pending "type"', delay => '1 day') from generate_series(1, 6);
 			perform pgqueue.declare_task('declared', queue => 'mail', namespace => 'empty');
 		end $$`)
-	m := s.maintain(t, "--namespace", "other")
+	m := maintain(t, s, "--namespace", "other")
 	const (
 		queue     = `{namespace="default",queue="default"}`
 		ofType    = `{namespace="default",queue="default",task_name="t"}`
@@ -162,7 +163,7 @@ func TestQ5_Metrics(t *testing.T) {
 	samples := m.scrape(t)
 	if samples["pgqueue_up"] != 1 {
 		m.stop(t)
-		t.Fatalf("the scrape failed:\n%s", &m.stderr)
+		t.Fatalf("the scrape failed:\n%s", &m.Stderr)
 	}
 	for name, value := range map[string]float64{
 		"pgqueue_up": 1, "pgqueue_ready_tasks" + queue: 10, startable: 10, "pgqueue_stuck_handlers": 0,
@@ -178,23 +179,23 @@ func TestQ5_Metrics(t *testing.T) {
 		want(samples, name, value)
 	}
 
-	exec(t, e.pool, "revoke execute on function pgqueue.list_counters from "+quoted(role))
+	Exec(t, e.Pool, "revoke execute on function pgqueue.list_counters from "+Quoted(role))
 	samples = m.scrape(t)
 	want(samples, "pgqueue_up", 0)
 	want(samples, startable, 10)
 	if stale, found := samples[failed]; found {
 		t.Errorf("%s is still %v", failed, stale)
 	}
-	m.stderr.await(t, "permission denied for function list_counters", 1)
-	exec(t, e.pool, "select pgqueue.renew_grants()")
+	m.Stderr.Await(t, "permission denied for function list_counters", 1)
+	Exec(t, e.Pool, "select pgqueue.renew_grants()")
 	want(m.scrape(t), "pgqueue_up", 1)
 	m.stop(t)
 
-	m = s.maintain(t, "--namespace", "other", "--metrics-timeout", "100ms")
-	locker := e.session(t, readCommitted)
-	exec(t, locker, "begin")
-	exec(t, locker, "lock table pgqueue.task_count")
+	m = maintain(t, s, "--namespace", "other", "--metrics-timeout", "100ms")
+	locker := e.Session(t, ReadCommitted)
+	Exec(t, locker, "begin")
+	Exec(t, locker, "lock table pgqueue.task_count")
 	want(m.scrape(t), "pgqueue_up", 0)
-	exec(t, locker, "rollback")
+	Exec(t, locker, "rollback")
 	m.stop(t)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -16,16 +18,16 @@ import (
 // changes exactly those.
 func cliBulkActions(t *testing.T, bin string) {
 	slow.Long(t)
-	s, e := newCLIEnv(t, bin)
+	s, e := NewCLIEnv(t, bin)
 	const each = 3
 	for _, status := range []pgqueue.TaskStatus{pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded} {
 		for i := range each {
-			e.settle(t, e.create(t, request{TaskName: "mail", ActiveKey: ptr(fmt.Sprint(status, i)), Namespace: &e.ns}), status)
+			e.Settle(t, e.Create(t, Request{TaskName: "mail", ActiveKey: Ptr(fmt.Sprint(status, i)), Namespace: &e.NS}), status)
 		}
 	}
-	other := e.create(t, request{TaskName: "other", Queue: ptr("elsewhere"), Namespace: &e.ns})
+	other := e.Create(t, Request{TaskName: "other", Queue: Ptr("elsewhere"), Namespace: &e.NS})
 	count := func() [5]float64 {
-		return [5]float64{s.count(t, "ready"), s.count(t, "successful"), s.count(t, "failed"), s.count(t, "lost"), s.count(t, "discarded")}
+		return [5]float64{count(t, s, "ready"), count(t, s, "successful"), count(t, s, "failed"), count(t, s, "lost"), count(t, s, "discarded")}
 	}
 	untouched := count()
 
@@ -43,35 +45,35 @@ func cliBulkActions(t *testing.T, bin string) {
 		{"add --yes to confirm", "retry --all --json"},
 		{"nothing was done: cannot prompt without a terminal, add --yes", "retry --all"},
 	} {
-		s.fails(t, 2, "y\n", c.message, strings.Fields(c.args)...)
+		s.Fails(t, 2, "y\n", c.message, strings.Fields(c.args)...)
 	}
-	shown := s.run(t, "", "retry", "--name", "mail", "--dry-run")
+	shown := s.Run(t, "", "retry", "--name", "mail", "--dry-run")
 	for _, want := range []string{"6 tasks to retry:", "TASK  FAILED  LOST\nmail       3     3\n", "First matches:"} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("the dry run does not show %q:\n%s", want, shown)
 		}
 	}
-	if listed := lines(s.run(t, "", "discard", "--all", "--dry-run", "--json")); len(listed) != 1+2*each {
+	if listed := Lines(s.Run(t, "", "discard", "--all", "--dry-run", "--json")); len(listed) != 1+2*each {
 		t.Errorf("the dry run of discard --all lists %q", listed)
 	}
 	if now := count(); now != untouched {
 		t.Fatalf("after refusals and dry runs there are %v tasks, before there were %v", now, untouched)
 	}
 
-	if out := s.run(t, "", "retry", "--name", "mail", "--yes"); out != "6 RETRIED\n" {
+	if out := s.Run(t, "", "retry", "--name", "mail", "--yes"); out != "6 RETRIED\n" {
 		t.Errorf("retry prints %q", out)
 	}
 	if now := count(); now != [5]float64{1 + 2*each, each, 0, 0, each} {
 		t.Errorf("after retry there are %v tasks", now)
 	}
-	if out := s.run(t, "", "discard", "--name", "mail", "--limit", "2", "--yes"); out != "2 DISCARDED\n" {
+	if out := s.Run(t, "", "discard", "--name", "mail", "--limit", "2", "--yes"); out != "2 DISCARDED\n" {
 		t.Errorf("discard --limit 2 prints %q", out)
 	}
-	e.claim(t, e.pool, e.lease(t, time.Minute), other, "elsewhere")
-	if out := s.run(t, "", "cancel", "--all", "--yes"); out != "4 DISCARDED\n1 STOPPING: still running; its worker will be notified\n" {
+	e.Claim(t, e.Pool, e.Lease(t, time.Minute), other, "elsewhere")
+	if out := s.Run(t, "", "cancel", "--all", "--yes"); out != "4 DISCARDED\n1 STOPPING: still running; its worker will be notified\n" {
 		t.Errorf("cancel prints %q", out)
 	}
-	if out := s.run(t, "", "cancel", "--name", "nothing", "--yes"); out != "" {
+	if out := s.Run(t, "", "cancel", "--name", "nothing", "--yes"); out != "" {
 		t.Errorf("cancel of nothing prints %q", out)
 	}
 }
@@ -80,19 +82,19 @@ func cliBulkActions(t *testing.T, bin string) {
 // skipped. A task whose active key now belongs to a newer task is retried anyway (L7).
 // In contrast, an error such as a lost connection stops a bulk command, which then reports how many tasks it did not try.
 func cliBulkRejections(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // with one connection, the command processes tasks serially, newest first
+	s, e := NewCLIEnv(t, bin)
+	s.Environ = append(s.Environ, "DATABASE_URL="+e.DB.URL("pool_max_conns", "1")) // with one connection, the command processes tasks serially, newest first
 	for _, key := range []string{"moved", "free", "settled meanwhile"} {
-		e.settle(t, e.create(t, e.active(key)), pgqueue.Failed)
+		e.Settle(t, e.Create(t, e.Active(key)), pgqueue.Failed)
 	}
-	e.create(t, e.active("moved"))
+	e.Create(t, e.Active("moved"))
 	pick := func(condition string) string {
-		return value[string](t, e.pool, "select format('namespace = %L and id = %L', namespace, id) from pgqueue.task where "+condition+" order by id desc limit 1")
+		return Value[string](t, e.Pool, "select format('namespace = %L and id = %L', namespace, id) from pgqueue.task where "+condition+" order by id desc limit 1")
 	}
 	newest := pick("active_key = 'settled meanwhile'")
 
-	bulk, tx := s.startBlocked(t, e, newest, "retry", "--all", "--yes")
-	exec(t, tx, "update pgqueue.task set status = 'SUCCESSFUL' where "+newest)
+	bulk, tx := startBlocked(t, s, e, newest, "retry", "--all", "--yes")
+	Exec(t, tx, "update pgqueue.task set status = 'SUCCESSFUL' where "+newest)
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -100,18 +102,18 @@ func cliBulkRejections(t *testing.T, bin string) {
 1 RETRIED: in addition to …, a newer task that holds its key
 1 SKIPPED: it is SUCCESSFUL
 `
-	if code := bulk.wait(t); code != 0 || bulk.stdout.String() != want || bulk.stderr.String() != "" {
-		t.Errorf("exit code %d, output %q, %q, want 0 and %q", code, &bulk.stdout, &bulk.stderr, want)
+	if code := bulk.Wait(t); code != 0 || bulk.Stdout.String() != want || bulk.Stderr.String() != "" {
+		t.Errorf("exit code %d, output %q, %q, want 0 and %q", code, &bulk.Stdout, &bulk.Stderr, want)
 	}
-	if last := e.auditLog(t); len(last) != 1 || last[0].Action != "retry" || last[0].Count != 2 || *last[0].Selection != "--all" {
-		t.Errorf("the audit log is %s, want one retry of 2 tasks", show(last))
+	if last := auditLog(t, e); len(last) != 1 || last[0].Action != "retry" || last[0].Count != 2 || *last[0].Selection != "--all" {
+		t.Errorf("the audit log is %s, want one retry of 2 tasks", Show(last))
 	}
 
 	first := pick("status = 'READY'")
-	bulk, tx = s.startBlocked(t, e, first, "discard", "--all", "--yes")
-	exec(t, e.pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and query like '%pgqueue.discard(%' and pid <> pg_backend_pid()")
-	if code := bulk.wait(t); code != 1 || bulk.stdout.String() != "3 NOT TRIED\n" {
-		t.Errorf("exit code %d, output %q, want that 3 were not tried", code, &bulk.stdout)
+	bulk, tx = startBlocked(t, s, e, first, "discard", "--all", "--yes")
+	Exec(t, e.Pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and query like '%pgqueue.discard(%' and pid <> pg_backend_pid()")
+	if code := bulk.Wait(t); code != 1 || bulk.Stdout.String() != "3 NOT TRIED\n" {
+		t.Errorf("exit code %d, output %q, want that 3 were not tried", code, &bulk.Stdout)
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
@@ -120,16 +122,25 @@ func cliBulkRejections(t *testing.T, bin string) {
 
 // startBlocked locks a row of pgqueue.task, starts a command, and waits until the command blocks on that lock. The parameter task is the
 // SQL condition that selects the row. startBlocked returns the process and the transaction that holds the lock.
-func (s cliEnv) startBlocked(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
+func startBlocked(t *testing.T, s CLIEnv, e *Env, task string, args ...string) (*Process, pgx.Tx) {
 	t.Helper()
-	tx, err := e.session(t, readCommitted).Begin(t.Context())
+	tx, err := e.Session(t, ReadCommitted).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	exec(t, tx, "select from pgqueue.task where "+task+" for update")
-	p := s.start(t, "", args...)
-	eventually(t, func() bool {
-		return value[bool](t, e.pool, "select exists (select from "+orOnCitus("pg_stat_activity", "citus_stat_activity")+" where datname = current_database() and wait_event_type = 'Lock')")
-	}, func() string { return "the command does not wait: " + p.stdout.String() + p.stderr.String() })
+	Exec(t, tx, "select from pgqueue.task where "+task+" for update")
+	p := s.Start(t, "", args...)
+	Eventually(t, func() bool {
+		return Value[bool](t, e.Pool, "select exists (select from "+OrOnCitus("pg_stat_activity", "citus_stat_activity")+" where datname = current_database() and wait_event_type = 'Lock')")
+	}, func() string { return "the command does not wait: " + p.Stdout.String() + p.Stderr.String() })
 	return p, tx
+}
+
+func cliForceCancel(t *testing.T, bin string) {
+	s, e := NewCLIEnv(t, bin)
+	id := e.Create(t, Request{TaskName: "t", Timeout: Ptr(time.Second), Namespace: &e.NS})
+	e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
+	if out := s.Run(t, "", "cancel", "--force", id.String()); out != "DISCARDED "+id.String()+"\n" || e.Task(t, id).Status != gen.TaskStatusDiscarded {
+		t.Errorf("cancel --force prints %q, and the task is %s", out, e.Task(t, id).Status)
+	}
 }

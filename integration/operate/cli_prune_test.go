@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"strings"
@@ -6,51 +6,52 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 )
 
 // cliPrune checks that prune (L10) previews how many tasks it would delete, and deletes them only after confirmation. It also checks that
 // stats shows the retention periods (M2).
 func cliPrune(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	e.addFinishedTasks(t, 4, gen.TaskStatusSuccessful, time.Hour)
-	e.addFinishedTasks(t, 2, gen.TaskStatusFailed, time.Hour)
+	s, e := NewCLIEnv(t, bin)
+	e.AddFinishedTasks(t, 4, gen.TaskStatusSuccessful, time.Hour)
+	e.AddFinishedTasks(t, 2, gen.TaskStatusFailed, time.Hour)
 	for _, c := range []struct{ message, args string }{
 		{"nothing was done: cannot prompt without a terminal, add --yes", "--retention 0s"},
 		{"are mutually exclusive", "--retention 0s --yes --dry-run"},
 		{"--json cannot prompt: add --yes to confirm", "--retention 0s --json"},
 		{"must not be negative", "--retention -1s --yes"},
 	} {
-		s.fails(t, 2, "y\n", c.message, append([]string{"prune"}, strings.Fields(c.args)...)...)
+		s.Fails(t, 2, "y\n", c.message, append([]string{"prune"}, strings.Fields(c.args)...)...)
 	}
-	if out := s.run(t, "", "prune", "--dry-run"); out != "" {
+	if out := s.Run(t, "", "prune", "--dry-run"); out != "" {
 		t.Errorf("the dry run without old tasks prints %q", out)
 	}
-	if out := s.run(t, "", "prune", "--retention", "1m", "--failed-retention", "1m", "--dry-run"); out != "6 tasks to delete:\n\nTASK  SUCCESSFUL  FAILED\nold            4       2\n" {
+	if out := s.Run(t, "", "prune", "--retention", "1m", "--failed-retention", "1m", "--dry-run"); out != "6 tasks to delete:\n\nTASK  SUCCESSFUL  FAILED\nold            4       2\n" {
 		t.Errorf("the dry run prints %q", out)
 	}
-	if out := s.run(t, "", "prune", "--retention", "1m", "--dry-run", "--json"); out != `{"name":"old","status":"SUCCESSFUL","tasks":4}`+"\n" {
+	if out := s.Run(t, "", "prune", "--retention", "1m", "--dry-run", "--json"); out != `{"name":"old","status":"SUCCESSFUL","tasks":4}`+"\n" {
 		t.Errorf("the dry run with --json prints %q", out)
 	}
-	if screen := s.onTerminal(t, "n\n", "prune", "--retention", "0s"); !strings.HasSuffix(screen, "\nDelete 4 tasks? [y/N] n\npgqueue: nothing was done\n") {
+	if screen := s.OnTerminal(t, "n\n", "prune", "--retention", "0s"); !strings.HasSuffix(screen, "\nDelete 4 tasks? [y/N] n\npgqueue: nothing was done\n") {
 		t.Errorf("after a no the terminal has\n%s", screen)
 	}
-	if n := e.tasks(t); n != 6 {
+	if n := e.Tasks(t); n != 6 {
 		t.Fatalf("%d tasks are left though nobody said yes", n)
 	}
-	if screen := s.onTerminal(t, "y\n", "prune", "--retention", "0s"); !strings.HasSuffix(screen, "[y/N] y\ndeleted 4 tasks, 0 expired windows, 0 stale locks\n") {
+	if screen := s.OnTerminal(t, "y\n", "prune", "--retention", "0s"); !strings.HasSuffix(screen, "[y/N] y\ndeleted 4 tasks, 0 expired windows, 0 stale locks\n") {
 		t.Errorf("after a yes the terminal has\n%s", screen)
 	}
-	if n := e.tasks(t); n != 2 {
+	if n := e.Tasks(t); n != 2 {
 		t.Errorf("%d tasks are left, want those that failed", n)
 	}
 
-	exec(t, e.pool, "select pgqueue.set_retention('0', task_name => 'mail'), pgqueue.set_retention(failed_retention => '100 years', queue => 'red')")
+	Exec(t, e.Pool, "select pgqueue.set_retention('0', task_name => 'mail'), pgqueue.set_retention(failed_retention => '100 years', queue => 'red')")
 	const kept = `
 kept after finishing: SUCCESSFUL tasks 7d, others 30d
   in queue red: others forever
   of type mail: SUCCESSFUL tasks not at all
 `
-	if out := s.run(t, "", "stats"); !strings.HasSuffix(out, kept) {
+	if out := s.Run(t, "", "stats"); !strings.HasSuffix(out, kept) {
 		t.Errorf("stats prints\n%s", out)
 	}
 }

@@ -1,8 +1,9 @@
-package integration_test
+package operate_test
 
 import (
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -10,7 +11,7 @@ import (
 func TestCommandLine(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	bin := cliBinary(t)
+	bin := CLIBinary(t)
 	for name, test := range map[string]func(t *testing.T, bin string){
 		"adopt":          cliAdopt,
 		"batch":          cliBatch,

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -22,50 +23,50 @@ import (
 // cliKilledWorker kills a worker with SIGKILL, and checks that all its tasks are reclaimed after its lease expires.
 func cliKilledWorker(t *testing.T, bin string) {
 	slow.Long(t)
-	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s CLIEnv) {
 		const tasks, running = 12, 3
 		input := ""
 		for n := range tasks {
 			input += fmt.Sprintf(`{"task":"t","payload":%d}`+"\n", n)
 		}
-		ids := lines(s.run(t, input, "enqueue", "--unique", "--ndjson", "-"))
+		ids := Lines(s.Run(t, input, "enqueue", "--unique", "--ndjson", "-"))
 
 		// Each handler's shell starts a child process and prints both PIDs, so that the test can check that both exit when the worker is
 		// killed.
-		doomed := s.start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait",
+		doomed := s.Start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait",
 			"--concurrency", strconv.Itoa(running), "--lease", "3h", "--reap", "1h")
-		doomed.stdout.await(t, "started", running)
-		doomed.signal(t, syscall.SIGKILL)
-		if code := doomed.wait(t); code != -1 {
+		doomed.Stdout.Await(t, "started", running)
+		doomed.Signal(t, syscall.SIGKILL)
+		if code := doomed.Wait(t); code != -1 {
 			t.Fatalf("the killed worker has exit code %d", code)
 		}
-		for _, words := range lines(doomed.stdout.String()) {
+		for _, words := range Lines(doomed.Stdout.String()) {
 			for _, pid := range words[1:] {
-				awaitEnd(t, pid)
+				AwaitEnd(t, pid)
 			}
 		}
 
-		db := s.connect(t)
-		if length := value[string](t, db, "select length::text from pgqueue.lease"); length != "03:00:00" {
+		db := connect(t, s)
+		if length := Value[string](t, db, "select length::text from pgqueue.lease"); length != "03:00:00" {
 			t.Errorf("the lease is %s long", length)
 		}
-		exec(t, db, endLeases)
-		rescuer := s.start(t, "", "work", "--exec", "cat >/dev/null", "--concurrency", "20", "--reap", "100ms")
-		eventually(t, func() bool { return s.count(t, "successful") == tasks }, func() string {
-			return fmt.Sprintf("%v of %d tasks are SUCCESSFUL\n%s", s.count(t, "successful"), tasks, &rescuer.stderr)
+		Exec(t, db, endLeases)
+		rescuer := s.Start(t, "", "work", "--exec", "cat >/dev/null", "--concurrency", "20", "--reap", "100ms")
+		Eventually(t, func() bool { return count(t, s, "successful") == tasks }, func() string {
+			return fmt.Sprintf("%v of %d tasks are SUCCESSFUL\n%s", count(t, s, "successful"), tasks, &rescuer.Stderr)
 		})
 		reapsOften(t, db)
-		rescuer.signal(t, syscall.SIGTERM)
-		if code := rescuer.wait(t); code != 0 {
-			t.Errorf("the rescuer has exit code %d\n%s", code, &rescuer.stderr)
+		rescuer.Signal(t, syscall.SIGTERM)
+		if code := rescuer.Wait(t); code != 0 {
+			t.Errorf("the rescuer has exit code %d\n%s", code, &rescuer.Stderr)
 		}
-		if strings.Contains(rescuer.stderr.String(), "pool_max_conns") {
-			t.Errorf("the pool has too few connections for 20 tasks at once:\n%s", &rescuer.stderr)
+		if strings.Contains(rescuer.Stderr.String(), "pool_max_conns") {
+			t.Errorf("the pool has too few connections for 20 tasks at once:\n%s", &rescuer.Stderr)
 		}
 
 		lost := 0
 		for _, id := range ids {
-			task := s.task(t, id[1])
+			task := task(t, s, id[1])
 			for _, attempt := range task.Attempts {
 				if attempt.Outcome != "LOST" {
 					t.Errorf("task %s: attempt %s", id[1], attempt.Outcome)
@@ -80,11 +81,11 @@ func cliKilledWorker(t *testing.T, bin string) {
 }
 
 // connect opens a connection to the database that the commands of s use: either DATABASE_URL or the development server.
-func (s cliEnv) connect(t *testing.T) *pgx.Conn {
+func connect(t *testing.T, s CLIEnv) *pgx.Conn {
 	t.Helper()
-	for _, entry := range s.env {
+	for _, entry := range s.Environ {
 		if url, found := strings.CutPrefix(entry, "DATABASE_URL="); found {
-			return connectPlain(t, url)
+			return ConnectPlain(t, url)
 		}
 		if dir, found := strings.CutPrefix(entry, devserver.DirEnv+"="); found {
 			server, err := devserver.Open(t.Context(), devserver.Options{Dir: dir})
@@ -96,7 +97,7 @@ func (s cliEnv) connect(t *testing.T) *pgx.Conn {
 					t.Error(err)
 				}
 			})
-			return connectPlain(t, server.URL)
+			return ConnectPlain(t, server.URL)
 		}
 	}
 	t.Fatal("the site has no database")
@@ -110,74 +111,58 @@ const endLeases = "update pgqueue.lease set renewed_at = 'epoch', expires_at = '
 // leases repeatedly until two reclaims are less than 4 s apart, which may take several tries on a busy machine.
 func reapsOften(t *testing.T, db *pgx.Conn) {
 	t.Helper()
-	exec(t, db, "select pgqueue.enqueue('lost', queue => 'probe', max_attempts => 1000)")
+	Exec(t, db, "select pgqueue.enqueue('lost', queue => 'probe', max_attempts => 1000)")
 	var last time.Time
-	eventually(t, func() bool {
-		exec(t, db, "with dead as materialized (select pgqueue.open_lease('dead') as id) select pgqueue.claim(id, array['probe']) from dead")
-		exec(t, db, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
-		eventually(t, func() bool {
-			return value[bool](t, db, "select status = 'READY' from pgqueue.task where queue = 'probe'")
+	Eventually(t, func() bool {
+		Exec(t, db, "with dead as materialized (select pgqueue.open_lease('dead') as id) select pgqueue.claim(id, array['probe']) from dead")
+		Exec(t, db, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
+		Eventually(t, func() bool {
+			return Value[bool](t, db, "select status = 'READY' from pgqueue.task where queue = 'probe'")
 		}, func() string { return "the reaper does not look again" })
 		before := last
-		last = value[time.Time](t, db, "select max(a.finished_at) from pgqueue.attempt a join pgqueue.task t on t.namespace = a.namespace and t.id = a.task_id where t.queue = 'probe'")
+		last = Value[time.Time](t, db, "select max(a.finished_at) from pgqueue.attempt a join pgqueue.task t on t.namespace = a.namespace and t.id = a.task_id where t.queue = 'probe'")
 		return last.Sub(before) < 4*time.Second
 	}, func() string { return "the reaper looks too seldom" })
-	exec(t, db, "select pgqueue.discard(id) from unnest($1::text::uuid[]) id", value[string](t, db, "select array_agg(id)::text from pgqueue.task where queue = 'probe'"))
-}
-
-// awaitEnd waits until a process has exited. A zombie process counts as exited.
-func awaitEnd(t *testing.T, pid string) {
-	t.Helper()
-	n, err := strconv.Atoi(pid)
-	if err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() bool {
-		if signalPID(n, 0) != nil {
-			return true
-		}
-		stat, err := os.ReadFile("/proc/" + pid + "/stat")
-		return err == nil && strings.Contains(string(stat), ") Z ")
-	}, func() string { return "process " + pid + " outlives its worker" })
+	Exec(t, db, "select pgqueue.discard(id) from unnest($1::text::uuid[]) id", Value[string](t, db, "select array_agg(id)::text from pgqueue.task where queue = 'probe'"))
 }
 
 // cliInterrupts checks how pgqueue work shuts down. After one termination signal it lets running tasks finish, and after a second it
 // returns them to the queue.
 func cliInterrupts(t *testing.T, bin string) {
 	slow.Long(t)
-	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s CLIEnv) {
 		gate := filepath.Join(t.TempDir(), "gate")
-		id := s.created(t, "t", "--unique")
-		w := s.start(t, "", "work", "--exec", "echo started; while [ ! -e '"+gate+"' ]; do sleep 0.05; done; echo finished")
-		w.stdout.await(t, "started", 1)
-		waiting := s.created(t, "t2", "--unique")
-		w.signal(t, syscall.SIGTERM)
-		w.stderr.await(t, "draining", 1)
+		id := createdID(t, s, "t", "--unique")
+		w := s.Start(t, "", "work", "--exec", "echo started; while [ ! -e '"+gate+"' ]; do sleep 0.05; done; echo finished")
+		w.Stdout.Await(t, "started", 1)
+		waiting := createdID(t, s, "t2", "--unique")
+		w.Signal(t, syscall.SIGTERM)
+		w.Stderr.Await(t, "draining", 1)
 		if err := os.WriteFile(gate, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code := w.wait(t); code != 0 || !strings.Contains(w.stdout.String(), "finished") {
-			t.Errorf("a drained worker has exit code %d\n%s%s", code, &w.stdout, &w.stderr)
+		if code := w.Wait(t); code != 0 || !strings.Contains(w.Stdout.String(), "finished") {
+			t.Errorf("a drained worker has exit code %d\n%s%s", code, &w.Stdout, &w.Stderr)
 		}
-		if task := s.task(t, id); task.Status != "SUCCESSFUL" {
+		if task := task(t, s, id); task.Status != "SUCCESSFUL" {
 			t.Errorf("the task that ran is %s", task.Status)
 		}
-		if task := s.task(t, waiting); task.Status != "READY" || task.Attempt != 0 {
+		if task := task(t, s, waiting); task.Status != "READY" || task.Attempt != 0 {
 			t.Errorf("the task that waited is %s in attempt %d", task.Status, task.Attempt)
 		}
 
-		w = s.start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait")
-		w.stdout.await(t, "started", 1)
-		w.signal(t, os.Interrupt)
-		w.stderr.await(t, "draining", 1)
-		w.signal(t, os.Interrupt)
-		if code := w.wait(t); code != 1 || !strings.Contains(w.stderr.String(), "1 command interrupted") {
-			t.Errorf("a worker that breaks off has exit code %d\n%s", code, &w.stderr)
+		w = s.Start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait")
+		w.Stdout.Await(t, "started", 1)
+		w.Signal(t, os.Interrupt)
+		w.Stderr.Await(t, "draining", 1)
+		w.Signal(t, os.Interrupt)
+		if code := w.Wait(t); code != 1 || !strings.Contains(w.Stderr.String(), "1 command interrupted") {
+			t.Errorf("a worker that breaks off has exit code %d\n%s", code, &w.Stderr)
 		}
-		for _, pid := range lines(w.stdout.String())[0][1:] {
-			awaitEnd(t, pid)
+		for _, pid := range Lines(w.Stdout.String())[0][1:] {
+			AwaitEnd(t, pid)
 		}
-		if task := s.task(t, waiting); task.Status != "READY" || task.Attempt != 0 || len(task.Attempts) != 0 {
+		if task := task(t, s, waiting); task.Status != "READY" || task.Attempt != 0 || len(task.Attempts) != 0 {
 			t.Errorf("the task that was broken off is %s in attempt %d", task.Status, task.Attempt)
 		}
 	})
@@ -200,9 +185,9 @@ func cliExitCodes(t *testing.T, bin string) {
 		{`head -c 100000 /dev/zero | tr '\0' x >&2; echo end >&2; exit 1`, "5", "READY", "FAILED", "xxxend"},
 	} {
 		queue := fmt.Sprint("q", i)
-		id := s.created(t, "t", "--queue", queue, "--max-attempts", c.attempts, "--backoff", "1h")
-		s.run(t, "", "work", "--queue", queue, "--exec", c.command, "--drain")
-		task := s.task(t, id)
+		id := createdID(t, s, "t", "--queue", queue, "--max-attempts", c.attempts, "--backoff", "1h")
+		s.Run(t, "", "work", "--queue", queue, "--exec", c.command, "--drain")
+		task := task(t, s, id)
 		outcome, text := "", ""
 		if len(task.Attempts) == 1 {
 			outcome, text = task.Attempts[0].Outcome, *task.Attempts[0].Error
@@ -218,19 +203,19 @@ func cliTimeout(t *testing.T, bin string) {
 	slow.Long(t)
 	s := cliWithDatabase(t, bin)
 	var id string
-	var w *process
+	var w *Process
 	// On a busy machine the task may time out before the shell prints anything. In that case, try again with a longer timeout.
-	for timeout := 200 * time.Millisecond; w == nil || w.stdout.String() == "" && timeout < waitTimeout; timeout *= 4 {
-		id = s.created(t, "t", "--timeout", timeout.String(), "--max-attempts", "1")
-		w = s.start(t, "", "work", "--drain", "--exec", "trap '' TERM; sleep 300 & echo started $! $$; while :; do wait; done")
-		if code := w.wait(t); code != 0 {
-			t.Errorf("exit code %d\n%s", code, &w.stderr)
+	for timeout := 200 * time.Millisecond; w == nil || w.Stdout.String() == "" && timeout < WaitTimeout; timeout *= 4 {
+		id = createdID(t, s, "t", "--timeout", timeout.String(), "--max-attempts", "1")
+		w = s.Start(t, "", "work", "--drain", "--exec", "trap '' TERM; sleep 300 & echo started $! $$; while :; do wait; done")
+		if code := w.Wait(t); code != 0 {
+			t.Errorf("exit code %d\n%s", code, &w.Stderr)
 		}
 	}
-	for _, pid := range lines(w.stdout.String())[0][1:] {
-		awaitEnd(t, pid)
+	for _, pid := range Lines(w.Stdout.String())[0][1:] {
+		AwaitEnd(t, pid)
 	}
-	task := s.task(t, id)
+	task := task(t, s, id)
 	if task.Status != "FAILED" || len(task.Attempts) != 1 || !strings.Contains(*task.Attempts[0].Error, "timed out") {
 		t.Errorf("the task is %+v", task)
 	}
@@ -240,8 +225,8 @@ func cliTimeout(t *testing.T, bin string) {
 // result.
 func cliResult(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
-	id := s.created(t, "t", "--payload", `{"n":1.50}`, "--metadata", `{"m":"é"}`, "--queue", "q", "--max-attempts", "4")
-	s.run(t, "", "work", "--queue", "other", "--queue", "q", "--drain", "--result", "--exec",
+	id := createdID(t, s, "t", "--payload", `{"n":1.50}`, "--metadata", `{"m":"é"}`, "--queue", "q", "--max-attempts", "4")
+	s.Run(t, "", "work", "--queue", "other", "--queue", "q", "--drain", "--result", "--exec",
 		`printf '{"payload":%s,"metadata":%s,"env":"%s"}' "$(cat)" "$PGQUEUE_METADATA" `+
 			`"$PGQUEUE_TASK_ID $PGQUEUE_TASK_NAME $PGQUEUE_QUEUE $PGQUEUE_ATTEMPT $PGQUEUE_MAX_ATTEMPTS $PGQUEUE_LEASE_NUMBER"`)
 	var result struct {
@@ -249,22 +234,22 @@ func cliResult(t *testing.T, bin string) {
 		Metadata map[string]string
 		Env      string
 	}
-	decode(t, string(s.task(t, id).Result), &result)
+	decode(t, string(task(t, s, id).Result), &result)
 	if result.Payload.N != "1.50" || result.Metadata["m"] != "é" || result.Env != id+" t q 1 4 1" {
 		t.Errorf("the command saw %+v", result)
 	}
 
-	id = s.created(t, "t")
-	w := s.start(t, "", "work", "--drain", "--result", "--exec", "echo no json")
-	if code := w.wait(t); code != 0 || !strings.Contains(w.stderr.String(), "stdout is not JSON") {
-		t.Errorf("exit code %d\n%s", code, &w.stderr)
+	id = createdID(t, s, "t")
+	w := s.Start(t, "", "work", "--drain", "--result", "--exec", "echo no json")
+	if code := w.Wait(t); code != 0 || !strings.Contains(w.Stderr.String(), "stdout is not JSON") {
+		t.Errorf("exit code %d\n%s", code, &w.Stderr)
 	}
-	if task := s.task(t, id); task.Status != "SUCCESSFUL" || string(task.Result) != "null" {
+	if task := task(t, s, id); task.Status != "SUCCESSFUL" || string(task.Result) != "null" {
 		t.Errorf("the task is %s with result %s", task.Status, task.Result)
 	}
 
-	s.created(t, "t")
-	out := lines(s.run(t, "", "work", "--drain", "--json", "--exec", "echo said"))
+	createdID(t, s, "t")
+	out := Lines(s.Run(t, "", "work", "--drain", "--json", "--exec", "echo said"))
 	if len(out) != 2 || !strings.Contains(out[0][0], `"outcome":"completed"`) || !strings.Contains(out[1][0], `"completed":1`) {
 		t.Errorf("as JSON the work is %q", out)
 	}
@@ -275,11 +260,11 @@ func cliResult(t *testing.T, bin string) {
 func cliEnvironment(t *testing.T, bin string) {
 	slow.Long(t)
 	s := cliWithDatabase(t, bin)
-	s.env = append(s.env, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")
+	s.Environ = append(s.Environ, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")
 	seen := func(args ...string) []string {
 		t.Helper()
-		s.created(t, "t")
-		return strings.Fields(s.run(t, "", append([]string{"work", "--drain", "--exec",
+		createdID(t, s, "t")
+		return strings.Fields(s.Run(t, "", append([]string{"work", "--drain", "--exec",
 			`env | sed -n 's/^\(DATABASE_URL\|OTHER\|PG[A-Z]*\|PGQUEUE_[UD][A-Z_]*\)=.*/\1/p' | sort`}, args...)...))
 	}
 	if got, want := seen(), []string{"OTHER", "PGQUEUE_DATABASE_WITHHELD", "PGQUEUE_DEV_DIR"}; !slices.Equal(got, want) {
@@ -293,14 +278,14 @@ func cliEnvironment(t *testing.T, bin string) {
 	// If the handler runs pgqueue enqueue without inheriting DATABASE_URL, the enqueue must fail. It must not fall back to the development
 	// server, where the new task would go unnoticed.
 	followUp := "'" + bin + "' enqueue next --queue later"
-	id := s.created(t, "t", "--max-attempts", "1")
-	s.run(t, "", "work", "--drain", "--exec", followUp)
-	if task := s.task(t, id); len(task.Attempts) != 1 || !strings.Contains(*task.Attempts[0].Error, "--env DATABASE_URL") {
+	id := createdID(t, s, "t", "--max-attempts", "1")
+	s.Run(t, "", "work", "--drain", "--exec", followUp)
+	if task := task(t, s, id); len(task.Attempts) != 1 || !strings.Contains(*task.Attempts[0].Error, "--env DATABASE_URL") {
 		t.Errorf("the task is %+v", task)
 	}
-	id = s.created(t, "t")
-	s.run(t, "", "work", "--drain", "--env", "DATABASE_URL", "--exec", followUp)
-	if task := s.task(t, id); task.Status != "SUCCESSFUL" {
+	id = createdID(t, s, "t")
+	s.Run(t, "", "work", "--drain", "--env", "DATABASE_URL", "--exec", followUp)
+	if task := task(t, s, id); task.Status != "SUCCESSFUL" {
 		t.Errorf("the task is %+v", task)
 	}
 }
@@ -309,20 +294,20 @@ func cliEnvironment(t *testing.T, bin string) {
 // not request notifications.
 func cliListenFlags(t *testing.T, bin string) {
 	s := cliWithDatabase(t, bin)
-	if code := s.start(t, "", "work", "--exec", "true", "--no-listen", "--listen-url", "postgres://").wait(t); code != 2 {
+	if code := s.Start(t, "", "work", "--exec", "true", "--no-listen", "--listen-url", "postgres://").Wait(t); code != 2 {
 		t.Errorf("both flags give exit code %d", code)
 	}
-	if code := s.start(t, "", "work", "--exec", "true", "--listen-url", "postgres://%").wait(t); code != 2 {
+	if code := s.Start(t, "", "work", "--exec", "true", "--listen-url", "postgres://%").Wait(t); code != 2 {
 		t.Errorf("an invalid URL gives exit code %d", code)
 	}
-	s.run(t, "", "work", "--exec", "true", "--drain", "--no-listen")
-	if value[bool](t, s.connect(t), "select count(*) > 0 from pgqueue.queue where idle_until is not null") {
+	s.Run(t, "", "work", "--exec", "true", "--drain", "--no-listen")
+	if Value[bool](t, connect(t, s), "select count(*) > 0 from pgqueue.queue where idle_until is not null") {
 		t.Error("a worker with --no-listen asked for notifications")
 	}
-	worker := s.start(t, "", "work", "--exec", "true", "--listen-url", pgtest.Empty(t).URL())
-	worker.stderr.await(t, noNotifications, 1)
-	worker.signal(t, syscall.SIGTERM)
-	if code := worker.wait(t); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &worker.stderr)
+	worker := s.Start(t, "", "work", "--exec", "true", "--listen-url", pgtest.Empty(t).URL())
+	worker.Stderr.Await(t, NoNotifications, 1)
+	worker.Signal(t, syscall.SIGTERM)
+	if code := worker.Wait(t); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &worker.Stderr)
 	}
 }

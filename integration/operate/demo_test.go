@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -31,10 +32,10 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 func TestDemoCommand(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	program := cliBinary(t)
+	program := CLIBinary(t)
 	t.Run("own server", func(t *testing.T) {
 		t.Parallel()
-		requireLocalBinaries(t)
+		RequireLocalBinaries(t)
 		stdout, _ := runDemo(t, program, nil, "--limit", "600")
 		if !demoLine.MatchString(stdout) {
 			t.Errorf("the last line is missing in\n%s", stdout)
@@ -44,7 +45,7 @@ func TestDemoCommand(t *testing.T) {
 		slow.Long(t) // this subtest replays all of webhooks.ndjson, without --limit
 		t.Parallel()
 		db := pgtest.New(t)
-		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", "../cmd/pgqueue/demo/webhooks.ndjson")
+		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", RepoPath("cmd/pgqueue/demo/webhooks.ndjson"))
 		if !demoLine.MatchString(stderr) {
 			t.Errorf("the last line is missing in\n%s", stderr)
 		}
@@ -60,9 +61,9 @@ func TestDemoCommand(t *testing.T) {
 		}
 		// Verify the demo's summary against the database.
 		conn := db.Conn(t)
-		if got := value[int](t, conn, "select count(*) from pgqueue.task where namespace like 'demo-%' and status = 'SUCCESSFUL'"); got != s.Created {
+		if got := Value[int](t, conn, "select count(*) from pgqueue.task where namespace like 'demo-%' and status = 'SUCCESSFUL'"); got != s.Created {
 			t.Errorf("the database has %d successful tasks, the demo created %d", got, s.Created)
 		}
-		checkInvariants(t, conn)
+		CheckInvariants(t, conn)
 	})
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -20,56 +21,49 @@ import (
 func TestDiagnose_Server(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	server, conn := startOwnServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
+	server, conn := StartOwnServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 
 	// Keep the only autovacuum worker busy with a table that takes minutes to vacuum.
-	exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
-	exec(t, conn, "delete from slow where i % 2 = 0")
-	eventually(t, func() bool {
-		return value[bool](t, conn, "select exists (select from pg_stat_progress_vacuum where relid = 'slow'::regclass)")
+	Exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
+	Exec(t, conn, "delete from slow where i % 2 = 0")
+	Eventually(t, func() bool {
+		return Value[bool](t, conn, "select exists (select from pg_stat_progress_vacuum where relid = 'slow'::regclass)")
 	}, func() string { return "autovacuum does not come to the slow table" })
-	burst := connectPlain(t, server.URL)
-	exec(t, burst, "insert into pgqueue.unique_lock select 'ns', gen_random_uuid(), gen_random_uuid() from generate_series(1, 100000) i")
-	exec(t, burst, "delete from pgqueue.unique_lock")
-	closeConn(t, burst.PgConn()) // PostgreSQL 14 may not count a session's dead rows until its next statement or its end
+	burst := ConnectPlain(t, server.URL)
+	Exec(t, burst, "insert into pgqueue.unique_lock select 'ns', gen_random_uuid(), gen_random_uuid() from generate_series(1, 100000) i")
+	Exec(t, burst, "delete from pgqueue.unique_lock")
+	CloseConn(t, burst.PgConn()) // PostgreSQL 14 may not count a session's dead rows until its next statement or its end
 	wantRemedyWorks(t, server.URL, "dead_rows", "all its workers are busy elsewhere (autovacuum_max_workers is 1)")
-	exec(t, conn, "drop table slow")
+	Exec(t, conn, "drop table slow")
 
-	exec(t, conn, "alter system set autovacuum = off")
-	exec(t, conn, "select pg_reload_conf()")
+	Exec(t, conn, "alter system set autovacuum = off")
+	Exec(t, conn, "select pg_reload_conf()")
 	wantRemedyWorks(t, server.URL, "settings", "autovacuum is off: dead rows from finished tasks accumulate")
 
-	listener := connectPlain(t, server.URL)
-	exec(t, listener, "listen other")
-	exec(t, listener, "begin")
-	exec(t, conn, "select pg_notify('other', i || repeat('x', 7900)) from generate_series(1, 12000) i")
+	listener := ConnectPlain(t, server.URL)
+	Exec(t, listener, "listen other")
+	Exec(t, listener, "begin")
+	Exec(t, conn, "select pg_notify('other', i || repeat('x', 7900)) from generate_series(1, 12000) i")
 	awaitOneFinding(t, conn, "notify_queue", "notification queue is 1")
-	exec(t, listener, "rollback")
-	eventually(t, func() bool { return len(problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
+	Exec(t, listener, "rollback")
+	Eventually(t, func() bool { return len(Problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the queue of notifications stays full"
 	})
 
 	feedback := standbyFeedback(t, server.URL, "")
 	awaitOneFinding(t, conn, "old_snapshots", "A standby (session")
-	closeConn(t, feedback)
-	exec(t, conn, "select pg_create_physical_replication_slot('replica', true)")
+	CloseConn(t, feedback)
+	Exec(t, conn, "select pg_create_physical_replication_slot('replica', true)")
 	feedback = standbyFeedback(t, server.URL, "replica")
 	awaitOneFinding(t, conn, "old_snapshots", "Replication slot replica, in use, holds a snapshot that is 1500")
-	closeConn(t, feedback)
-	eventually(t, func() bool {
-		return !value[bool](t, conn, "select active from pg_replication_slots")
+	CloseConn(t, feedback)
+	Eventually(t, func() bool {
+		return !Value[bool](t, conn, "select active from pg_replication_slots")
 	}, func() string { return "the slot stays in use" })
 	wantRemedyWorks(t, server.URL, "old_snapshots", "Replication slot replica, not in use, holds a snapshot that is 1500")
 
-	becomeStandby(t, server, conn)
-	awaitOneFinding(t, connectPlain(t, server.URL), "server", "This server is a standby")
-}
-
-func closeConn(t *testing.T, conn *pgconn.PgConn) {
-	t.Helper()
-	if err := conn.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	BecomeStandby(t, server, conn)
+	awaitOneFinding(t, ConnectPlain(t, server.URL), "server", "This server is a standby")
 }
 
 // awaitOneFinding waits until diagnose reports a problem for the given check, and returns that finding. The finding must be the only
@@ -78,7 +72,7 @@ func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Find
 	t.Helper()
 	found := awaitFindings(t, conn, check)
 	if len(found) != 1 || !strings.Contains(found[0].Description, words) || found[0].Remedy == nil {
-		t.Fatalf("found %s, want only %s %q", show(found), check, words)
+		t.Fatalf("found %s, want only %s %q", Show(found), check, words)
 	}
 	return found[0]
 }
@@ -87,9 +81,9 @@ func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Find
 // run of diagnose that follows the remedy uses a new session, so that it sees any changed server settings.
 func wantRemedyWorks(t *testing.T, url, check, words string) {
 	t.Helper()
-	found := awaitOneFinding(t, connectPlain(t, url), check, words)
-	applyRemedy(t, connectPlain(t, url), *found.Remedy)
-	eventually(t, func() bool { return len(problems(t, connectPlain(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
+	found := awaitOneFinding(t, ConnectPlain(t, url), check, words)
+	ApplyRemedy(t, ConnectPlain(t, url), *found.Remedy)
+	Eventually(t, func() bool { return len(Problems(t, ConnectPlain(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the remedy does not help: " + *found.Remedy
 	})
 }
@@ -102,9 +96,9 @@ func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := connectPlain(t, url)
-	next := value[int64](t, conn, "select pg_current_xact_id()::text::bigint")
-	position := value[string](t, conn, "select pg_current_wal_flush_lsn()::text") // the server rejects a position that is not flushed yet
+	conn := ConnectPlain(t, url)
+	next := Value[int64](t, conn, "select pg_current_xact_id()::text::bigint")
+	position := Value[string](t, conn, "select pg_current_wal_flush_lsn()::text") // the server rejects a position that is not flushed yet
 	config.RuntimeParams["replication"] = "true"
 	standby, err := pgconn.ConnectConfig(t.Context(), config)
 	if err != nil {

@@ -1,10 +1,11 @@
-package integration_test
+package operate_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -14,8 +15,8 @@ import (
 func TestDiagnose_Wraparound(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	conn := e.session(t, readCommitted)
+	e := NewEnv(t, pgtest.Private())
+	conn := e.Session(t, ReadCommitted)
 	const backdated = "((pg_current_xact_id()::text::bigint - $1::bigint) & 4294967295)::text::xid"
 	const ageTable = "update pg_class set relfrozenxid = " + backdated + " where oid = 'public.orders'::regclass"
 	want := func(severity gen.Severity, words string) gen.Finding {
@@ -29,19 +30,19 @@ func TestDiagnose_Wraparound(t *testing.T) {
 				return f
 			}
 		}
-		t.Fatalf("no %s finding with %q in %s", severity, words, show(found))
+		t.Fatalf("no %s finding with %q in %s", severity, words, Show(found))
 		return gen.Finding{}
 	}
-	forced := value[int64](t, conn, "select current_setting('autovacuum_freeze_max_age')::bigint")
-	exec(t, conn, "create table public.orders (id integer)")
-	exec(t, conn, ageTable, forced/100*76)
+	forced := Value[int64](t, conn, "select current_setting('autovacuum_freeze_max_age')::bigint")
+	Exec(t, conn, "create table public.orders (id integer)")
+	Exec(t, conn, ageTable, forced/100*76)
 	want(gen.SeverityOK, "No table")
-	exec(t, conn, ageTable, forced/100*81)
-	applyRemedy(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
+	Exec(t, conn, ageTable, forced/100*81)
+	ApplyRemedy(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
 	want(gen.SeverityOK, "No table")
 
-	exec(t, conn, "begin") // Roll back the update below afterwards, so that autovacuum never sees the backdated datfrozenxid.
-	exec(t, conn, "update pg_database set datfrozenxid = "+backdated+" where datname = current_database()", 1_600_000_000)
+	Exec(t, conn, "begin") // Roll back the update below afterwards, so that autovacuum never sees the backdated datfrozenxid.
+	Exec(t, conn, "update pg_database set datfrozenxid = "+backdated+" where datname = current_database()", 1_600_000_000)
 	want(gen.SeverityCritical, "the server rejects all writes")
-	exec(t, conn, "rollback")
+	Exec(t, conn, "rollback")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -10,19 +10,20 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // explain calls explain_key for one key, and requires exactly one row.
-func (e *env) explain(t *testing.T, p gen.ExplainKeyParams) gen.KeyExplanation {
+func explain(t *testing.T, e *Env, p gen.ExplainKeyParams) gen.KeyExplanation {
 	t.Helper()
-	p.Namespace = &e.ns
+	p.Namespace = &e.NS
 	if p.TaskName == "" {
 		p.TaskName = "send"
 	}
-	found, err := gen.ExplainKey(t.Context(), e.pool, p)
+	found, err := gen.ExplainKey(t.Context(), e.Pool, p)
 	if err != nil || len(found) != 1 {
-		t.Fatalf("explain_key: %s, %v", show(found), err)
+		t.Fatalf("explain_key: %s, %v", Show(found), err)
 	}
 	return found[0]
 }
@@ -31,27 +32,27 @@ func (e *env) explain(t *testing.T, p gen.ExplainKeyParams) gen.KeyExplanation {
 func TestA3_ExplainActiveKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	r := e.active("k")
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	r := e.Active("k")
 	check := func(state string, id uuid.UUID, status gen.TaskStatus, held bool, worker string, words ...string) {
 		t.Helper()
-		got := e.explain(t, gen.ExplainKeyParams{ActiveKey: ptr("k")})
+		got := explain(t, e, gen.ExplainKeyParams{ActiveKey: Ptr("k")})
 		want := gen.KeyExplanation{Kind: "ACTIVE", Status: status, Held: held, Explanation: got.Explanation}
 		if id != uuid.Nil {
 			want.TaskID = &id
 		}
 		if held {
 			want.Since = got.Since
-			if got.Since == nil || !got.Since.Equal(noon) {
+			if got.Since == nil || !got.Since.Equal(Noon) {
 				t.Errorf("%s: since %v", state, got.Since)
 			}
 		}
 		if worker != "" {
 			want.Worker = &worker
 		}
-		if show(got) != show(want) {
-			t.Errorf("%s: %s, want %s", state, show(got), show(want))
+		if Show(got) != Show(want) {
+			t.Errorf("%s: %s, want %s", state, Show(got), Show(want))
 		}
 		for _, word := range words {
 			if !strings.Contains(got.Explanation, word) {
@@ -59,40 +60,40 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 			}
 		}
 		// Compare with a real enqueue, which is rolled back.
-		conn := e.session(t, readCommitted)
-		exec(t, conn, "begin")
-		if receipt := enqueue(t, conn, r); (receipt.Disposition == gen.DispositionReused) != held {
-			t.Errorf("%s: held is %v, the gate answers %s", state, held, show(receipt))
+		conn := e.Session(t, ReadCommitted)
+		Exec(t, conn, "begin")
+		if receipt := Enqueue(t, conn, r); (receipt.Disposition == gen.DispositionReused) != held {
+			t.Errorf("%s: held is %v, the gate answers %s", state, held, Show(receipt))
 		}
-		exec(t, conn, "rollback")
+		Exec(t, conn, "rollback")
 	}
 	check("no task", uuid.Nil, "", false, "", "The key is free: none of the newest tasks had it. Check the name. Task type \"send\" is not declared")
 	scheduled := r
-	scheduled.Delay = ptr(time.Hour)
-	id := e.create(t, scheduled)
+	scheduled.Delay = Ptr(time.Hour)
+	id := e.Create(t, scheduled)
 	check("scheduled", id, gen.TaskStatusReady, true, "", "waits until 2030-06-15 13:00:00", "attempt 1 of 10", "pgqueue.discard()")
-	clock.forward(t, time.Hour+time.Millisecond)
+	clock.Forward(t, time.Hour+time.Millisecond)
 	check("due", id, gen.TaskStatusReady, true, "", "waits for a worker, due since 2030-06-15 13:00:00+00 for attempt 1 of 10")
-	lease := e.lease(t, time.Minute)
-	claimed := e.claim(t, e.pool, lease, id)
+	lease := e.Lease(t, time.Minute)
+	claimed := e.Claim(t, e.Pool, lease, id)
 	check("running", id, gen.TaskStatusRunning, true, "w", "is running on worker w", "attempt 1 of 10", "expires at 2030-06-15 13:01:00+00.")
-	e.fail(t, e.pool, claimed, gen.TaskStatusReady)
+	e.Fail(t, e.Pool, claimed, gen.TaskStatusReady)
 	check("in backoff", id, gen.TaskStatusReady, true, "", "attempt 2 of 10")
-	clock.forward(t, time.Hour)
-	e.lastAttempt(t, id)
-	claimed = e.claim(t, e.pool, e.lease(t, time.Minute), id)
-	e.fail(t, e.pool, claimed, gen.TaskStatusFailed)
+	clock.Forward(t, time.Hour)
+	e.LastAttempt(t, id)
+	claimed = e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)
+	e.Fail(t, e.Pool, claimed, gen.TaskStatusFailed)
 	check("failed", id, gen.TaskStatusFailed, false, "", "The key is free", "is FAILED since 2030-06-15 14:00:00+00, last run by worker w.")
-	e.retry(t, e.pool, id)
+	e.Retry(t, e.Pool, id)
 	check("retried", id, gen.TaskStatusReady, true, "")
-	e.settle(t, id, gen.TaskStatusLost)
+	e.Settle(t, id, gen.TaskStatusLost)
 	check("lost", id, gen.TaskStatusLost, false, "", "is LOST")
-	e.discard(t, e.pool, id)
+	e.Discard(t, e.Pool, id)
 	check("discarded", id, gen.TaskStatusDiscarded, false, "", "is DISCARDED")
-	e.prune(t, e.pool)
+	e.Prune(t, e.Pool)
 	check("pruned", uuid.Nil, "", false, "", "none of the newest tasks had it")
-	id = e.create(t, r)
-	exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text", e.ns)
+	id = e.Create(t, r)
+	Exec(t, e.Pool, "delete from pgqueue.task where namespace = $1::text", e.NS)
 	check("deleted by hand", id, "", false, "", "was pruned")
 }
 
@@ -101,21 +102,21 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 func TestW1_ExplainWindowKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	r := e.window("w", time.Hour)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	r := e.Window("w", time.Hour)
 	check := func(state string, id uuid.UUID, status gen.TaskStatus, held bool, words ...string) {
 		t.Helper()
-		got := e.explain(t, gen.ExplainKeyParams{WindowKey: ptr("w")})
+		got := explain(t, e, gen.ExplainKeyParams{WindowKey: Ptr("w")})
 		want := gen.KeyExplanation{Kind: "WINDOW", Status: status, Held: held, Explanation: got.Explanation}
 		if id != uuid.Nil {
 			want.TaskID, want.Since, want.Until = &id, got.Since, got.Until
-			if got.Since == nil || !got.Since.Equal(noon) || got.Until == nil || !got.Until.Equal(noon.Add(time.Hour)) {
+			if got.Since == nil || !got.Since.Equal(Noon) || got.Until == nil || !got.Until.Equal(Noon.Add(time.Hour)) {
 				t.Errorf("%s: from %v to %v", state, got.Since, got.Until)
 			}
 		}
-		if show(got) != show(want) {
-			t.Errorf("%s: %s, want %s", state, show(got), show(want))
+		if Show(got) != Show(want) {
+			t.Errorf("%s: %s, want %s", state, Show(got), Show(want))
 		}
 		for _, word := range words {
 			if !strings.Contains(got.Explanation, word) {
@@ -124,45 +125,45 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 		}
 	}
 	check("no request", uuid.Nil, "", false, "no request has it. Check the name.")
-	id := e.create(t, r)
+	id := e.Create(t, r)
 	check("ready", id, gen.TaskStatusReady, true, "accepted at 2030-06-15 12:00:00", id.String()+" (READY)", "until 2030-06-15 13:00:00", "pgqueue.forget_window()")
-	e.settle(t, id, gen.TaskStatusSuccessful)
+	e.Settle(t, id, gen.TaskStatusSuccessful)
 	check("successful", id, gen.TaskStatusSuccessful, true, "(SUCCESSFUL)")
-	e.prune(t, e.pool)
+	e.Prune(t, e.Pool)
 	check("pruned", id, "", true, "(pruned)")
-	clock.forward(t, time.Hour-time.Microsecond)
+	clock.Forward(t, time.Hour-time.Microsecond)
 	check("at the end", id, "", true)
-	clock.forward(t, time.Microsecond)
+	clock.Forward(t, time.Microsecond)
 	check("over", id, "", false, "its window for task "+id.String()+" ended at 2030-06-15 13:00:00")
-	if forgotten, err := gen.ForgetWindow(t.Context(), e.pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &e.ns}); err != nil || !forgotten {
+	if forgotten, err := gen.ForgetWindow(t.Context(), e.Pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &e.NS}); err != nil || !forgotten {
 		t.Errorf("forget_window: %v, %v", forgotten, err)
 	}
 	check("forgotten", uuid.Nil, "", false, "no request has it")
 
 	// Call explain_key with both kinds of key, with no key, and with a key derived from the payload.
-	r.ActiveKey = ptr("k")
-	id = e.create(t, r)
-	both, err := gen.ExplainKey(t.Context(), e.pool, gen.ExplainKeyParams{TaskName: "send", ActiveKey: ptr("k"), WindowKey: ptr("w"), Namespace: &e.ns})
+	r.ActiveKey = Ptr("k")
+	id = e.Create(t, r)
+	both, err := gen.ExplainKey(t.Context(), e.Pool, gen.ExplainKeyParams{TaskName: "send", ActiveKey: Ptr("k"), WindowKey: Ptr("w"), Namespace: &e.NS})
 	if err != nil || len(both) != 2 || both[0].Kind != "ACTIVE" || both[1].Kind != "WINDOW" || *both[0].TaskID != id || *both[1].TaskID != id || both[0].Until != nil {
-		t.Errorf("both keys: %s, %v", show(both), err)
+		t.Errorf("both keys: %s, %v", Show(both), err)
 	}
-	none, err := gen.ExplainKey(t.Context(), e.pool, gen.ExplainKeyParams{TaskName: "send", Namespace: &e.ns})
+	none, err := gen.ExplainKey(t.Context(), e.Pool, gen.ExplainKeyParams{TaskName: "send", Namespace: &e.NS})
 	if err != nil || len(none) != 0 {
-		t.Errorf("no key: %s, %v", show(none), err)
+		t.Errorf("no key: %s, %v", Show(none), err)
 	}
-	derived := e.create(t, request{TaskName: "derived", Payload: json.RawMessage(`[1]`), Namespace: &e.ns})
-	key, err := gen.UniqueKey(t.Context(), e.pool, gen.UniqueKeyParams{TaskName: "derived", Payload: json.RawMessage(`[1]`), Namespace: &e.ns})
+	derived := e.Create(t, Request{TaskName: "derived", Payload: json.RawMessage(`[1]`), Namespace: &e.NS})
+	key, err := gen.UniqueKey(t.Context(), e.Pool, gen.UniqueKeyParams{TaskName: "derived", Payload: json.RawMessage(`[1]`), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: &key}); !got.Held || *got.TaskID != derived {
-		t.Errorf("the derived key: %s", show(got))
+	if got := explain(t, e, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: &key}); !got.Held || *got.TaskID != derived {
+		t.Errorf("the derived key: %s", Show(got))
 	}
-	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: ptr("other")}); strings.Contains(got.Explanation, "Check the name.") {
-		t.Errorf("a free key of a type that is there: %s", show(got))
+	if got := explain(t, e, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: Ptr("other")}); strings.Contains(got.Explanation, "Check the name.") {
+		t.Errorf("a free key of a type that is there: %s", Show(got))
 	}
-	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "other", ActiveKey: &key}); got.Held {
-		t.Errorf("another task's key: %s", show(got))
+	if got := explain(t, e, gen.ExplainKeyParams{TaskName: "other", ActiveKey: &key}); got.Held {
+		t.Errorf("another task's key: %s", Show(got))
 	}
 }
 
@@ -171,7 +172,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const update = "update pgqueue.task set %s where namespace = $1::text and id = $2::uuid"
 	broken := map[string][]string{
 		"a pending task holds its active key, or stands beside the holder": {
@@ -231,14 +232,14 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"a window ends after it begins":                {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
 	// Leave out _sequence_violations, because the tests of sequence keys cover its rules.
-	source := value[string](t, e.pool, `select string_agg(prosrc, '') from pg_catalog.pg_proc
+	source := Value[string](t, e.Pool, `select string_agg(prosrc, '') from pg_catalog.pg_proc
 		where pronamespace = 'pgqueue'::regnamespace and proname ~ '_violations$' and proname <> '_sequence_violations'`)
 	if rules := strings.Count(source, "select p_namespace, '"); rules != len(broken) {
 		t.Errorf("the function has %d rules, this test knows %d", rules, len(broken))
 	}
 	violations := func(ns *string) []gen.Violation {
 		t.Helper()
-		found, err := gen.CheckInvariants(t.Context(), e.pool, gen.CheckInvariantsParams{Namespace: ns})
+		found, err := gen.CheckInvariants(t.Context(), e.Pool, gen.CheckInvariantsParams{Namespace: ns})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -247,21 +248,21 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	where := map[string]int{}
 	for rule, ways := range broken {
 		for _, way := range ways {
-			e := e.newNamespace()
-			r := e.window("w", time.Hour)
-			r.ActiveKey, r.ResourceKeys = ptr("k"), []string{"tenant:42"}
-			id := e.create(t, r)
-			if found := violations(&e.ns); len(found) != 0 {
-				t.Fatalf("violations in what is whole: %s", show(found))
+			e := e.NewNamespace()
+			r := e.Window("w", time.Hour)
+			r.ActiveKey, r.ResourceKeys = Ptr("k"), []string{"tenant:42"}
+			id := e.Create(t, r)
+			if found := violations(&e.NS); len(found) != 0 {
+				t.Fatalf("violations in what is whole: %s", Show(found))
 			}
-			exec(t, e.pool, way, e.ns, id.String())
+			Exec(t, e.Pool, way, e.NS, id.String())
 			reported := false
-			for _, v := range violations(&e.ns) {
-				reported = reported || v.Rule == rule && (rule == "counts equal a recount" || v.TaskID != nil && *v.TaskID == id) && v.Namespace == e.ns && v.Details != ""
-				where[e.ns]++
+			for _, v := range violations(&e.NS) {
+				reported = reported || v.Rule == rule && (rule == "counts equal a recount" || v.TaskID != nil && *v.TaskID == id) && v.Namespace == e.NS && v.Details != ""
+				where[e.NS]++
 			}
 			if !reported {
-				t.Errorf("%s: not reported after %s: %s", rule, way, show(violations(&e.ns)))
+				t.Errorf("%s: not reported after %s: %s", rule, way, Show(violations(&e.NS)))
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"cmp"
@@ -10,12 +10,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // repairEnv is a namespace with a stopped clock, and a client for it.
 type repairEnv struct {
-	expiryEnv
+	ExpiryEnv
 
 	c *pgqueue.Client
 }
@@ -23,24 +24,24 @@ type repairEnv struct {
 // repairCases runs each case in its own namespace of one database, and checks that namespace's invariants after the case.
 func repairCases(t *testing.T, cases map[string]func(*testing.T, repairEnv)) {
 	t.Helper()
-	wrapped := map[string]func(*testing.T, expiryEnv){}
+	wrapped := map[string]func(*testing.T, ExpiryEnv){}
 	for name, run := range cases {
-		wrapped[name] = func(t *testing.T, q expiryEnv) { run(t, repairEnv{q, q.client(t)}) }
+		wrapped[name] = func(t *testing.T, q ExpiryEnv) { run(t, repairEnv{q, q.Client(t)}) }
 	}
-	expiryCases(t, wrapped)
+	ExpiryCases(t, wrapped)
 }
 
 // run executes a statement in which $1 is the namespace.
 func (q repairEnv) run(t *testing.T, db gen.DB, statement string, args ...any) {
 	t.Helper()
-	exec(t, db, statement, append([]any{q.ns}, args...)...)
+	Exec(t, db, statement, append([]any{q.NS}, args...)...)
 }
 
 // open returns a session with an open transaction.
 func (q repairEnv) open(t *testing.T) gen.DB {
 	t.Helper()
-	conn := q.session(t, readCommitted)
-	exec(t, conn, "begin")
+	conn := q.Session(t, ReadCommitted)
+	Exec(t, conn, "begin")
 	return conn
 }
 
@@ -51,7 +52,7 @@ func wantResults(t *testing.T, got []pgqueue.RepairResult, ids []uuid.UUID, want
 	results := map[uuid.UUID]string{}
 	for _, r := range got {
 		if (r.Outcome == pgqueue.RepairSkipped) != (r.Reason != "") {
-			t.Errorf("the result is %s", show(r))
+			t.Errorf("the result is %s", Show(r))
 		}
 		results[r.TaskID] = cmp.Or(string(r.Reason), string(r.Outcome))
 	}
@@ -60,21 +61,21 @@ func wantResults(t *testing.T, got []pgqueue.RepairResult, ids []uuid.UUID, want
 		list = append(list, results[id])
 	}
 	if strings.Join(list, ", ") != want || len(got) != len(results) {
-		t.Fatalf("the results are %s, want %s", show(got), want)
+		t.Fatalf("the results are %s, want %s", Show(got), want)
 	}
 }
 
 func (q repairEnv) wantChange(t *testing.T, change pgqueue.TaskChange, want string, ids ...uuid.UUID) {
 	t.Helper()
 	got, err := q.c.ChangeTasks(t.Context(), ids, change)
-	noError(t, err)
+	NoError(t, err)
 	wantResults(t, got, ids, want)
 }
 
 func (q repairEnv) wantTimeOut(t *testing.T, name, want string, ids ...uuid.UUID) {
 	t.Helper()
 	got, err := q.c.TimeOutSignals(t.Context(), ids, name)
-	noError(t, err)
+	NoError(t, err)
 	wantResults(t, got, ids, want)
 }
 
@@ -103,7 +104,7 @@ func (q repairEnv) resume(t *testing.T, target pgqueue.PauseTarget) {
 // held counts the tasks that are blocked because their type or fairness key is paused.
 func (q repairEnv) held(t *testing.T) int {
 	t.Helper()
-	return value[int](t, q.pool, "select count(*) from pgqueue.task_view where namespace = $1::text and waits_for like 'pause %'", q.ns)
+	return Value[int](t, q.Pool, "select count(*) from pgqueue.task_view where namespace = $1::text and waits_for like 'pause %'", q.NS)
 }
 
 // replace enqueues a copy of a task with patch applied to its payload, discards the original, and returns the copy's ID.
@@ -111,7 +112,7 @@ func (q repairEnv) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 	t.Helper()
 	receipt, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: json.RawMessage(patch), DiscardOriginal: true})
 	if err != nil || !receipt.Created() {
-		t.Fatalf("the copy is %s, %v", show(receipt), err)
+		t.Fatalf("the copy is %s, %v", Show(receipt), err)
 	}
 	return receipt.TaskID
 }
@@ -120,19 +121,19 @@ func (q repairEnv) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 // ID.
 func (q repairEnv) awaiting(t *testing.T, signal string) uuid.UUID {
 	t.Helper()
-	task := q.wantDue(t, q.one(t, `"max_attempts": 1`))[0]
-	q.call(t, "save_step", task, `'charge', '"ch_1"'`)
+	task := q.WantDue(t, q.One(t, `"max_attempts": 1`))[0]
+	q.Call(t, "save_step", task, `'charge', '"ch_1"'`)
 	q.wantWait(t, task, signal, "WAITING")
-	q.call(t, "snooze", task, "'1 hour'")
+	q.Call(t, "snooze", task, "'1 hour'")
 	return task.ID
 }
 
 // wantWait calls await_signal and checks that the returned state and value, separated by a space, equal want.
 func (q repairEnv) wantWait(t *testing.T, task gen.ClaimedTask, signal, want string) {
 	t.Helper()
-	got := value[string](t, q.pool,
+	got := Value[string](t, q.Pool,
 		"select concat_ws(' ', state, value) from pgqueue.await_signal($1::uuid, $2::integer, $3::text, '1 hour', $4::text)",
-		task.ID, task.LeaseNumber, signal, q.ns)
+		task.ID, task.LeaseNumber, signal, q.NS)
 	if got != want {
 		t.Fatalf("the wait for %s is %s, want %s", signal, got, want)
 	}
@@ -141,7 +142,7 @@ func (q repairEnv) wantWait(t *testing.T, task gen.ClaimedTask, signal, want str
 func (q repairEnv) wantSteps(t *testing.T, id uuid.UUID, want string) {
 	t.Helper()
 	const list = "select coalesce(string_agg(concat_ws(' ', name, state, result), ', '), '') from pgqueue.list_steps($1::uuid, $2::text)"
-	if got := value[string](t, q.pool, list, id, q.ns); got != want {
+	if got := Value[string](t, q.Pool, list, id, q.NS); got != want {
 		t.Fatalf("the steps are %s, want %s", got, want)
 	}
 }
@@ -149,14 +150,14 @@ func (q repairEnv) wantSteps(t *testing.T, id uuid.UUID, want string) {
 func (q repairEnv) signal(t *testing.T, id uuid.UUID, name string, v any, want pgqueue.SignalDisposition) {
 	t.Helper()
 	if got, err := q.c.Signal(t.Context(), pgqueue.Signal{TaskID: id, Name: name, Value: v}); err != nil || got.Disposition != want {
-		t.Fatalf("the signal is %s, %v; want %s", show(got), err, want)
+		t.Fatalf("the signal is %s, %v; want %s", Show(got), err, want)
 	}
 }
 
 func (q repairEnv) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uuid.UUID) {
 	t.Helper()
 	page, err := q.c.FindTasks(t.Context(), filter, 100, nil)
-	noError(t, err)
+	NoError(t, err)
 	missing := map[uuid.UUID]bool{}
 	for _, id := range want {
 		missing[id] = true
@@ -172,8 +173,8 @@ func (q repairEnv) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uu
 // wantAudit checks that the audit log's entries, formatted as "action count" and sorted by action, equal want.
 func (q repairEnv) wantAudit(t *testing.T, want ...string) {
 	t.Helper()
-	got := value[string](t, q.pool, `select coalesce(string_agg(action || ' ' || count, ', ' order by action, count), '')
-		from pgqueue.list_audit(namespace => $1::text)`, q.ns)
+	got := Value[string](t, q.Pool, `select coalesce(string_agg(action || ' ' || count, ', ' order by action, count), '')
+		from pgqueue.list_audit(namespace => $1::text)`, q.NS)
 	if got != strings.Join(want, ", ") {
 		t.Errorf("the audit log has %s, want %s", got, want)
 	}

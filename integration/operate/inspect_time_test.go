@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -19,9 +20,9 @@ import (
 func TestInspect_FindByCreationTime(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	c := e.client(t)
-	exec(t, e.pool, "create sequence public.ticks")
+	e := NewEnv(t, pgtest.Private())
+	c := e.Client(t)
+	Exec(t, e.Pool, "create sequence public.ticks")
 	// split reports whether the task is found by a search with CreatedFrom set to bound, and by one with CreatedBefore set to bound.
 	split := func(id uuid.UUID, bound time.Time) (from, before bool) {
 		later, _ := find(t, c, pgqueue.TaskFilter{CreatedFrom: bound}, 2)
@@ -32,14 +33,14 @@ func TestInspect_FindByCreationTime(t *testing.T) {
 		tick  time.Duration // how far the clock moves each time it is read
 		exact bool
 	}{{0, true}, {700 * time.Microsecond, true}, {100 * time.Millisecond, true}, {time.Minute, false}, {-time.Minute, false}} {
-		exec(t, e.pool, fmt.Sprintf(`create or replace function pgqueue._now() returns timestamptz language sql volatile as
+		Exec(t, e.Pool, fmt.Sprintf(`create or replace function pgqueue._now() returns timestamptz language sql volatile as
 			$$ select timestamptz '2026-01-%02d 09:00:00.0006Z' + nextval('public.ticks') * interval '%d microseconds' $$`, 1+day, test.tick.Microseconds()))
-		ids := []uuid.UUID{e.create(t, e.active(uuid.NewString())), e.create(t, e.active(uuid.NewString()))}
-		for _, r := range e.enqueueMany(t, e.pool, e.actives(uuid.NewString(), uuid.NewString())) {
+		ids := []uuid.UUID{e.Create(t, e.Active(uuid.NewString())), e.Create(t, e.Active(uuid.NewString()))}
+		for _, r := range e.EnqueueMany(t, e.Pool, e.Actives(uuid.NewString(), uuid.NewString())) {
 			ids = append(ids, *r.TaskID)
 		}
 		for i, id := range ids {
-			created := e.task(t, id).CreatedAt
+			created := e.Task(t, id).CreatedAt
 			for _, offset := range []time.Duration{-time.Millisecond, 0, time.Microsecond, time.Millisecond} {
 				from, before := split(id, created.Add(offset))
 				if from == before || test.exact && from != (offset <= 0) {
@@ -52,14 +53,14 @@ func TestInspect_FindByCreationTime(t *testing.T) {
 
 func TestInspect_FindByExtremeTimes(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
-	e.create(t, e.active("a"))
+	e := NewEnv(t)
+	e.Create(t, e.Active("a"))
 	for bound, want := range map[string][2]int{
 		"-infinity": {1, 0}, "4714-11-24 00:00Z BC": {1, 0}, "294276-12-31 23:59:59.999999Z": {0, 1}, "infinity": {0, 1},
 	} {
 		var got [2]int
-		err := e.pool.QueryRow(t.Context(), `select cardinality((pgqueue.find_tasks(created_from => $1::text::timestamptz, namespace => $2)).task_ids),
-			cardinality((pgqueue.find_tasks(created_before => $1::text::timestamptz, namespace => $2)).task_ids)`, bound, e.ns).Scan(&got[0], &got[1])
+		err := e.Pool.QueryRow(t.Context(), `select cardinality((pgqueue.find_tasks(created_from => $1::text::timestamptz, namespace => $2)).task_ids),
+			cardinality((pgqueue.find_tasks(created_before => $1::text::timestamptz, namespace => $2)).task_ids)`, bound, e.NS).Scan(&got[0], &got[1])
 		if err != nil || got != want {
 			t.Errorf("from and before %s: found %v, %v; want %v", bound, got, err, want)
 		}

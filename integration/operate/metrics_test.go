@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -23,27 +24,27 @@ type metrics struct {
 func TestInspect_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {
-		e.settle(t, e.create(t, e.active(string(status))), status)
+		e.Settle(t, e.Create(t, e.Active(string(status))), status)
 	}
-	exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._add_delay(finished_at, '-1 hour') where status = 'LOST'")
-	exec(t, e.pool, "delete from pgqueue.lease")
+	Exec(t, e.Pool, "update pgqueue.task set finished_at = pgqueue._add_delay(finished_at, '-1 hour') where status = 'LOST'")
+	Exec(t, e.Pool, "delete from pgqueue.lease")
 	// A task that waits for its resource key does not count as backlog, because more workers would not help it.
-	e.blockOnResourceKey(t, 1, "tenant:42")
-	exec(t, e.pool, "update pgqueue.task set run_after = now() - interval '1 hour' where waits_for = 'key tenant:42'")
-	waiting := e.create(t, e.active("waiting"))
-	exec(t, e.pool, "update pgqueue.task set run_after = now() - interval '90 seconds' where id = $1::uuid", waiting.String())
-	e.create(t, request{TaskName: "t", Delay: ptr(time.Hour), Namespace: &e.ns})
+	e.BlockOnResourceKey(t, 1, "tenant:42")
+	Exec(t, e.Pool, "update pgqueue.task set run_after = now() - interval '1 hour' where waits_for = 'key tenant:42'")
+	waiting := e.Create(t, e.Active("waiting"))
+	Exec(t, e.Pool, "update pgqueue.task set run_after = now() - interval '90 seconds' where id = $1::uuid", waiting.String())
+	e.Create(t, Request{TaskName: "t", Delay: Ptr(time.Hour), Namespace: &e.NS})
 
-	other := e.newNamespace()
-	if err := gen.PauseQueue(t.Context(), e.pool, gen.PauseQueueParams{Queue: "empty", Namespace: &other.ns}); err != nil {
+	other := e.NewNamespace()
+	if err := gen.PauseQueue(t.Context(), e.Pool, gen.PauseQueueParams{Queue: "empty", Namespace: &other.NS}); err != nil {
 		t.Fatal(err)
 	}
-	other.lease(t, time.Hour)
-	other.expireLeases(t)
+	other.Lease(t, time.Hour)
+	other.ExpireLeases(t)
 
-	rows, err := e.pool.Query(t.Context(), "select * from pgqueue.metrics order by namespace, queue")
+	rows, err := e.Pool.Query(t.Context(), "select * from pgqueue.metrics order by namespace, queue")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,9 +57,9 @@ func TestInspect_Metrics(t *testing.T) {
 	}
 	got[0].OldestReadySeconds = 0
 	for i, want := range []metrics{
-		{Namespace: e.ns, Queue: "default", Ready: 2, KeptBack: 1, Scheduled: 1, Running: 1, Successful: 1, Failed: 1, Lost: 1, Discarded: 1,
+		{Namespace: e.NS, Queue: "default", Ready: 2, KeptBack: 1, Scheduled: 1, Running: 1, Successful: 1, Failed: 1, Lost: 1, Discarded: 1,
 			SettledLastMinute: 3, FailedLastMinute: 1, Workers: 1},
-		{Namespace: other.ns, Queue: "empty", Paused: 1, ExpiredLeases: 1},
+		{Namespace: other.NS, Queue: "empty", Paused: 1, ExpiredLeases: 1},
 	} {
 		if got[i] != want {
 			t.Errorf("the metrics are\n%+v, want\n%+v", got[i], want)

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"errors"
@@ -11,28 +11,29 @@ import (
 
 	"github.com/google/uuid"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // failWith creates one task for each of texts, with max_attempts set to attempts, and fails its first attempt with that text as the error.
 // If attempts is greater than 1, the tasks are due for a retry in an hour.
-func (e *env) failWith(t *testing.T, attempts int, texts ...string) []uuid.UUID {
+func failWith(t *testing.T, e *Env, attempts int, texts ...string) []uuid.UUID {
 	t.Helper()
 	items := make([]map[string]any, len(texts))
 	for i, text := range texts {
 		items[i] = map[string]any{"task_name": "call", "queue": "calls", "payload": text, "max_attempts": attempts}
 	}
-	ids := e.items(t, items)
-	exec(t, e.pool, `select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg(payload #>> '{}'),
+	ids := e.Items(t, items)
+	Exec(t, e.Pool, `select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg(payload #>> '{}'),
 			retry_after => array_agg(interval '1 hour'), namespace => $1)
-		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), '{calls}', 1000, namespace => $1)`, e.ns)
+		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), '{calls}', 1000, namespace => $1)`, e.NS)
 	return ids
 }
 
 func TestCauses_Patterns(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	// Each inner slice lists error messages that must be grouped under the same cause. Different slices must get different causes.
 	causes := [][]string{
 		{"HTTP 429"}, {"HTTP 503", " HTTP\n503 ", "\x1b[31mHTTP 503\x1b[0m"},
@@ -69,7 +70,7 @@ func TestCauses_Patterns(t *testing.T) {
 	}
 	seen := map[string]string{}
 	for _, texts := range append(causes, customers) {
-		patterns := value[[]string](t, e.pool, "select array_agg(distinct pgqueue._error_pattern(e)) from unnest($1::text[]) e", texts)
+		patterns := Value[[]string](t, e.Pool, "select array_agg(distinct pgqueue._error_pattern(e)) from unnest($1::text[]) e", texts)
 		if len(patterns) != 1 {
 			t.Errorf("errors like %q are split into %q", texts[0], patterns)
 		}
@@ -83,13 +84,13 @@ func TestCauses_Patterns(t *testing.T) {
 func TestCauses_List(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	c := e.client(t)
-	failed := e.failWith(t, 1, "HTTP 503 for order 1", "HTTP 401", "HTTP 401")
-	e.toHistory(t)
-	failed = append(failed, e.failWith(t, 1, "HTTP 503 for order 2")...)
-	since := value[time.Time](t, e.pool, "select clock_timestamp()")
-	retrying := e.failWith(t, 5, "HTTP 503 for order 3", "HTTP 429 for order 4")
+	e := NewEnv(t)
+	c := e.Client(t)
+	failed := failWith(t, e, 1, "HTTP 503 for order 1", "HTTP 401", "HTTP 401")
+	e.ToHistory(t)
+	failed = append(failed, failWith(t, e, 1, "HTTP 503 for order 2")...)
+	since := Value[time.Time](t, e.Pool, "select clock_timestamp()")
+	retrying := failWith(t, e, 5, "HTTP 503 for order 3", "HTTP 429 for order 4")
 	for options, want := range map[pgqueue.CausesOptions]string{
 		{}:                    "3 false; HTTP 503 for order 3: 1+2; HTTP 401: 0+2; HTTP 429 for order 4: 1+0",
 		{MaxTasks: 4}:         "3 false; HTTP 503 for order 3: 1+2; HTTP 401: 0+2; HTTP 429 for order 4: 1+0",
@@ -111,8 +112,8 @@ func TestCauses_List(t *testing.T) {
 	if page, err := c.Causes(t.Context(), pgqueue.CausesOptions{MaxTasks: 3}); err != nil || !page.Truncated {
 		t.Errorf("reading 3 of 4 failed tasks gives %+v, %v", page, err)
 	}
-	top := value[string](t, e.pool, "select cause from pgqueue.list_causes(max_causes => 1, namespace => $1)", e.ns)
-	wantMatches(t, c, pgqueue.TaskFilter{Cause: top}, failed[0], failed[3], retrying[0])
+	top := Value[string](t, e.Pool, "select cause from pgqueue.list_causes(max_causes => 1, namespace => $1)", e.NS)
+	WantMatches(t, c, pgqueue.TaskFilter{Cause: top}, failed[0], failed[3], retrying[0])
 	for _, options := range []pgqueue.CausesOptions{{Limit: -1}, {Offset: -1}, {MaxTasks: 1_000_001}} {
 		if _, err := c.Causes(t.Context(), options); !errors.Is(err, pgqueue.ErrInvalidArgument) {
 			t.Errorf("%+v: %v", options, err)

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -19,61 +20,35 @@ import (
 
 var searchHistory = flag.Int("search-history", 6000, "successful tasks that TestSearch_History adds")
 
-// toHistory archives all finished tasks.
-func (e *env) toHistory(t *testing.T) {
-	t.Helper()
-	eventually(t, func() bool {
-		exec(t, e.pool, "select pgqueue.prune(namespace => $1)", e.ns)
-		return value[int](t, e.pool, "select count(*) from pgqueue.task_live where namespace = $1 and finished_at is not null", e.ns) == 0
-	}, func() string { return "finished tasks stay in task_live" })
-}
-
-// wantMatches reads every page of the search with filter, and checks that it finds exactly the tasks in want, newest first.
-func wantMatches(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, want ...uuid.UUID) {
-	t.Helper()
-	var got []uuid.UUID
-	for before := ptr(uuid.Max); before != nil; {
-		page, err := c.FindTasks(t.Context(), filter, min(len(want)/3+1, 10000), before)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, before = append(got, page.TaskIDs...), page.NextID
-	}
-	want = slices.SortedFunc(slices.Values(want), func(a, b uuid.UUID) int { return slices.Compare(b[:], a[:]) })
-	if !slices.Equal(got, want) {
-		t.Errorf("%s finds %d tasks, want %d: %.200s", show(filter), len(got), len(want), fmt.Sprint(got))
-	}
-}
-
 func TestSearch_Filters(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	c := e.client(t)
-	failed := e.failWith(t, 1, "dial tcp 127.0.0.1:25: connect: connection refused", "HTTP 503", "100% full")
-	e.toHistory(t)
-	retrying := e.failWith(t, 3, "HTTP 429", strings.Repeat("x", 2000)+"\x1b[1mConnection\x1b[0m\n  Refused")
-	ids := e.enqueueItems(t, `[{"task_name": "a", "payload": {"tenant": "t35", "n": 1.0}, "resource_keys": ["tenant:35"]},
+	e := NewEnv(t)
+	c := e.Client(t)
+	failed := failWith(t, e, 1, "dial tcp 127.0.0.1:25: connect: connection refused", "HTTP 503", "100% full")
+	e.ToHistory(t)
+	retrying := failWith(t, e, 3, "HTTP 429", strings.Repeat("x", 2000)+"\x1b[1mConnection\x1b[0m\n  Refused")
+	ids := e.EnqueueItems(t, `[{"task_name": "a", "payload": {"tenant": "t35", "n": 1.0}, "resource_keys": ["tenant:35"]},
 		{"task_name": "b", "payload": {"tenant": "t350"}, "metadata": {"tags": ["x", "y"]}, "resource_keys": ["tenant:350"], "delay": "1 hour"},
 		{"task_name": "c", "resource_keys": ["tenants:1"], "after": [1]}]`)
 	type filter = pgqueue.TaskFilter
-	wantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Retrying}}, retrying...)
-	wantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Scheduled}}, ids[1])
-	wantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Blocked}, Statuses: []pgqueue.TaskStatus{pgqueue.Failed}}, append(failed, ids[2])...)
-	wantMatches(t, c, filter{ErrorContains: "connection refused"}, failed[0], retrying[1])
-	wantMatches(t, c, filter{ErrorContains: "%"}, failed[2])
-	wantMatches(t, c, filter{PayloadContains: []byte(`{"n":1,"tenant":"t35"}`)}, ids[0])
-	wantMatches(t, c, filter{MetadataContains: []byte(`{"tags":["y"]}`)}, ids[1])
-	wantMatches(t, c, filter{ResourceKey: "tenant:35"}, ids[0])
-	wantMatches(t, c, filter{ResourceKey: "tenant:*"}, ids[0], ids[1])
+	WantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Retrying}}, retrying...)
+	WantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Scheduled}}, ids[1])
+	WantMatches(t, c, filter{WaitStates: []pgqueue.WaitState{pgqueue.Blocked}, Statuses: []pgqueue.TaskStatus{pgqueue.Failed}}, append(failed, ids[2])...)
+	WantMatches(t, c, filter{ErrorContains: "connection refused"}, failed[0], retrying[1])
+	WantMatches(t, c, filter{ErrorContains: "%"}, failed[2])
+	WantMatches(t, c, filter{PayloadContains: []byte(`{"n":1,"tenant":"t35"}`)}, ids[0])
+	WantMatches(t, c, filter{MetadataContains: []byte(`{"tags":["y"]}`)}, ids[1])
+	WantMatches(t, c, filter{ResourceKey: "tenant:35"}, ids[0])
+	WantMatches(t, c, filter{ResourceKey: "tenant:*"}, ids[0], ids[1])
 
 	// The filters Error and Payload keep their strict matching, for backward compatibility. Error matches only the whole error, with # in
 	// place of numbers. Payload matches only a literal substring of the jsonb text, which has a space after each colon. So only "HTTP #"
 	// finds tasks here.
-	wantMatches(t, c, filter{Error: "connection refused"})
-	wantMatches(t, c, filter{Error: "HTTP 503"})
-	wantMatches(t, c, filter{Error: "HTTP #"}, failed[1], retrying[0])
-	wantMatches(t, c, filter{Payload: `"tenant":"t35"`})
+	WantMatches(t, c, filter{Error: "connection refused"})
+	WantMatches(t, c, filter{Error: "HTTP 503"})
+	WantMatches(t, c, filter{Error: "HTTP #"}, failed[1], retrying[0])
+	WantMatches(t, c, filter{Payload: `"tenant":"t35"`})
 
 	want := map[string]pgqueue.WaitingCount{"calls": {Retrying: 2}, "default": {Scheduled: 1, Blocked: 1}}
 	if got, err := c.CountWaiting(t.Context()); err != nil || !maps.Equal(got, want) {
@@ -81,7 +56,7 @@ func TestSearch_Filters(t *testing.T) {
 	}
 	for _, bad := range []filter{{ErrorContains: " \n"}, {Cause: "HTTP 503"}, {WaitStates: []pgqueue.WaitState{"LATE"}}} {
 		if _, err := c.FindTasks(t.Context(), bad, 1, nil); !errors.Is(err, pgqueue.ErrInvalidArgument) {
-			t.Errorf("%s: %v", show(bad), err)
+			t.Errorf("%s: %v", Show(bad), err)
 		}
 	}
 }
@@ -91,29 +66,29 @@ func TestSearch_Filters(t *testing.T) {
 func TestSearch_KeptForGroup(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	ids := e.failWith(t, 1, "boom", "boom")
-	e.toHistory(t)
-	exec(t, e.pool, "update pgqueue.task_history set kept_for = $1 where namespace = $2 and id = $3", e.openGroup(t, `{"task_name": "report"}`), e.ns, ids[1])
-	wantMatches(t, e.client(t), pgqueue.TaskFilter{Statuses: []pgqueue.TaskStatus{pgqueue.Failed}}, ids...)
-	if n := value[int](t, e.pool, "select failed from pgqueue.list_causes(namespace => $1)", e.ns); n != 2 {
+	e := NewEnv(t)
+	ids := failWith(t, e, 1, "boom", "boom")
+	e.ToHistory(t)
+	Exec(t, e.Pool, "update pgqueue.task_history set kept_for = $1 where namespace = $2 and id = $3", e.OpenGroup(t, `{"task_name": "report"}`), e.NS, ids[1])
+	WantMatches(t, e.Client(t), pgqueue.TaskFilter{Statuses: []pgqueue.TaskStatus{pgqueue.Failed}}, ids...)
+	if n := Value[int](t, e.Pool, "select failed from pgqueue.list_causes(namespace => $1)", e.NS); n != 2 {
 		t.Errorf("the cause has %d tasks, want 2", n)
 	}
 }
 
 // insertTasks inserts the given number of tasks directly into the table. status is an SQL expression for each task's status, and can use
 // the task's number i. Every task that is not READY gets a unique active key and one failed attempt.
-func (e *env) insertTasks(t *testing.T, tasks int, status string) {
+func insertTasks(t *testing.T, e *Env, tasks int, status string) {
 	t.Helper()
-	exec(t, e.pool, `with made as (
+	Exec(t, e.Pool, `with made as (
 			insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, finished_at, payload, active_key, lock_key)
 			select $1::text, pgqueue._new_id(clock_timestamp()), 'call', 'bulk', s, nullif(s = 'READY', false), 0, 1, now(), now(), case when s <> 'READY' then now() end, to_jsonb(i),
 				k, pgqueue._lock_key('call', k)
 			from generate_series(1, $2::integer) i, cast((`+status+`) as pgqueue.task_status) s, nullif(case when s <> 'READY' then md5(now()::text || i) end, '') k
 			returning id, status)
 		insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, finished_at, error)
-		select $1::text, id, 1, 1, 'FAILED', now(), 'flaky' from made where status <> 'READY'`, e.ns, tasks)
-	exec(t, e.pool, "select pgqueue.recount_tasks($1)", e.ns)
+		select $1::text, id, 1, 1, 'FAILED', now(), 'flaky' from made where status <> 'READY'`, e.NS, tasks)
+	Exec(t, e.Pool, "select pgqueue.recount_tasks($1)", e.NS)
 }
 
 // Q3: searches for failed tasks, pending tasks and active keys do not scan the history, so the number of database pages that they read
@@ -121,15 +96,15 @@ func (e *env) insertTasks(t *testing.T, tasks int, status string) {
 // pgqueue.task.
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it counts the pages that the coordinator reads")
+	NotOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	c, conn := e.client(t), e.session(t, readCommitted)
-	failed := e.failWith(t, 1, slices.Repeat([]string{"HTTP 503"}, 20)...)
-	e.failWith(t, 2, "HTTP 429")
-	e.toHistory(t)
-	e.insertTasks(t, 2100, "'DISCARDED'")
-	key := value[string](t, e.pool, "select min(active_key) from pgqueue.task")
+	e := NewEnv(t, pgtest.Private())
+	c, conn := e.Client(t), e.Session(t, ReadCommitted)
+	failed := failWith(t, e, 1, slices.Repeat([]string{"HTTP 503"}, 20)...)
+	failWith(t, e, 2, "HTTP 429")
+	e.ToHistory(t)
+	insertTasks(t, e, 2100, "'DISCARDED'")
+	key := Value[string](t, e.Pool, "select min(active_key) from pgqueue.task")
 	const whole = ", time_limit => '1 minute', "
 	calls := []string{
 		"find_tasks('{FAILED,LOST}'" + whole, "find_tasks('{RETRYING,SCHEDULED,BLOCKED}'" + whole, "find_tasks(active_key => '" + key + "'" + whole,
@@ -137,7 +112,7 @@ func TestSearch_History(t *testing.T) {
 		"list_tasks('{" + failed[0].String() + "}', ", "list_errors(", "list_causes(", "count_waiting(",
 	}
 	measure := func() (pages []int) {
-		exec(t, e.pool, "vacuum analyze pgqueue.task, pgqueue.attempt")
+		Exec(t, e.Pool, "vacuum analyze pgqueue.task, pgqueue.attempt")
 		for _, call := range calls {
 			var plans []struct {
 				Plan struct {
@@ -145,12 +120,12 @@ func TestSearch_History(t *testing.T) {
 					Read int `json:"Shared Read Blocks"`
 				}
 			}
-			query := fmt.Sprintf("explain (analyze, buffers, format json) select * from pgqueue.%snamespace => '%s')", call, e.ns)
+			query := fmt.Sprintf("explain (analyze, buffers, format json) select * from pgqueue.%snamespace => '%s')", call, e.NS)
 			// The first run loads the catalog caches. Other databases' schema changes can make the server empty them again at any time,
 			// so take the run that has read the fewest pages.
 			var runs []int
 			for range 4 {
-				if err := json.Unmarshal([]byte(value[string](t, conn, query)), &plans); err != nil {
+				if err := json.Unmarshal([]byte(Value[string](t, conn, query)), &plans); err != nil {
 					t.Fatal(err)
 				}
 				runs = append(runs, plans[0].Plan.Hit+plans[0].Plan.Read)
@@ -160,7 +135,7 @@ func TestSearch_History(t *testing.T) {
 		return pages
 	}
 	small := measure()
-	e.insertTasks(t, *searchHistory, "'SUCCESSFUL'")
+	insertTasks(t, e, *searchHistory, "'SUCCESSFUL'")
 	for i, pages := range measure() {
 		t.Logf("%s: %d pages, then %d", calls[i], small[i], pages)
 		if pages > 2*small[i]+20 {
@@ -168,8 +143,8 @@ func TestSearch_History(t *testing.T) {
 		}
 	}
 
-	e.insertTasks(t, 900, "(array['READY', 'FAILED', 'READY', 'SUCCESSFUL'])[1 + i % 4]")
-	e.failWith(t, 1, "HTTP 500") // a failed task that is still in task_live, unlike those that toHistory archived
+	insertTasks(t, e, 900, "(array['READY', 'FAILED', 'READY', 'SUCCESSFUL'])[1 + i % 4]")
+	failWith(t, e, 1, "HTTP 500") // a failed task that is still in task_live, unlike those that ToHistory archived
 	for condition, filter := range map[string]pgqueue.TaskFilter{
 		"true":                             {},
 		"status = 'FAILED'":                {Statuses: []pgqueue.TaskStatus{pgqueue.Failed}},
@@ -178,10 +153,10 @@ func TestSearch_History(t *testing.T) {
 		"active_key = '" + key + "'":       {ActiveKey: key},
 	} {
 		var want []uuid.UUID
-		decode(t, value[string](t, e.pool, "select json_agg(id)::text from pgqueue.task where "+condition), &want)
-		wantMatches(t, c, filter, want...)
+		decode(t, Value[string](t, e.Pool, "select json_agg(id)::text from pgqueue.task where "+condition), &want)
+		WantMatches(t, c, filter, want...)
 	}
-	if !value[bool](t, e.pool, "select task_ids = '{}' and next_id is not null from pgqueue.find_tasks(payload => 'HTTP 429', time_limit => '0', namespace => $1)", e.ns) {
+	if !Value[bool](t, e.Pool, "select task_ids = '{}' and next_id is not null from pgqueue.find_tasks(payload => 'HTTP 429', time_limit => '0', namespace => $1)", e.NS) {
 		t.Error("a search that ran out of time does not say so")
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -17,20 +18,20 @@ import (
 func (q repairEnv) wantRequest(t *testing.T, id uuid.UUID, want string) json.RawMessage {
 	t.Helper()
 	tasks, err := q.c.ExportTasks(t.Context(), []uuid.UUID{uuid.New(), id})
-	if err != nil || len(tasks) != 1 || !value[bool](t, q.pool, "select $1::text::jsonb = $2::text::jsonb", string(tasks[0].Request), want) {
-		t.Fatalf("the export is %s, %v; want %s", show(tasks), err, want)
+	if err != nil || len(tasks) != 1 || !Value[bool](t, q.Pool, "select $1::text::jsonb = $2::text::jsonb", string(tasks[0].Request), want) {
+		t.Fatalf("the export is %s, %v; want %s", Show(tasks), err, want)
 	}
 	return tasks[0].Request
 }
 
 func (q repairEnv) wantNoCopy(t *testing.T, id uuid.UUID, o pgqueue.CopyOptions, want error) {
 	t.Helper()
-	before, status := q.rows(t), q.task(t, id).Status
+	before, status := q.Rows(t), q.Task(t, id).Status
 	if _, err := q.c.CopyTask(t.Context(), id, o); !errors.Is(err, want) {
-		t.Errorf("copying with %s: %v, want %v", show(o), err, want)
+		t.Errorf("copying with %s: %v, want %v", Show(o), err, want)
 	}
-	if q.rows(t) != before || q.task(t, id).Status != status {
-		t.Errorf("copying with %s has changed something", show(o))
+	if q.Rows(t) != before || q.Task(t, id).Status != status {
+		t.Errorf("copying with %s has changed something", Show(o))
 	}
 }
 
@@ -47,105 +48,105 @@ func TestQ14_CopyTask(t *testing.T) {
 				`"payload": null, "queue": "default", "priority": 0, "max_attempts": 10, "unique": true`,
 			} {
 				want := `{"task_name": "send", ` + members + `}`
-				id := q.one(t, members)
+				id := q.One(t, members)
 				request := q.wantRequest(t, id, want)
-				q.discard(t, q.pool, id)
-				q.wantRequest(t, q.enqueueItems(t, "["+string(request)+"]")[0], want)
+				q.Discard(t, q.Pool, id)
+				q.wantRequest(t, q.EnqueueItems(t, "["+string(request)+"]")[0], want)
 			}
-			timed := q.one(t, `"delay": "1 hour", "expires_at": "2100-01-01T00:00:00Z"`)
-			again := value[uuid.UUID](t, q.pool, `select r.task_id from pgqueue.export_tasks(array[$1::uuid], $2::text) e,
-				pgqueue.enqueue_many(jsonb_build_array(e.request), namespace => $2::text) r`, timed, q.ns)
-			if due := q.task(t, again).RunAfter; !due.Equal(noon.Add(time.Hour)) || q.expiry(t, again).ExpiresAt.UTC().Year() != 2100 {
-				t.Errorf("the task is due at %s and expires at %v", due, q.expiry(t, again).ExpiresAt)
+			timed := q.One(t, `"delay": "1 hour", "expires_at": "2100-01-01T00:00:00Z"`)
+			again := Value[uuid.UUID](t, q.Pool, `select r.task_id from pgqueue.export_tasks(array[$1::uuid], $2::text) e,
+				pgqueue.enqueue_many(jsonb_build_array(e.request), namespace => $2::text) r`, timed, q.NS)
+			if due := q.Task(t, again).RunAfter; !due.Equal(Noon.Add(time.Hour)) || q.Expiry(t, again).ExpiresAt.UTC().Year() != 2100 {
+				t.Errorf("the task is due at %s and expires at %v", due, q.Expiry(t, again).ExpiresAt)
 			}
 		},
 		"the copy replaces a task that keeps failing, once": func(t *testing.T, q repairEnv) {
-			id := q.one(t, `"payload": {"n": "7", "to": "a"}, "active_key": "k"`)
-			q.fail(t, q.pool, q.wantDue(t, id)[0], gen.TaskStatusReady)
+			id := q.One(t, `"payload": {"n": "7", "to": "a"}, "active_key": "k"`)
+			q.Fail(t, q.Pool, q.WantDue(t, id)[0], gen.TaskStatusReady)
 			if got, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: fixed}); err != nil || got.Created() || got.TaskID != id {
-				t.Fatalf("beside the holder of its key, the copy is %s, %v", show(got), err)
+				t.Fatalf("beside the holder of its key, the copy is %s, %v", Show(got), err)
 			}
 			copied := q.replace(t, id, string(fixed))
-			task := q.wantDue(t, copied)[0]
-			if show(task.Payload) != `{"n":7,"to":"a"}` || task.Attempt != 1 || q.task(t, id).Status != gen.TaskStatusDiscarded {
-				t.Errorf("the copy is %s", show(task))
+			task := q.WantDue(t, copied)[0]
+			if Show(task.Payload) != `{"n":7,"to":"a"}` || task.Attempt != 1 || q.Task(t, id).Status != gen.TaskStatusDiscarded {
+				t.Errorf("the copy is %s", Show(task))
 			}
-			wantReused(t, q.enqueue(t, q.active("k")), copied, gen.DuplicateMatchActive)
-			q.complete(t, q.pool, task)
+			WantReused(t, q.Enqueue(t, q.Active("k")), copied, gen.DuplicateMatchActive)
+			q.Complete(t, q.Pool, task)
 			again, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: fixed, DiscardOriginal: true})
 			if err != nil || again.Disposition != pgqueue.Reused || again.TaskID != copied || again.Status != gen.TaskStatusSuccessful {
-				t.Errorf("the repeated call returns %s, %v", show(again), err)
+				t.Errorf("the repeated call returns %s, %v", Show(again), err)
 			}
 			for _, side := range []uuid.UUID{id, copied} {
 				if links, err := q.c.Copies(t.Context(), side); err != nil || len(links) != 1 || links[0].OriginalID != id || links[0].CopyID != copied {
-					t.Errorf("the links are %s, %v", show(links), err)
+					t.Errorf("the links are %s, %v", Show(links), err)
 				}
 			}
 			q.wantAudit(t, "copy_task 1")
 		},
 		"a type takes its keys from the new payload": func(t *testing.T, q repairEnv) {
-			q.run(t, q.pool, `select pgqueue.declare_task('send', active_key_selector => '$.n', resource_keys => '{"r:{$.n}"}',
+			q.run(t, q.Pool, `select pgqueue.declare_task('send', active_key_selector => '$.n', resource_keys => '{"r:{$.n}"}',
 				fairness_key => 'f:{$.n}', sequence_key => 's:{$.n}', namespace => $1::text)`)
-			id := q.one(t, `"payload": {"n": 1}, "resource_keys": ["own"]`)
+			id := q.One(t, `"payload": {"n": 1}, "resource_keys": ["own"]`)
 			q.wantRequest(t, q.replace(t, id, `{"n": 2}`), `{"task_name": "send", "payload": {"n": 2}, "queue": "default", "priority": 0,
 				"max_attempts": 10, "active_key": "2", "resource_keys": ["own", "r:2"], "fairness_key": "f:2", "sequence_key": "s:2"}`)
-			other := q.one(t, `"payload": {"n": 3}`)
+			other := q.One(t, `"payload": {"n": 3}`)
 			q.wantNoCopy(t, other, pgqueue.CopyOptions{Patch: json.RawMessage(`{"n": 2}`), DiscardOriginal: true}, pgqueue.ErrInvalidState)
 			q.wantNoCopy(t, other, pgqueue.CopyOptions{Payload: json.RawMessage(`{}`), DiscardOriginal: true}, pgqueue.ErrKeySelector)
 		},
 		"windows": func(t *testing.T, q repairEnv) {
-			r := q.window("w", time.Hour)
+			r := q.Window("w", time.Hour)
 			r.Payload = json.RawMessage(`{"n": "7"}`)
-			id := q.create(t, r)
+			id := q.Create(t, r)
 			q.replace(t, id, string(fixed))
-			wantReused(t, q.enqueue(t, r), id, gen.DuplicateMatchWindow)
-			q.run(t, q.pool, "select pgqueue.declare_task('send', window_key_selector => '$.id', window_length => '1 day', namespace => $1::text)")
-			declared := q.one(t, `"payload": {"id": 1, "n": "7"}`)
+			WantReused(t, q.Enqueue(t, r), id, gen.DuplicateMatchWindow)
+			q.run(t, q.Pool, "select pgqueue.declare_task('send', window_key_selector => '$.id', window_length => '1 day', namespace => $1::text)")
+			declared := q.One(t, `"payload": {"id": 1, "n": "7"}`)
 			q.wantNoCopy(t, declared, pgqueue.CopyOptions{Patch: fixed, DiscardOriginal: true}, pgqueue.ErrConflict)
 		},
 		"the copy takes the place in the sequence": func(t *testing.T, q repairEnv) {
 			var ids []uuid.UUID
 			for range 3 {
-				ids = append(ids, q.one(t, `"payload": {}, "sequence_key": "s", "max_attempts": 1`))
+				ids = append(ids, q.One(t, `"payload": {}, "sequence_key": "s", "max_attempts": 1`))
 			}
-			q.fail(t, q.pool, q.wantDue(t, ids[0])[0], gen.TaskStatusFailed)
-			q.archiveAll(t)
+			q.Fail(t, q.Pool, q.WantDue(t, ids[0])[0], gen.TaskStatusFailed)
+			q.ArchiveAll(t)
 			second := q.replace(t, ids[1], string(fixed))
-			q.checkNamespace(t)
-			q.wantDue(t)
+			q.CheckNamespace(t)
+			q.WantDue(t)
 			first := q.replace(t, ids[0], string(fixed))
-			q.wantHalted(t)
-			q.discardByHandler(t, q.wantDue(t, first)[0])
-			q.runInOrder(t, q.replace(t, first, `{"n": 8}`), second, ids[2])
+			q.WantHalted(t)
+			q.DiscardByHandler(t, q.WantDue(t, first)[0])
+			q.RunInOrder(t, q.replace(t, first, `{"n": 8}`), second, ids[2])
 		},
 		"options correct a type's name and an expiry": func(t *testing.T, q repairEnv) {
-			id := q.one(t, `"expires_at": "2000-01-01T00:00:00Z"`)
+			id := q.One(t, `"expires_at": "2000-01-01T00:00:00Z"`)
 			q.wantNoCopy(t, id, pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)
 			got, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Options: json.RawMessage(`{"task_name": "mail", "expires_at": null}`)})
-			if err != nil || q.wantDue(t, got.TaskID)[0].Name != "mail" {
-				t.Errorf("the copy is %s, %v", show(got), err)
+			if err != nil || q.WantDue(t, got.TaskID)[0].Name != "mail" {
+				t.Errorf("the copy is %s, %v", Show(got), err)
 			}
 		},
 		"links go with their originals": func(t *testing.T, q repairEnv) {
-			q.run(t, q.pool, "select pgqueue.set_retention('0', namespace => $1::text)")
-			kept, discarded := q.one(t, `"payload": {}`), q.one(t, `"payload": {}`)
+			q.run(t, q.Pool, "select pgqueue.set_retention('0', namespace => $1::text)")
+			kept, discarded := q.One(t, `"payload": {}`), q.One(t, `"payload": {}`)
 			got, err := q.c.CopyTask(t.Context(), kept, pgqueue.CopyOptions{Payload: fixed})
-			noError(t, err)
+			NoError(t, err)
 			q.wantNoCopy(t, kept, pgqueue.CopyOptions{Payload: fixed, DiscardOriginal: true}, pgqueue.ErrInvalidState)
-			for _, task := range q.wantDue(t, kept, got.TaskID, q.replace(t, discarded, string(fixed))) {
-				q.complete(t, q.pool, task)
+			for _, task := range q.WantDue(t, kept, got.TaskID, q.replace(t, discarded, string(fixed))) {
+				q.Complete(t, q.Pool, task)
 			}
-			q.prune(t, q.pool)
-			if n := value[int](t, q.pool, "select count(*) from pgqueue.task_copy where namespace = $1::text", q.ns); n != 0 || q.tasks(t) != 0 {
+			q.Prune(t, q.Pool)
+			if n := Value[int](t, q.Pool, "select count(*) from pgqueue.task_copy where namespace = $1::text", q.NS); n != 0 || q.Tasks(t) != 0 {
 				t.Errorf("%d links are left", n)
 			}
 		},
 		"what cannot be copied": func(t *testing.T, q repairEnv) {
-			graph := q.enqueueItems(t, `[{"task_name": "send"}, {"task_name": "send", "after": [1]}]`)
-			q.wantDue(t, graph[0])
+			graph := q.EnqueueItems(t, `[{"task_name": "send"}, {"task_name": "send", "after": [1]}]`)
+			q.WantDue(t, graph[0])
 			q.wantNoCopy(t, graph[0], pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)
 			q.wantNoCopy(t, graph[1], pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)
-			id := q.one(t, `"payload": [1]`)
+			id := q.One(t, `"payload": [1]`)
 			for _, o := range []pgqueue.CopyOptions{
 				{Patch: fixed}, {Payload: fixed, Patch: fixed}, {Patch: []byte("1")}, {Payload: []byte("{")}, {Options: []byte("[]")},
 				{Options: []byte(`{"colour": 1}`)}, {Options: []byte(`{"after": [1]}`)}, {Options: []byte(`{"delay": "soon"}`)},

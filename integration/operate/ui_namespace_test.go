@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"maps"
@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -21,7 +22,7 @@ import (
 // uiRoutes reads the routes from the source, because a ServeMux cannot list them.
 func uiRoutes(t *testing.T) (routes []string) {
 	t.Helper()
-	files, err := filepath.Glob("../pgqueue/pgqueueui/*.go")
+	files, err := filepath.Glob(RepoPath("pgqueue/pgqueueui/*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,9 +45,9 @@ func uiRoutes(t *testing.T) (routes []string) {
 
 // populate creates, in e's namespace, one of each kind of object that the web UI shows. Most names and keys contain the argument word, and
 // contents such as payloads and errors contain the argument marker. It returns the ID of a task that is waiting to be retried.
-func (e *env) populate(t *testing.T, word, marker string) string {
+func populate(t *testing.T, e *Env, word, marker string) string {
 	t.Helper()
-	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace
+	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.NS+"'").Replace
 	for _, statement := range []string{
 		`select pgqueue.pause_tasks(fairness_key => 'MARKER', NS)`,
 		`select pgqueue.declare_scope('WORD', 7, NS)`,
@@ -61,57 +62,57 @@ func (e *env) populate(t *testing.T, word, marker string) string {
 		`select pgqueue.enqueue_many('[{"task_name": "MARKER", "queue": "WORD"}, {"task_name": "MARKER", "after": [1]}]', NS)`,
 		`select pgqueue.pause_queue('WORD', NS)`,
 	} {
-		exec(t, e.pool, fill(statement))
+		Exec(t, e.Pool, fill(statement))
 	}
-	return value[string](t, e.pool, "select min(id::text) from pgqueue.task where namespace = $1 and status = 'READY' and attempt = 1", e.ns)
+	return Value[string](t, e.Pool, "select min(id::text) from pgqueue.task where namespace = $1 and status = 'READY' and attempt = 1", e.NS)
 }
 
 // Q1: no route shows or changes another namespace, even when asked for its task IDs or for names that both namespaces use.
 func TestUI_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	other := e.newNamespace()
-	other.populate(t, "classified", "classified")
-	foreign := other.populate(t, "shared", "classified")
-	own := e.populate(t, "shared", "visible")
-	secrets := value[[]string](t, e.pool, "select array_agg(id::text) from pgqueue.task where namespace = $1 and id::text <> $2", other.ns, foreign)
+	e := NewEnv(t, pgtest.Private())
+	other := e.NewNamespace()
+	populate(t, other, "classified", "classified")
+	foreign := populate(t, other, "shared", "classified")
+	own := populate(t, e, "shared", "visible")
+	secrets := Value[[]string](t, e.Pool, "select array_agg(id::text) from pgqueue.task where namespace = $1 and id::text <> $2", other.NS, foreign)
 	secrets = append(secrets, "classified")
 	snapshot := func() (rows []string) {
 		for _, table := range []string{"task", "scope", "queue", "schedule", "fairness_weight", "step", "signal", "pause", "audit_part"} {
-			rows = append(rows, value[string](t, e.pool, "select string_agg(r::text, '' order by r::text) from pgqueue."+table+" r where namespace = $1", other.ns))
+			rows = append(rows, Value[string](t, e.Pool, "select string_agg(r::text, '' order by r::text) from pgqueue."+table+" r where namespace = $1", other.NS))
 		}
 		return rows
 	}
 	before := snapshot()
 
-	sites := map[string]uiEnv{"owner": e.ui(t, pgqueueui.Options{AllowWrite: true})}
+	sites := map[string]UIEnv{"owner": e.UI(t, pgqueueui.Options{AllowWrite: true})}
 	for name, grant := range map[string]struct {
 		kind       gen.RoleKind
 		namespaces []string
-	}{"reader": {gen.RoleKindReader, []string{e.ns}}, "admin": {gen.RoleKindAdmin, []string{e.ns}}, "global_reader": {gen.RoleKindReader, nil}} {
-		role := e.role(t, name)
-		e.grant(t, grant.kind, role, grant.namespaces...)
-		restricted := &env{db: e.db, ns: e.ns, pool: e.db.DirectPool(t, atLevel(readCommitted), loginAs(role))}
-		sites[name] = restricted.ui(t, pgqueueui.Options{AllowWrite: true})
+	}{"reader": {gen.RoleKindReader, []string{e.NS}}, "admin": {gen.RoleKindAdmin, []string{e.NS}}, "global_reader": {gen.RoleKindReader, nil}} {
+		role := e.Role(t, name)
+		e.Grant(t, grant.kind, role, grant.namespaces...)
+		restricted := &Env{DB: e.DB, NS: e.NS, Pool: e.DB.DirectPool(t, AtLevel(ReadCommitted), LoginAs(role))}
+		sites[name] = restricted.UI(t, pgqueueui.Options{AllowWrite: true})
 	}
-	exec(t, e.pool, "alter table pgqueue.attempt set (autovacuum_enabled = off)")
+	Exec(t, e.Pool, "alter table pgqueue.attempt set (autovacuum_enabled = off)")
 	for name, site := range sites {
-		overview := site.getWhenLoaded(t, "/", "Queue shared has been paused", "visible is down")
-		if got, want := strings.Contains(overview.body, "autovacuum is off for table"), name == "owner" || name == "global_reader"; got != want {
+		overview := site.GetWhenLoaded(t, "/", "Queue shared has been paused", "visible is down")
+		if got, want := strings.Contains(overview.Text, "autovacuum is off for table"), name == "owner" || name == "global_reader"; got != want {
 			t.Errorf("%s sees database findings: %t, want %t", name, got, want)
 		}
-		site.getWhenLoaded(t, "/errors", "visible is down")
-		site.getWhenLoaded(t, "/tasks/"+own, "visible is down", "visible result", "visible signal")
-		site.getWhenLoaded(t, "/fairness", "tenant:visible", ">37<")
+		site.GetWhenLoaded(t, "/errors", "visible is down")
+		site.GetWhenLoaded(t, "/tasks/"+own, "visible is down", "visible result", "visible signal")
+		site.GetWhenLoaded(t, "/fairness", "tenant:visible", ">37<")
 	}
 	for _, route := range uiRoutes(t) {
 		for name, site := range sites {
-			for _, got := range site.visit(t, route, own, foreign) {
+			for _, got := range visit(t, site, route, own, foreign) {
 				if got.Request.Method == http.MethodGet && got.StatusCode >= http.StatusInternalServerError {
-					t.Errorf("%s, as %s: %s\n%s", got.Request.URL, name, got.Status, got.body)
+					t.Errorf("%s, as %s: %s\n%s", got.Request.URL, name, got.Status, got.Text)
 				}
-				if i := slices.IndexFunc(secrets, func(s string) bool { return strings.Contains(got.body, s) }); i >= 0 {
+				if i := slices.IndexFunc(secrets, func(s string) bool { return strings.Contains(got.Text, s) }); i >= 0 {
 					t.Errorf("%s shows %q to %s", got.Request.URL, secrets[i], name)
 				}
 			}
@@ -124,7 +125,7 @@ func TestUI_OneNamespace(t *testing.T) {
 
 // visit requests a route several times: without a name or ID, with every name parameter set to "shared", and with each of ids. It follows
 // redirects and returns the responses.
-func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiResponse) {
+func visit(t *testing.T, s UIEnv, route string, ids ...string) (all []UIResponse) {
 	t.Helper()
 	method, pattern, _ := strings.Cut(route, " ")
 	names := url.Values{}
@@ -144,14 +145,14 @@ func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiRespons
 		for _, action := range actions {
 			form = maps.Clone(form)
 			form.Set("do", action)
-			var got uiResponse
+			var got UIResponse
 			if method == http.MethodGet {
-				got = s.getWhenLoaded(t, path+"?"+form.Encode())
+				got = s.GetWhenLoaded(t, path+"?"+form.Encode())
 			} else {
-				got = s.send(t, method, path, form, nil)
+				got = s.Send(t, method, path, form, nil)
 			}
 			if got.StatusCode == http.StatusSeeOther {
-				got = s.getWhenLoaded(t, got.redirectPath(t))
+				got = s.GetWhenLoaded(t, got.RedirectPath(t))
 			}
 			all = append(all, got)
 		}
@@ -162,14 +163,14 @@ func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiRespons
 func TestUI_MountedWithTrailingSlash(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	id := e.create(t, e.active("k"))
-	ui := pgqueueui.New(e.client(t), pgqueueui.Options{})
+	e := NewEnv(t)
+	id := e.Create(t, e.Active("k"))
+	ui := pgqueueui.New(e.Client(t), pgqueueui.Options{})
 	defer ui.Close()
 	server := httptest.NewServer(http.StripPrefix("/queue/", ui))
 	defer server.Close()
-	site := uiEnv{server, server.Client()}
-	site.get(t, "/queue/", http.StatusOK, `<base href="./">`)
-	site.get(t, "/queue/tasks?id="+id.String(), http.StatusOK, `<base href="./../">`)
-	site.get(t, "/queue/static/page.css", http.StatusOK, ":root")
+	site := UIEnv{Server: server, Client: server.Client()}
+	site.Get(t, "/queue/", http.StatusOK, `<base href="./">`)
+	site.Get(t, "/queue/tasks?id="+id.String(), http.StatusOK, `<base href="./../">`)
+	site.Get(t, "/queue/static/page.css", http.StatusOK, ":root")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -29,35 +30,35 @@ func withHeaders(pairs ...string) func(*http.Request) {
 func TestUI_Identify(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true, Identify: func(r *http.Request) (pgqueueui.User, error) {
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true, Identify: func(r *http.Request) (pgqueueui.User, error) {
 		if name := r.Header.Get("User"); name != "" {
 			return pgqueueui.User{Name: name, AllowWrite: name == "ada"}, nil
 		}
 		return pgqueueui.User{AllowWrite: true}, errors.New("sign in first")
 	}})
-	id := e.create(t, e.active("k"))
+	id := e.Create(t, e.Active("k"))
 	for _, route := range uiRoutes(t) {
 		method, pattern, _ := strings.Cut(route, " ")
 		path := strings.NewReplacer("{$}", "", "{id}", id.String(), "{document}", "payload").Replace(pattern)
-		if got := site.send(t, method, path, nil, nil); got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "sign in first") {
+		if got := site.Send(t, method, path, nil, nil); got.StatusCode != http.StatusForbidden || !strings.Contains(got.Text, "sign in first") {
 			t.Errorf("%s without a user: %s", route, got.Status)
 		}
 		if method == http.MethodPost {
-			site.send(t, method, path, nil, withHeaders("User", "bob")).wantText(t, "Your access to the web UI is read-only.")
+			site.Send(t, method, path, nil, withHeaders("User", "bob")).WantText(t, "Your access to the web UI is read-only.")
 		}
 	}
-	if page := site.send(t, http.MethodGet, "/tasks/"+id.String(), nil, withHeaders("User", "bob")).body; strings.Contains(page, "Discard") {
+	if page := site.Send(t, http.MethodGet, "/tasks/"+id.String(), nil, withHeaders("User", "bob")).Text; strings.Contains(page, "Discard") {
 		t.Errorf("a reader is offered a change:\n%s", page)
 	}
 	form := url.Values{"do": {"discard"}, "id": {id.String()}, "reason": {strings.Repeat("x", 1001)}}
-	site.send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada")).wantText(t, "Bad Request", "at most 1000 bytes")
-	e.wantStatus(t, id, gen.TaskStatusReady)
+	site.Send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada")).WantText(t, "Bad Request", "at most 1000 bytes")
+	e.WantStatus(t, id, gen.TaskStatusReady)
 	form.Set("reason", "<b>spam\u202e")
-	site.send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada"))
-	e.wantStatus(t, id, gen.TaskStatusDiscarded)
+	site.Send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada"))
+	e.WantStatus(t, id, gen.TaskStatusDiscarded)
 	for _, path := range []string{"/audit", "/tasks/" + id.String()} {
-		site.send(t, http.MethodGet, path, nil, withHeaders("User", "bob")).wantText(t, "<strong>discard</strong>", "by ada", `&lt;b&gt;spam\u202e`, "Signed in as bob")
+		site.Send(t, http.MethodGet, path, nil, withHeaders("User", "bob")).WantText(t, "<strong>discard</strong>", "by ada", `&lt;b&gt;spam\u202e`, "Signed in as bob")
 	}
 }
 
@@ -66,20 +67,20 @@ func TestUI_Identify(t *testing.T) {
 func TestUI_StaleCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	e.create(t, request{TaskName: "send", Queue: ptr("mail"), FairnessKey: ptr("t"), Namespace: &e.ns})
-	exec(t, e.pool, "select pgqueue.pause_queue('mail', $1)", e.ns)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.getWhenLoaded(t, "/", "Queue mail has been paused")
+	e := NewEnv(t, pgtest.Private())
+	e.Create(t, Request{TaskName: "send", Queue: Ptr("mail"), FairnessKey: Ptr("t"), Namespace: &e.NS})
+	Exec(t, e.Pool, "select pgqueue.pause_queue('mail', $1)", e.NS)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	site.GetWhenLoaded(t, "/", "Queue mail has been paused")
 	for _, path := range []string{"/?queue=mail", "/errors", "/fairness", "/workers"} {
-		site.getWhenLoaded(t, path, "Counted <time", "s ago</time>, at ")
+		site.GetWhenLoaded(t, path, "Counted <time", "s ago</time>, at ")
 	}
-	site.get(t, "/tasks", http.StatusOK, "1 at the last count, <time")
+	site.Get(t, "/tasks", http.StatusOK, "1 at the last count, <time")
 
-	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
-	exec(t, e.pool, "select pgqueue.resume_queue('mail', $1), pgqueue.pause_tasks(fairness_key => 't', namespace => $1)", e.ns)
-	site.get(t, "/?queue=mail", http.StatusOK, `value="pause"`)
-	if page := site.get(t, "/", http.StatusOK, "The fairness key t is paused."); strings.Contains(page, "do=resume&amp;queue") {
+	Exec(t, e.Pool, "alter function pgqueue.queue_stats(text) rename to gone")
+	Exec(t, e.Pool, "select pgqueue.resume_queue('mail', $1), pgqueue.pause_tasks(fairness_key => 't', namespace => $1)", e.NS)
+	site.Get(t, "/?queue=mail", http.StatusOK, `value="pause"`)
+	if page := site.Get(t, "/", http.StatusOK, "The fairness key t is paused."); strings.Contains(page, "do=resume&amp;queue") {
 		t.Errorf("the overview offers to resume a queue that is not paused:\n%s", page)
 	}
 }
@@ -88,69 +89,69 @@ func TestUI_StaleCounts(t *testing.T) {
 func TestUI_NoEffect(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	id := e.create(t, e.active("k")).String()
-	post := func(path, fields string) uiResponse {
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k")).String()
+	post := func(path, fields string) UIResponse {
 		t.Helper()
 		form, err := url.ParseQuery(fields)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := site.send(t, http.MethodPost, path, form, nil)
+		got := site.Send(t, http.MethodPost, path, form, nil)
 		if got.StatusCode == http.StatusSeeOther {
-			return site.getWhenLoaded(t, got.redirectPath(t))
+			return site.GetWhenLoaded(t, got.RedirectPath(t))
 		}
 		return got
 	}
-	site.get(t, "/tasks/"+id, http.StatusOK, "No worker serves queue default.")
-	site.get(t, "/operate?do=force&id="+id, http.StatusOK, "Force to end would have no effect")
-	site.get(t, "/pause?do=resume&type=send", http.StatusOK, "The task type send is not paused")
-	site.get(t, "/pause?do=pause&fairness=typo", http.StatusOK, "No waiting task has this fairness key")
-	post("/queues", "do=resume&queue=default").wantText(t, "had no effect")
-	post("/queues", "do=resume&queue=").wantText(t, "Bad Request")
-	post("/pause", "do=resume&type=send").wantText(t, "had no effect")
-	post("/keys", "do=save&capacity=0&resource=typo").wantText(t, `class="notice"`)
-	job := site.send(t, http.MethodGet, "/sweeps?do=change&name=send", nil, nil).redirectPath(t)
-	site.getWhenLoaded(t, job)
+	site.Get(t, "/tasks/"+id, http.StatusOK, "No worker serves queue default.")
+	site.Get(t, "/operate?do=force&id="+id, http.StatusOK, "Force to end would have no effect")
+	site.Get(t, "/pause?do=resume&type=send", http.StatusOK, "The task type send is not paused")
+	site.Get(t, "/pause?do=pause&fairness=typo", http.StatusOK, "No waiting task has this fairness key")
+	post("/queues", "do=resume&queue=default").WantText(t, "had no effect")
+	post("/queues", "do=resume&queue=").WantText(t, "Bad Request")
+	post("/pause", "do=resume&type=send").WantText(t, "had no effect")
+	post("/keys", "do=save&capacity=0&resource=typo").WantText(t, `class="notice"`)
+	job := site.Send(t, http.MethodGet, "/sweeps?do=change&name=send", nil, nil).RedirectPath(t)
+	site.GetWhenLoaded(t, job)
 	for _, fields := range []string{"", "priority=101", "max_attempts=0", "start=soon"} {
-		post(job, fields).wantText(t, "Bad Request")
+		post(job, fields).WantText(t, "Bad Request")
 	}
-	post(job, "new_queue=default").wantText(t, "Done: 0 changed, 1 without effect")
+	post(job, "new_queue=default").WantText(t, "Done: 0 changed, 1 without effect")
 	for fields, words := range map[string]string{
 		"do=change&new_queue=default": "no effect: it already has these values", "do=delete-step&step=x": "no effect: it has no such step",
 		"do=timeout": "0 done, 1 skipped", "do=copy&new_payload={": "must be JSON",
 	} {
-		post("/operate", fields+"&id="+id).wantText(t, words)
+		post("/operate", fields+"&id="+id).WantText(t, words)
 	}
-	if entries, err := e.client(t).AuditLog(t.Context(), pgqueue.AuditFilter{Actor: "web UI"}); err != nil || len(entries) != 1 || entries[0].Action != "declare_scope" {
-		t.Errorf("the audit log has %s, %v; want only the limit", show(entries), err)
+	if entries, err := e.Client(t).AuditLog(t.Context(), pgqueue.AuditFilter{Actor: "web UI"}); err != nil || len(entries) != 1 || entries[0].Action != "declare_scope" {
+		t.Errorf("the audit log has %s, %v; want only the limit", Show(entries), err)
 	}
 }
 
 // cliUIBehindProxy checks that "pgqueue ui" trusts a proxy's user and group headers only if its flags name those headers.
-func cliUIBehindProxy(t *testing.T, s cliEnv) {
+func cliUIBehindProxy(t *testing.T, s CLIEnv) {
 	const user, groups = "X-Forwarded-User", "X-Forwarded-Groups"
-	serve := func(flags ...string) (uiEnv, func()) {
-		p := s.start(t, "", append([]string{"ui", "--address", "127.0.0.1:0", "--json", "--allow-write"}, flags...)...)
-		p.stdout.await(t, "\n", 1)
+	serve := func(flags ...string) (UIEnv, func()) {
+		p := s.Start(t, "", append([]string{"ui", "--address", "127.0.0.1:0", "--json", "--allow-write"}, flags...)...)
+		p.Stdout.Await(t, "\n", 1)
 		var said struct{ URL string }
-		decode(t, p.stdout.String(), &said)
+		decode(t, p.Stdout.String(), &said)
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-		return uiEnv{&httptest.Server{URL: strings.TrimSuffix(said.URL, "/")}, client}, func() {
-			p.signal(t, os.Interrupt)
-			p.wait(t)
+		return UIEnv{Server: &httptest.Server{URL: strings.TrimSuffix(said.URL, "/")}, Client: client}, func() {
+			p.Signal(t, os.Interrupt)
+			p.Wait(t)
 		}
 	}
-	pause := func(ui uiEnv, queue string, want int, headers ...string) {
+	pause := func(ui UIEnv, queue string, want int, headers ...string) {
 		t.Helper()
-		if got := ui.send(t, http.MethodPost, "/queues", url.Values{"do": {"pause"}, "queue": {queue}}, withHeaders(headers...)); got.StatusCode != want {
+		if got := ui.Send(t, http.MethodPost, "/queues", url.Values{"do": {"pause"}, "queue": {queue}}, withHeaders(headers...)); got.StatusCode != want {
 			t.Errorf("with %q: %s, want %d", headers, got.Status, want)
 		}
 	}
 	ui, stop := serve()
 	pause(ui, "first", http.StatusOK, user, "ada")
-	ui.get(t, "/audit", http.StatusOK, "by web UI")
+	ui.Get(t, "/audit", http.StatusOK, "by web UI")
 	stop()
 
 	ui, stop = serve("--user-header", user, "--write-header", groups+"=oncall")
@@ -158,11 +159,11 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 	pause(ui, "second", http.StatusForbidden, user, "bob", user, "ada", groups, "oncall")
 	pause(ui, "second", http.StatusForbidden, user, "bob", groups, "not-oncall")
 	pause(ui, "second", http.StatusOK, user, "ada", groups, "staff, oncall")
-	ui.send(t, http.MethodGet, "/audit", nil, withHeaders(user, "bob")).wantText(t, "by ada", "Read-only mode.")
+	ui.Send(t, http.MethodGet, "/audit", nil, withHeaders(user, "bob")).WantText(t, "by ada", "Read-only mode.")
 	stop()
 
-	s.fails(t, 2, "", "needs --user-header and --allow-write", "ui", "--write-header", groups+"=oncall")
-	s.fails(t, 2, "", "must be a header and one value", "ui", "--allow-write", "--user-header", user, "--write-header", "")
+	s.Fails(t, 2, "", "needs --user-header and --allow-write", "ui", "--write-header", groups+"=oncall")
+	s.Fails(t, 2, "", "must be a header and one value", "ui", "--allow-write", "--user-header", user, "--write-header", "")
 }
 
 // The overview shows cached findings, which are problems reported by Client.Diagnose. Even if a finding is outdated, the page offers only
@@ -170,16 +171,16 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 func TestUI_StaleFindings(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	exec(t, e.pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.ns)
-	exec(t, e.pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.lease(t, time.Minute), e.ns)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.getWhenLoaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.Lease(t, time.Minute), e.NS)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	site.GetWhenLoaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
 
-	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
-	failed := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1 and status = 'FAILED'", e.ns)
-	exec(t, e.pool, "select pgqueue.retry($1::text::uuid, $2::text)", failed, e.ns)
-	if page := site.get(t, "/", http.StatusOK, "is halted", "operate?do=discard"); strings.Contains(page, "operate?do=retry") {
+	Exec(t, e.Pool, "alter function pgqueue.queue_stats(text) rename to gone")
+	failed := Value[string](t, e.Pool, "select id::text from pgqueue.task where namespace = $1 and status = 'FAILED'", e.NS)
+	Exec(t, e.Pool, "select pgqueue.retry($1::text::uuid, $2::text)", failed, e.NS)
+	if page := site.Get(t, "/", http.StatusOK, "is halted", "operate?do=discard"); strings.Contains(page, "operate?do=retry") {
 		t.Errorf("the overview offers to retry a task that is READY:\n%s", page)
 	}
 }
@@ -188,11 +189,11 @@ func TestUI_StaleFindings(t *testing.T) {
 func TestUI_CloseKeyWithoutEffect(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	site := newEnv(t).ui(t, pgqueueui.Options{AllowWrite: true})
+	site := NewEnv(t).UI(t, pgqueueui.Options{AllowWrite: true})
 	for _, step := range []struct{ do, duration, want string }{
 		{"open", "", "was not closed"}, {"close", "1h", "The key was closed."}, {"close", "1m", "already closed for longer"},
 		{"close", "2h", "The key was closed."}, {"open", "", "The key was reopened."},
 	} {
-		site.send(t, http.MethodPost, "/keys", url.Values{"do": {step.do}, "resource": {"api"}, "duration": {step.duration}}, nil).wantText(t, step.want)
+		site.Send(t, http.MethodPost, "/keys", url.Values{"do": {step.do}, "resource": {"api"}, "duration": {step.duration}}, nil).WantText(t, step.want)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -36,9 +37,9 @@ func asMultipart(t *testing.T, fields map[string]string) func(*http.Request) {
 func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	exec(t, e.pool, `select pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily', namespace => $1)`, e.ns)
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	Exec(t, e.Pool, `select pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily', namespace => $1)`, e.NS)
 	for _, c := range []struct {
 		path   string
 		fields map[string]string
@@ -49,9 +50,9 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 		{"/schedules", map[string]string{"do": "pause", "name": "daily"}, http.StatusSeeOther, "select paused from pgqueue.list_schedules(namespace => $1)"},
 		{"/keys", map[string]string{"do": "save", "resource": "api", "capacity": "4"}, http.StatusOK, "select capacity is not null from pgqueue.get_scope('api', $1)"},
 	} {
-		got := site.send(t, http.MethodPost, c.path, nil, asMultipart(t, c.fields))
+		got := site.Send(t, http.MethodPost, c.path, nil, asMultipart(t, c.fields))
 		var changed bool
-		if err := e.pool.QueryRow(t.Context(), c.effect, e.ns).Scan(&changed); err != nil || !changed || got.StatusCode != c.status {
+		if err := e.Pool.QueryRow(t.Context(), c.effect, e.NS).Scan(&changed); err != nil || !changed || got.StatusCode != c.status {
 			t.Errorf("POST %s: %s, changed %t, %v; want status %d and a change", c.path, got.Status, changed, err, c.status)
 		}
 	}
@@ -61,20 +62,20 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 func TestUI_ReleasedOperateStatuses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	id := e.create(t, e.active("k"))
-	e.claim(t, e.pool, e.lease(t, time.Minute), id)
-	exec(t, e.pool, "select pgqueue.await_signal($1, 1, 'paid', '1 hour', namespace => $2)", id, e.ns)
-	exec(t, e.pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.ns)
-	site.get(t, site.postAction(t, "run", id, nil).redirectPath(t), http.StatusOK, "had no effect", "Waits for signal")
+	e := NewEnv(t, pgtest.Private())
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k"))
+	e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)
+	Exec(t, e.Pool, "select pgqueue.await_signal($1, 1, 'paid', '1 hour', namespace => $2)", id, e.NS)
+	Exec(t, e.Pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.NS)
+	site.Get(t, site.PostAction(t, "run", id, nil).RedirectPath(t), http.StatusOK, "had no effect", "Waits for signal")
 
 	for _, function := range []string{"run_now", "retry", "discard", "cancel"} {
-		exec(t, e.pool, "alter function pgqueue."+function+" rename to gone_"+function)
+		Exec(t, e.Pool, "alter function pgqueue."+function+" rename to gone_"+function)
 	}
 	for do, want := range map[string]int{"run": http.StatusServiceUnavailable, "retry": http.StatusOK, "discard": http.StatusOK, "cancel": http.StatusOK} {
-		if got := site.postAction(t, do, id, nil); got.StatusCode != want {
-			t.Errorf("%s with a database error: %s, want %d\n%s", do, got.Status, want, got.body)
+		if got := site.PostAction(t, do, id, nil); got.StatusCode != want {
+			t.Errorf("%s with a database error: %s, want %d\n%s", do, got.Status, want, got.Text)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"net/http"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -16,51 +17,51 @@ import (
 func TestUI_ReadsOnly(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{})
-	id := e.create(t, e.active("k"))
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{})
+	id := e.Create(t, e.Active("k"))
 	for _, path := range []string{"/tasks", "/tasks/" + id.String()} {
-		if body := site.get(t, path, http.StatusOK, "Read-only mode."); strings.Contains(body, "/operate") {
+		if body := site.Get(t, path, http.StatusOK, "Read-only mode."); strings.Contains(body, "/operate") {
 			t.Errorf("%s offers to change tasks", path)
 		}
 	}
-	site.get(t, "/operate?do=discard&id="+id.String(), http.StatusForbidden, "--allow-write")
+	site.Get(t, "/operate?do=discard&id="+id.String(), http.StatusForbidden, "--allow-write")
 	for _, do := range []string{"retry", "discard", "cancel"} {
-		if got := site.postAction(t, do, id, nil); got.StatusCode != http.StatusForbidden {
+		if got := site.PostAction(t, do, id, nil); got.StatusCode != http.StatusForbidden {
 			t.Errorf("%s: %s", do, got.Status)
 		}
 	}
-	e.wantStatus(t, id, gen.TaskStatusReady)
+	e.WantStatus(t, id, gen.TaskStatusReady)
 }
 
 // Another site in the same browser cannot trigger actions.
 func TestUI_CrossSiteRequests(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	id := e.create(t, e.active("k"))
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k"))
 	for name, header := range map[string][2]string{
 		"cross-site":           {"Sec-Fetch-Site", "cross-site"},
 		"another port of ours": {"Sec-Fetch-Site", "same-site"},
 		"older browser":        {"Origin", "https://evil.test"},
 		"hidden origin":        {"Origin", "null"},
 	} {
-		got := site.postAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) })
-		if got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "Cross-site request rejected") {
-			t.Errorf("%s: %s\n%s", name, got.Status, got.body)
+		got := site.PostAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) })
+		if got.StatusCode != http.StatusForbidden || !strings.Contains(got.Text, "Cross-site request rejected") {
+			t.Errorf("%s: %s\n%s", name, got.Status, got.Text)
 		}
 	}
-	if got := site.send(t, http.MethodGet, "/operate?do=discard&id="+id.String(), nil, nil); got.StatusCode != http.StatusOK {
+	if got := site.Send(t, http.MethodGet, "/operate?do=discard&id="+id.String(), nil, nil); got.StatusCode != http.StatusOK {
 		t.Errorf("the question whether it is meant: %s", got.Status)
 	}
-	e.wantStatus(t, id, gen.TaskStatusReady)
-	for _, header := range [][2]string{{"Sec-Fetch-Site", "same-origin"}, {"Origin", site.server.URL}} {
-		if got := site.postAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) }); got.StatusCode != http.StatusSeeOther {
-			t.Errorf("our own form: %s\n%s", got.Status, got.body)
+	e.WantStatus(t, id, gen.TaskStatusReady)
+	for _, header := range [][2]string{{"Sec-Fetch-Site", "same-origin"}, {"Origin", site.Server.URL}} {
+		if got := site.PostAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) }); got.StatusCode != http.StatusSeeOther {
+			t.Errorf("our own form: %s\n%s", got.Status, got.Text)
 		}
-		e.wantStatus(t, id, gen.TaskStatusDiscarded)
-		e.retry(t, e.pool, id)
+		e.WantStatus(t, id, gen.TaskStatusDiscarded)
+		e.Retry(t, e.Pool, id)
 	}
 }
 
@@ -69,17 +70,17 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 func TestUI_Host(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	open, guarded := e.ui(t, pgqueueui.Options{}), e.ui(t, pgqueueui.Options{}, "0123456789abcdef")
+	e := NewEnv(t)
+	open, guarded := e.UI(t, pgqueueui.Options{}), e.UI(t, pgqueueui.Options{}, "0123456789abcdef")
 	for host, status := range map[string]int{
 		"localhost": 200, "LocalHost:7432": 200, "127.0.0.1:1": 200, "127.8.9.10": 200, "[::1]:7432": 200, "[::1]": 200,
 		"evil.test": 421, "evil.test:7432": 421, "localhost.evil.test": 421, "127.0.0.1.evil.test": 421, "192.168.1.7": 421, "0.0.0.0": 421,
 	} {
 		as := func(r *http.Request) { r.Host = host }
-		if got := open.send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != status || status != 200 && strings.Contains(got.body, e.ns) {
-			t.Errorf("%s: %s, want %d\n%s", host, got.Status, status, got.body)
+		if got := open.Send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != status || status != 200 && strings.Contains(got.Text, e.NS) {
+			t.Errorf("%s: %s, want %d\n%s", host, got.Status, status, got.Text)
 		}
-		if got := guarded.send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != http.StatusUnauthorized {
+		if got := guarded.Send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != http.StatusUnauthorized {
 			t.Errorf("%s, with a token: %s", host, got.Status)
 		}
 	}
@@ -88,25 +89,25 @@ func TestUI_Host(t *testing.T) {
 func TestUI_Token(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const token = "correct horse battery staple"
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true}, token)
-	id := e.create(t, e.active("k"))
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true}, token)
+	id := e.Create(t, e.Active("k"))
 	for _, path := range []string{"/", "/tasks", "/tasks/" + id.String(), "/tasks/" + id.String() + "/payload", "/keys", "/schedules", "/workers", "/operate?do=discard&id=" + id.String(), "/nowhere"} {
-		if body := site.get(t, path, http.StatusUnauthorized, `type="password"`); strings.Contains(body, e.ns) || strings.Contains(body, "/workers") {
+		if body := site.Get(t, path, http.StatusUnauthorized, `type="password"`); strings.Contains(body, e.NS) || strings.Contains(body, "/workers") {
 			t.Errorf("%s tells strangers something:\n%s", path, body)
 		}
 	}
-	if got := site.postAction(t, "discard", id, nil); got.StatusCode != http.StatusUnauthorized {
+	if got := site.PostAction(t, "discard", id, nil); got.StatusCode != http.StatusUnauthorized {
 		t.Errorf("an order without a token: %s", got.Status)
 	}
-	signIn := func(path, token string) uiResponse {
+	signIn := func(path, token string) UIResponse {
 		t.Helper()
-		return site.send(t, http.MethodPost, path, url.Values{"token": {token}}, nil)
+		return site.Send(t, http.MethodPost, path, url.Values{"token": {token}}, nil)
 	}
 	for _, wrong := range []string{"", "correct", token + "x", strings.ToUpper(token)} {
-		if got := signIn("/", wrong); got.StatusCode != http.StatusUnauthorized || len(got.Cookies()) > 0 || !strings.Contains(got.body, "Incorrect token.") {
-			t.Errorf("token %q: %s\n%s", wrong, got.Status, got.body)
+		if got := signIn("/", wrong); got.StatusCode != http.StatusUnauthorized || len(got.Cookies()) > 0 || !strings.Contains(got.Text, "Incorrect token.") {
+			t.Errorf("token %q: %s\n%s", wrong, got.Status, got.Text)
 		}
 	}
 	signed := signIn("/tasks?name=x", " "+token+"\n")
@@ -128,18 +129,18 @@ func TestUI_Token(t *testing.T) {
 		},
 		"bearer": func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) },
 	} {
-		if got := site.send(t, http.MethodGet, "/tasks", nil, change); got.StatusCode != http.StatusOK || !strings.Contains(got.body, id.String()) {
+		if got := site.Send(t, http.MethodGet, "/tasks", nil, change); got.StatusCode != http.StatusOK || !strings.Contains(got.Text, id.String()) {
 			t.Errorf("%s: %s", name, got.Status)
 		}
 	}
 	forged := http.Cookie{Name: cookies[0].Name, Value: strings.Repeat("0", len(cookies[0].Value))}
-	if got := site.send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.AddCookie(&forged) }); got.StatusCode != http.StatusUnauthorized {
+	if got := site.Send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.AddCookie(&forged) }); got.StatusCode != http.StatusUnauthorized {
 		t.Errorf("a forged cookie: %s", got.Status)
 	}
-	if got := site.postAction(t, "discard", id, func(r *http.Request) { r.AddCookie(cookies[0]) }); got.StatusCode != http.StatusSeeOther {
+	if got := site.PostAction(t, "discard", id, func(r *http.Request) { r.AddCookie(cookies[0]) }); got.StatusCode != http.StatusSeeOther {
 		t.Errorf("an order with the cookie: %s", got.Status)
 	}
-	e.wantStatus(t, id, gen.TaskStatusDiscarded)
+	e.WantStatus(t, id, gen.TaskStatusDiscarded)
 }
 
 // Each sign-in creates a separate session, which ends on sign-out or when the server stops. The name of the session cookie includes the
@@ -147,21 +148,21 @@ func TestUI_Token(t *testing.T) {
 func TestUI_Sessions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const token = "0123456789abcdef"
-	site, restarted := e.ui(t, pgqueueui.Options{}, token), e.ui(t, pgqueueui.Options{}, token)
+	site, restarted := e.UI(t, pgqueueui.Options{}, token), e.UI(t, pgqueueui.Options{}, token)
 	signIn := func(change func(*http.Request)) *http.Cookie {
 		t.Helper()
-		cookies := site.send(t, http.MethodPost, "/", url.Values{"token": {token}}, change).Cookies()
+		cookies := site.Send(t, http.MethodPost, "/", url.Values{"token": {token}}, change).Cookies()
 		if len(cookies) != 1 {
 			t.Fatalf("signing in sets %s", cookies)
 		}
 		return cookies[0]
 	}
-	wantStatus := func(what string, site uiEnv, c *http.Cookie, want int) {
+	wantStatus := func(what string, site UIEnv, c *http.Cookie, want int) {
 		t.Helper()
 		host := func(r *http.Request) { r.AddCookie(c); r.Host = "queue.test:7432" }
-		if got := site.send(t, http.MethodGet, "/tasks", nil, host); got.StatusCode != want {
+		if got := site.Send(t, http.MethodGet, "/tasks", nil, host); got.StatusCode != want {
 			t.Errorf("%s: %s, want %d", what, got.Status, want)
 		}
 	}
@@ -172,7 +173,7 @@ func TestUI_Sessions(t *testing.T) {
 	}
 	wantStatus("the same token at another server", restarted, first, http.StatusUnauthorized)
 	signOut := func(r *http.Request) { r.AddCookie(first); onPort(r) }
-	if got := site.send(t, http.MethodPost, "/signout", nil, signOut); got.StatusCode != http.StatusSeeOther || got.Cookies()[0].Name != first.Name || got.Cookies()[0].MaxAge >= 0 {
+	if got := site.Send(t, http.MethodPost, "/signout", nil, signOut); got.StatusCode != http.StatusSeeOther || got.Cookies()[0].Name != first.Name || got.Cookies()[0].MaxAge >= 0 {
 		t.Errorf("signing out: %s, %v", got.Status, got.Header)
 	}
 	wantStatus("after the sign-out", site, first, http.StatusUnauthorized)
@@ -181,7 +182,7 @@ func TestUI_Sessions(t *testing.T) {
 	// A browser omits a SameSite=Strict cookie when it follows a link from another site, but sends it on a reload. So the 401 response to a
 	// cross-site request has a Refresh header, which reloads the page once.
 	for from, want := range map[string]string{"cross-site": "0", "same-origin": ""} {
-		got := site.send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
+		got := site.Send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
 		if refresh := got.Header.Get("Refresh"); got.StatusCode != http.StatusUnauthorized || refresh != want {
 			t.Errorf("a link, %s: %s, Refresh %q", from, got.Status, refresh)
 		}
@@ -197,11 +198,11 @@ func TestUI_Sessions(t *testing.T) {
 func TestUI_Headers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	id := e.create(t, e.active("k"))
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k"))
 	for _, path := range []string{"/", "/tasks", "/tasks/" + id.String(), "/tasks/" + id.String() + "/payload", "/keys", "/workers", "/nowhere", "/static/x"} {
-		got := site.send(t, http.MethodGet, path, nil, nil)
+		got := site.Send(t, http.MethodGet, path, nil, nil)
 		policy := got.Header.Get("Content-Security-Policy")
 		for _, rule := range []string{"default-src 'none'", "script-src 'self';", "frame-ancestors 'none'", "base-uri 'self'", "form-action 'self'"} {
 			if !strings.Contains(policy, rule) {
@@ -211,7 +212,7 @@ func TestUI_Headers(t *testing.T) {
 		if strings.Contains(policy, "unsafe") || got.Header.Get("X-Content-Type-Options") != "nosniff" || got.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: the headers are %v", path, got.Header)
 		}
-		if strings.Contains(got.body, " style=") || strings.Contains(got.body, " onclick=") {
+		if strings.Contains(got.Text, " style=") || strings.Contains(got.Text, " onclick=") {
 			t.Errorf("%s has styles or scripts in its text", path)
 		}
 	}
@@ -222,19 +223,19 @@ func TestUI_Headers(t *testing.T) {
 func TestUI_Reader(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	id := e.create(t, e.active("k"))
-	name := e.role(t, "reader")
-	e.grant(t, gen.RoleKindReader, name, e.ns)
+	e := NewEnv(t, pgtest.Private())
+	id := e.Create(t, e.Active("k"))
+	name := e.Role(t, "reader")
+	e.Grant(t, gen.RoleKindReader, name, e.NS)
 	reader := *e
-	reader.pool = e.db.DirectPool(t, loginAs(name))
-	site := reader.ui(t, pgqueueui.Options{AllowWrite: true})
+	reader.Pool = e.DB.DirectPool(t, LoginAs(name))
+	site := reader.UI(t, pgqueueui.Options{AllowWrite: true})
 	for _, path := range []string{"/tasks", "/tasks/" + id.String(), "/keys?name=send&active=k", "/operate?do=discard&id=" + id.String()} {
-		site.get(t, path, http.StatusOK, id.String())
+		site.Get(t, path, http.StatusOK, id.String())
 	}
-	eventually(t, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
-	if got := site.postAction(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "stopped after 0 tasks") || !strings.Contains(got.body, "permission denied") {
-		t.Errorf("%s\n%s", got.Status, got.body)
+	Eventually(t, func() bool { return strings.Contains(site.Get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
+	if got := site.PostAction(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.Text, "stopped after 0 tasks") || !strings.Contains(got.Text, "permission denied") {
+		t.Errorf("%s\n%s", got.Status, got.Text)
 	}
-	e.wantStatus(t, id, gen.TaskStatusReady)
+	e.WantStatus(t, id, gen.TaskStatusReady)
 }

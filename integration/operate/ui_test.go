@@ -1,4 +1,4 @@
-package integration_test
+package operate_test
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -25,29 +26,29 @@ import (
 func TestUI_Escapes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const evil = `"><script>alert('x')</script><img src=x onerror=alert(1)> {{.}}`
 	payload, err := json.Marshal(map[string]string{evil: "line\n</pre><script>alert(2)</script>"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	id := e.create(t, request{
-		TaskName: evil, Queue: ptr("queue" + evil), ActiveKey: ptr("key" + evil), WindowKey: ptr("window" + evil), WindowLength: ptr(time.Hour),
-		Payload: payload, ResourceKeys: []string{evil}, Metadata: payload, Namespace: &e.ns,
+	id := e.Create(t, Request{
+		TaskName: evil, Queue: Ptr("queue" + evil), ActiveKey: Ptr("key" + evil), WindowKey: Ptr("window" + evil), WindowLength: Ptr(time.Hour),
+		Payload: payload, ResourceKeys: []string{evil}, Metadata: payload, Namespace: &e.NS,
 	})
-	lease, err := gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "worker" + evil, Namespace: &e.ns})
+	lease, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "worker" + evil, Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.lastAttempt(t, id)
-	task := e.claim(t, e.pool, lease, id, "queue"+evil)
-	_, err = gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber,
-		Error: "error" + evil, ErrorType: ptr("type" + evil), ErrorTrace: ptr("trace\n" + evil), Namespace: &e.ns})
+	e.LastAttempt(t, id)
+	task := e.Claim(t, e.Pool, lease, id, "queue"+evil)
+	_, err = gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber,
+		Error: "error" + evil, ErrorType: Ptr("type" + evil), ErrorTrace: Ptr("trace\n" + evil), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.schedule(t, gen.DeclareScheduleParams{Name: "schedule" + evil, Cron: ptr("0 9 * * *"), Owner: ptr("owner" + evil)})
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	e.Schedule(t, gen.DeclareScheduleParams{Name: "schedule" + evil, Cron: Ptr("0 9 * * *"), Owner: Ptr("owner" + evil)})
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	query := url.Values{"name": {evil}, "queue": {"queue" + evil}, "key": {"key" + evil}, "active": {"key" + evil}, "window": {"window" + evil}}.Encode()
 	shown := html.EscapeString(evil)
 	for path, texts := range map[string][]string{
@@ -66,7 +67,7 @@ func TestUI_Escapes(t *testing.T) {
 		"/tasks?status=" + url.QueryEscape(evil): {"There is no status"},
 		"/tasks/" + url.PathEscape(evil):         {"is not a task"},
 	} {
-		body := site.getWhenLoaded(t, path).body
+		body := site.GetWhenLoaded(t, path).Text
 		for _, tag := range []string{"<script>", "<img", "</script><"} {
 			if strings.Contains(body, tag) {
 				t.Errorf("%s has the tag %s:\n%s", path, tag, body)
@@ -79,9 +80,9 @@ func TestUI_Escapes(t *testing.T) {
 			}
 		}
 	}
-	raw := site.send(t, http.MethodGet, "/tasks/"+id.String()+"/payload", nil, nil)
-	if raw.Header.Get("Content-Type") != "application/json" || raw.Header.Get("X-Content-Type-Options") != "nosniff" || !json.Valid([]byte(raw.body)) {
-		t.Errorf("the payload is sent as %v: %s", raw.Header, raw.body)
+	raw := site.Send(t, http.MethodGet, "/tasks/"+id.String()+"/payload", nil, nil)
+	if raw.Header.Get("Content-Type") != "application/json" || raw.Header.Get("X-Content-Type-Options") != "nosniff" || !json.Valid([]byte(raw.Text)) {
+		t.Errorf("the payload is sent as %v: %s", raw.Header, raw.Text)
 	}
 }
 
@@ -89,60 +90,60 @@ func TestUI_Escapes(t *testing.T) {
 func TestUI_TaskPage(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{})
-	id := e.create(t, e.active("order:42"))
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{})
+	id := e.Create(t, e.Active("order:42"))
 	path := "/tasks/" + id.String()
-	site.get(t, path, http.StatusOK, "Created", "Waits for a worker, attempt 1 of 10", "order:42", "held: duplicate enqueues return this task", `hx-trigger="every 3s"`)
-	task := e.claim(t, e.pool, e.lease(t, time.Minute), id)
-	site.get(t, path, http.StatusOK, "Attempt 1 of 10 running", " on w", "expires <time", "number 1")
-	e.expireLeases(t)
-	site.get(t, path, http.StatusOK, "missed its heartbeats: the lease expired")
-	e.fail(t, e.pool, task, gen.TaskStatusReady)
-	site.get(t, path, http.StatusOK, "Attempt 1 failed", "BombError: boom", "Due for attempt 2 of 10")
-	exec(t, e.pool, "update pgqueue.task set run_after = now() where namespace = $1::text", e.ns)
-	e.settle(t, id, gen.TaskStatusSuccessful)
-	body := site.get(t, path, http.StatusOK, "Attempt 1 failed", "Attempt 2 succeeded", "free")
+	site.Get(t, path, http.StatusOK, "Created", "Waits for a worker, attempt 1 of 10", "order:42", "held: duplicate enqueues return this task", `hx-trigger="every 3s"`)
+	task := e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)
+	site.Get(t, path, http.StatusOK, "Attempt 1 of 10 running", " on w", "expires <time", "number 1")
+	e.ExpireLeases(t)
+	site.Get(t, path, http.StatusOK, "missed its heartbeats: the lease expired")
+	e.Fail(t, e.Pool, task, gen.TaskStatusReady)
+	site.Get(t, path, http.StatusOK, "Attempt 1 failed", "BombError: boom", "Due for attempt 2 of 10")
+	Exec(t, e.Pool, "update pgqueue.task set run_after = now() where namespace = $1::text", e.NS)
+	e.Settle(t, id, gen.TaskStatusSuccessful)
+	body := site.Get(t, path, http.StatusOK, "Attempt 1 failed", "Attempt 2 succeeded", "free")
 	if strings.Contains(body, "hx-get") {
 		t.Error("the page of a settled task still asks for news")
 	}
-	newer := e.create(t, e.active("order:42"))
-	site.get(t, path, http.StatusOK, "held by a newer task", newer.String())
-	site.get(t, "/keys?name=send&active=order:42", http.StatusOK, "is held", newer.String(), "The key is released when", "Duplicate requests are not recorded")
-	site.get(t, "/keys?active=order:42", http.StatusBadRequest, "Enter both a task name and a key")
-	site.get(t, "/tasks?id="+id.String()+"x", http.StatusBadRequest, "is not a task")
-	site.get(t, "/tasks/"+uuid.Max.String(), http.StatusNotFound, "there is no task")
-	site.get(t, "/nowhere", http.StatusNotFound, "There is no such page")
+	newer := e.Create(t, e.Active("order:42"))
+	site.Get(t, path, http.StatusOK, "held by a newer task", newer.String())
+	site.Get(t, "/keys?name=send&active=order:42", http.StatusOK, "is held", newer.String(), "The key is released when", "Duplicate requests are not recorded")
+	site.Get(t, "/keys?active=order:42", http.StatusBadRequest, "Enter both a task name and a key")
+	site.Get(t, "/tasks?id="+id.String()+"x", http.StatusBadRequest, "is not a task")
+	site.Get(t, "/tasks/"+uuid.Max.String(), http.StatusNotFound, "there is no task")
+	site.Get(t, "/nowhere", http.StatusNotFound, "There is no such page")
 }
 
 // The web UI lists schedules with their recent outcomes, and runs, pauses and resumes them if writes are allowed.
 func TestUI_Schedules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.get(t, "/schedules", http.StatusOK, "No schedules.")
-	e.schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: ptr("0 9 * * *"), Zone: ptr("Europe/Berlin"), Owner: ptr("reports")})
-	site.get(t, "/schedules", http.StatusOK, "daily", "owned by reports", "0 9 * * * Europe/Berlin", "–")
-	change := func(do string) uiResponse {
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	site.Get(t, "/schedules", http.StatusOK, "No schedules.")
+	e.Schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: Ptr("0 9 * * *"), Zone: Ptr("Europe/Berlin"), Owner: Ptr("reports")})
+	site.Get(t, "/schedules", http.StatusOK, "daily", "owned by reports", "0 9 * * * Europe/Berlin", "–")
+	change := func(do string) UIResponse {
 		t.Helper()
-		return site.send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {do}}, nil)
+		return site.Send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {do}}, nil)
 	}
-	site.get(t, change("run").redirectPath(t), http.StatusOK, "work")
-	exec(t, e.pool, "update pgqueue.schedule set next_at = now(), due_at = now() where namespace = $1", e.ns)
-	e.runSchedules(t, e.pool)
-	site.get(t, "/schedules", http.StatusOK, "tasks/"+e.scheduleState(t, "daily").LastTaskID.String(), "ms ago")
+	site.Get(t, change("run").RedirectPath(t), http.StatusOK, "work")
+	Exec(t, e.Pool, "update pgqueue.schedule set next_at = now(), due_at = now() where namespace = $1", e.NS)
+	e.RunSchedules(t, e.Pool)
+	site.Get(t, "/schedules", http.StatusOK, "tasks/"+e.ScheduleState(t, "daily").LastTaskID.String(), "ms ago")
 	for _, c := range []struct{ do, button string }{{"pause", "Resume"}, {"resume", "Pause"}} {
 		if got := change(c.do); got.StatusCode != http.StatusSeeOther {
-			t.Errorf("%s: %s\n%s", c.do, got.Status, got.body)
+			t.Errorf("%s: %s\n%s", c.do, got.Status, got.Text)
 		}
-		site.get(t, "/schedules", http.StatusOK, c.button)
+		site.Get(t, "/schedules", http.StatusOK, c.button)
 	}
 	if got := change("sing"); got.StatusCode != http.StatusBadRequest {
 		t.Errorf("sing: %s", got.Status)
 	}
-	reading := e.ui(t, pgqueueui.Options{})
-	if got := reading.send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden || e.scheduleState(t, "daily").Paused {
+	reading := e.UI(t, pgqueueui.Options{})
+	if got := reading.Send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden || e.ScheduleState(t, "daily").Paused {
 		t.Errorf("a page that only reads answers %s", got.Status)
 	}
 }
@@ -151,35 +152,35 @@ func TestUI_Schedules(t *testing.T) {
 func TestUI_Groups(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{})
-	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
-	running := e.claimAllDue(t)
-	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
-	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK,
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{})
+	ids := e.Items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
+	running := e.ClaimAllDue(t)
+	e.Fail(t, e.Pool, running[ids[1]], gen.TaskStatusFailed)
+	site.Get(t, "/tasks/"+ids[2].String(), http.StatusOK,
 		"waits until all members of its group have succeeded", "1 of 2 finished", `<a href="tasks/`+ids[1].String()+`">bad</a>`)
-	e.complete(t, e.pool, running[ids[0]])
-	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK, "because "+ids[1].String()+" did not succeed")
+	e.Complete(t, e.Pool, running[ids[0]])
+	site.Get(t, "/tasks/"+ids[2].String(), http.StatusOK, "because "+ids[1].String()+" did not succeed")
 }
 
 // The web UI shows which resource key a task waits for, and what keeps the key busy (S16).
 func TestUI_ResourceKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{})
-	site.get(t, "/keys", http.StatusOK, "No resource key blocks a task or has its own limits.")
-	e.blockOnResourceKey(t, 1, "tenant:42")
-	exec(t, e.pool, "select pgqueue.declare_scope('mail:*', rate => 100, per => '1 minute', namespace => $1)", e.ns)
-	exec(t, e.pool, "select pgqueue.close_scope('api:acme', delay => '1 hour', namespace => $1)", e.ns)
-	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
-	waiting := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'READY'")
-	site.get(t, "/tasks/"+waiting, http.StatusOK, "Waits for resource key tenant:42, attempt 1 of 10", `href="keys?resource=tenant%3a42"`,
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{})
+	site.Get(t, "/keys", http.StatusOK, "No resource key blocks a task or has its own limits.")
+	e.BlockOnResourceKey(t, 1, "tenant:42")
+	Exec(t, e.Pool, "select pgqueue.declare_scope('mail:*', rate => 100, per => '1 minute', namespace => $1)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.close_scope('api:acme', delay => '1 hour', namespace => $1)", e.NS)
+	running := Value[string](t, e.Pool, "select id::text from pgqueue.task where status = 'RUNNING'")
+	waiting := Value[string](t, e.Pool, "select id::text from pgqueue.task where status = 'READY'")
+	site.Get(t, "/tasks/"+waiting, http.StatusOK, "Waits for resource key tenant:42, attempt 1 of 10", `href="keys?resource=tenant%3a42"`,
 		"Its only slot is in use: task "+running)
-	site.get(t, "/keys?resource=tenant:42", http.StatusOK, "Its only slot is in use", `<a href="tasks/`+running+`">work</a> on w, started`,
+	site.Get(t, "/keys?resource=tenant:42", http.StatusOK, "Its only slot is in use", `<a href="tasks/`+running+`">work</a> on w, started`,
 		`href="keys?resource=mail%3a%2a"`, "100 in 1m", "in 59m")
-	site.get(t, "/keys?resource=api:acme", http.StatusOK, "No task may start for another 59m")
-	site.get(t, "/keys?resource=a*b", http.StatusBadRequest, "is only allowed at the end, directly after the first colon")
+	site.Get(t, "/keys?resource=api:acme", http.StatusOK, "No task may start for another 59m")
+	site.Get(t, "/keys?resource=a*b", http.StatusBadRequest, "is only allowed at the end, directly after the first colon")
 }
 
 var nextPageLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
@@ -188,18 +189,18 @@ var nextPageLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
 func TestUI_Search(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	want := map[string]bool{}
 	for i := range 120 {
-		r := request{TaskName: "send", Queue: ptr([]string{"a", "b"}[i%2]), Payload: fmt.Append(nil, i), Namespace: &e.ns}
-		if id := e.create(t, r); i%2 == 0 {
+		r := Request{TaskName: "send", Queue: Ptr([]string{"a", "b"}[i%2]), Payload: fmt.Append(nil, i), Namespace: &e.NS}
+		if id := e.Create(t, r); i%2 == 0 {
 			want[id.String()] = true
 		}
 	}
-	site := e.ui(t, pgqueueui.Options{})
+	site := e.UI(t, pgqueueui.Options{})
 	pages := 0
 	for path := "/tasks?queue=a&status=READY&name=send&created=1h"; path != ""; pages++ {
-		body := site.get(t, path, http.StatusOK)
+		body := site.Get(t, path, http.StatusOK)
 		for _, found := range regexp.MustCompile(`href="tasks/([^"]*)"`).FindAllStringSubmatch(body, -1) {
 			if !want[found[1]] {
 				t.Errorf("task %s was not asked for, or stands there twice", found[1])
@@ -214,8 +215,8 @@ func TestUI_Search(t *testing.T) {
 	if len(want) > 0 || pages != 2 {
 		t.Errorf("%d tasks were not found on %d pages, want all on 2", len(want), pages)
 	}
-	site.get(t, "/tasks?created=over-1d", http.StatusOK, "No matching tasks.")
-	site.get(t, "/tasks?created=yesterday", http.StatusBadRequest, "Invalid value")
+	site.Get(t, "/tasks?created=over-1d", http.StatusOK, "No matching tasks.")
+	site.Get(t, "/tasks?created=yesterday", http.StatusBadRequest, "Invalid value")
 }
 
 // Pages do not wait for the task counts, which are slow because they read every task. The test simulates a slow count by locking a table
@@ -223,25 +224,25 @@ func TestUI_Search(t *testing.T) {
 func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t, pgtest.Private())
-	id := e.create(t, e.active("k"))
-	site := e.ui(t, pgqueueui.Options{})
-	slow := e.session(t, readCommitted)
-	exec(t, slow, "begin")
-	exec(t, slow, "lock table pgqueue.schedule") // blocks Client.Diagnose, which the UI calls when it loads the task counts
+	e := NewEnv(t, pgtest.Private())
+	id := e.Create(t, e.Active("k"))
+	site := e.UI(t, pgqueueui.Options{})
+	slow := e.Session(t, ReadCommitted)
+	Exec(t, slow, "begin")
+	Exec(t, slow, "lock table pgqueue.schedule") // blocks Client.Diagnose, which the UI calls when it loads the task counts
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
-		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
+		site.Get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}
 	for _, path := range []string{"/tasks", "/tasks/" + id.String(), "/keys?name=send&active=k"} {
-		site.get(t, path, http.StatusOK, id.String())
+		site.Get(t, path, http.StatusOK, id.String())
 	}
-	exec(t, slow, "rollback")
-	eventually(t, func() bool {
-		return strings.Contains(site.get(t, "/", http.StatusOK), `<a href="tasks?queue=default&amp;status=READY">1</a>`)
-	}, func() string { return "the counts do not come:\n" + site.get(t, "/", http.StatusOK) })
-	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
-	eventually(t, func() bool {
-		body := site.get(t, "/", http.StatusOK)
+	Exec(t, slow, "rollback")
+	Eventually(t, func() bool {
+		return strings.Contains(site.Get(t, "/", http.StatusOK), `<a href="tasks?queue=default&amp;status=READY">1</a>`)
+	}, func() string { return "the counts do not come:\n" + site.Get(t, "/", http.StatusOK) })
+	Exec(t, e.Pool, "alter function pgqueue.queue_stats(text) rename to gone")
+	Eventually(t, func() bool {
+		body := site.Get(t, "/", http.StatusOK)
 		return strings.Contains(body, "Counting failed") && strings.Contains(body, `status=READY">1</a>`)
 	}, func() string { return "no word of the error beside the old counts" })
 }
@@ -249,60 +250,60 @@ func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 func TestUI_Operate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	id := e.create(t, e.active("k"))
+	e := NewEnv(t)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k"))
 	path := "/tasks/" + id.String()
 	done := func(do string, status gen.TaskStatus, words string) {
 		t.Helper()
-		site.get(t, "/operate?do="+do+"&id="+id.String(), http.StatusOK, "1 task?", `method="post"`)
-		got := site.postAction(t, do, id, nil)
-		location := got.redirectPath(t)
+		site.Get(t, "/operate?do="+do+"&id="+id.String(), http.StatusOK, "1 task?", `method="post"`)
+		got := site.PostAction(t, do, id, nil)
+		location := got.RedirectPath(t)
 		if got.StatusCode != http.StatusSeeOther || !strings.HasPrefix(location, path+"?") {
-			t.Fatalf("%s: %s to %q\n%s", do, got.Status, location, got.body)
+			t.Fatalf("%s: %s to %q\n%s", do, got.Status, location, got.Text)
 		}
-		e.wantStatus(t, id, status)
-		site.get(t, location, http.StatusOK, words)
+		e.WantStatus(t, id, status)
+		site.Get(t, location, http.StatusOK, words)
 	}
 	done("discard", gen.TaskStatusDiscarded, "The task was discarded.")
 	done("retry", gen.TaskStatusReady, "The task was retried.")
-	e.claim(t, e.pool, e.lease(t, time.Minute), id)
+	e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)
 	done("cancel", gen.TaskStatusRunning, "The worker was asked to stop the task.")
-	site.get(t, path, http.StatusOK, "Cancellation requested")
+	site.Get(t, path, http.StatusOK, "Cancellation requested")
 
-	e.expireLeases(t)
-	e.reap(t, e.pool)
-	newer := e.create(t, e.active("k"))
-	site.get(t, "/operate?do=retry&id="+id.String(), http.StatusOK, "Both would run", newer.String())
+	e.ExpireLeases(t)
+	e.Reap(t, e.Pool)
+	newer := e.Create(t, e.Active("k"))
+	site.Get(t, "/operate?do=retry&id="+id.String(), http.StatusOK, "Both would run", newer.String())
 	done("retry", gen.TaskStatusReady, "It runs in addition to")
 
 	// With several tasks, each has its own result.
-	e.discard(t, e.pool, id)
+	e.Discard(t, e.Pool, id)
 	both := url.Values{"do": {"retry"}, "id": {id.String(), newer.String()}}
-	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
-	if got := site.send(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 skipped") {
-		t.Errorf("two tasks: %s\n%s", got.Status, got.body)
+	site.Get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
+	if got := site.Send(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.Text, "Retry: 1 done, 1 skipped") {
+		t.Errorf("two tasks: %s\n%s", got.Status, got.Text)
 	}
-	e.wantStatus(t, id, gen.TaskStatusReady)
+	e.WantStatus(t, id, gen.TaskStatusReady)
 	for form, words := range map[string]string{"do=retry": "No task was selected", "do=drop&id=" + id.String(): "There is no action", "do=retry&id=1": "is not a task"} {
-		site.get(t, "/operate?"+form, http.StatusBadRequest, words)
+		site.Get(t, "/operate?"+form, http.StatusBadRequest, words)
 	}
 }
 
 func TestUI_Rates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	minute := func() time.Time { return value[time.Time](t, e.pool, "select date_trunc('minute', now())") }
+	e := NewEnv(t)
+	minute := func() time.Time { return Value[time.Time](t, e.Pool, "select date_trunc('minute', now())") }
 	body := ""
 	for begun := minute(); body == "" || !minute().Equal(begun); { // start over if the clock's minute changed, because the expected rates would be wrong
-		e, begun = e.newNamespace(), minute()
-		exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, started_at, finished_at, payload)
+		e, begun = e.NewNamespace(), minute()
+		Exec(t, e.Pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, started_at, finished_at, payload)
 			select $1::text, pgqueue._new_id(at), 'send', 'mail', 'SUCCESSFUL', false, 0, 1, at, at, at + interval '2 seconds', at + interval '5 seconds', '1'
-			from (select date_trunc('minute', now()) - n % 5 * interval '1 minute' - interval '50 seconds' as at from generate_series(1, 600) n) x`, e.ns)
-		site := e.ui(t, pgqueueui.Options{})
-		eventually(t, func() bool { return !strings.Contains(site.get(t, "/?queue=mail", http.StatusOK), "Counting…") }, func() string { return "no counts" })
-		body = site.get(t, "/?queue=mail", http.StatusOK)
+			from (select date_trunc('minute', now()) - n % 5 * interval '1 minute' - interval '50 seconds' as at from generate_series(1, 600) n) x`, e.NS)
+		site := e.UI(t, pgqueueui.Options{})
+		Eventually(t, func() bool { return !strings.Contains(site.Get(t, "/?queue=mail", http.StatusOK), "Counting…") }, func() string { return "no counts" })
+		body = site.Get(t, "/?queue=mail", http.StatusOK)
 	}
 	for words, times := range map[string]int{
 		"<dd>120<small>/min":                2, // the rates of created and of finished tasks
@@ -316,8 +317,8 @@ func TestUI_Rates(t *testing.T) {
 			t.Errorf("the page has %q %d times, want %d", words, got, times)
 		}
 	}
-	if stats, err := e.client(t).Stats(t.Context()); err != nil || len(stats) != 1 || stats[0] != (pgqueue.QueueStat{Queue: "mail", Successful: 600}) {
-		t.Errorf("the stats are %s, %v", show(stats), err)
+	if stats, err := e.Client(t).Stats(t.Context()); err != nil || len(stats) != 1 || stats[0] != (pgqueue.QueueStat{Queue: "mail", Successful: 600}) {
+		t.Errorf("the stats are %s, %v", Show(stats), err)
 	}
 }
 
@@ -326,64 +327,64 @@ func TestUI_Rates(t *testing.T) {
 func TestUI_Errors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	const each = 20
 	causes := []string{"dial tcp 10.0.%d.7:5432: refused", "order %d: no such customer 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "card %d declined"}
-	lease := e.lease(t, time.Hour)
+	lease := e.Lease(t, time.Hour)
 	for i := range each * len(causes) {
-		e.create(t, request{TaskName: "charge", Payload: fmt.Appendf(nil, `{"order": %d}`, i), MaxAttempts: ptr(1), Namespace: &e.ns})
+		e.Create(t, Request{TaskName: "charge", Payload: fmt.Appendf(nil, `{"order": %d}`, i), MaxAttempts: Ptr(1), Namespace: &e.NS})
 	}
-	claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(1000), Namespace: &e.ns})
+	claimed, err := gen.Claim(t.Context(), e.Pool, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(1000), Namespace: &e.NS})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, task := range claimed {
-		_, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: fmt.Sprintf(causes[i%len(causes)], i), Namespace: &e.ns})
+		_, err := gen.Fail(t.Context(), e.Pool, gen.FailParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Error: fmt.Sprintf(causes[i%len(causes)], i), Namespace: &e.NS})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	eventually(t, func() bool { return strings.Contains(site.get(t, "/errors", http.StatusOK), "Retry these") }, func() string { return "no errors" })
-	body := site.get(t, "/errors", http.StatusOK, ".7:5432: refused", "order #: no such customer #", "card # declined")
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	Eventually(t, func() bool { return strings.Contains(site.Get(t, "/errors", http.StatusOK), "Retry these") }, func() string { return "no errors" })
+	body := site.Get(t, "/errors", http.StatusOK, ".7:5432: refused", "order #: no such customer #", "card # declined")
 	retry := regexp.MustCompile(`(?s)refused.*?href="(sweeps[^"]*)"`).FindStringSubmatch(body)
 	if len(retry) == 0 || strings.Count(body, "Retry these") != len(causes) {
 		t.Fatalf("want %d causes:\n%s", len(causes), body)
 	}
-	path := site.send(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).redirectPath(t)
+	path := site.Send(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).RedirectPath(t)
 	wantOnPage := func(words string) {
 		t.Helper()
-		eventually(t, func() bool { return strings.Contains(site.get(t, path, http.StatusOK), words) },
-			func() string { return "not " + words + " in\n" + site.get(t, path, http.StatusOK) })
+		Eventually(t, func() bool { return strings.Contains(site.Get(t, path, http.StatusOK), words) },
+			func() string { return "not " + words + " in\n" + site.Get(t, path, http.StatusOK) })
 	}
 	wantOnPage("Retry 20 tasks</button>")
 	wantOnPage("and 15 more")
 	for range 2 { // a second click changes nothing
-		if got := site.send(t, http.MethodPost, path, nil, nil); got.StatusCode != http.StatusSeeOther {
-			t.Fatalf("%s\n%s", got.Status, got.body)
+		if got := site.Send(t, http.MethodPost, path, nil, nil); got.StatusCode != http.StatusSeeOther {
+			t.Fatalf("%s\n%s", got.Status, got.Text)
 		}
 	}
 	wantOnPage("Done: 20 changed")
-	if n := value[int](t, e.pool, `select count(*) from pgqueue.task t join pgqueue.attempt a on a.namespace = t.namespace and a.task_id = t.id
-		where t.namespace = $1 and (t.status = 'READY') <> (a.error like 'dial%')`, e.ns); n != 0 {
+	if n := Value[int](t, e.Pool, `select count(*) from pgqueue.task t join pgqueue.attempt a on a.namespace = t.namespace and a.task_id = t.id
+		where t.namespace = $1 and (t.status = 'READY') <> (a.error like 'dial%')`, e.NS); n != 0 {
 		t.Errorf("%d tasks are in a wrong state", n)
 	}
 
 	// A bulk action on search results affects only the matching tasks.
-	body = site.get(t, "/tasks?payload=%22order%22%3A+7", http.StatusOK, "All matching tasks:")
+	body = site.Get(t, "/tasks?payload=%22order%22%3A+7", http.StatusOK, "All matching tasks:")
 	discard := regexp.MustCompile(`href="(sweeps\?do=discard[^"]*)"`).FindStringSubmatch(body)
 	if n := strings.Count(body, `class="what"`); n != 1 || len(discard) == 0 {
 		t.Fatalf("%d tasks have the payload:\n%s", n, body)
 	}
-	path = site.send(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).redirectPath(t)
+	path = site.Send(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).RedirectPath(t)
 	wantOnPage("Discard 1 task</button>")
-	site.get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel applies only to tasks that are RUNNING.")
-	site.get(t, "/sweeps?do=sing", http.StatusBadRequest, "There is no action")
-	site.get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")
-	reading := e.ui(t, pgqueueui.Options{})
-	reading.get(t, "/sweeps?do=retry", http.StatusForbidden, "The web UI is read-only")
-	eventually(t, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card # declined") }, func() string { return "no errors" })
-	if body := reading.get(t, "/errors", http.StatusOK); strings.Contains(body, "sweeps") {
+	site.Get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel applies only to tasks that are RUNNING.")
+	site.Get(t, "/sweeps?do=sing", http.StatusBadRequest, "There is no action")
+	site.Get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")
+	reading := e.UI(t, pgqueueui.Options{})
+	reading.Get(t, "/sweeps?do=retry", http.StatusForbidden, "The web UI is read-only")
+	Eventually(t, func() bool { return strings.Contains(reading.Get(t, "/errors", http.StatusOK), "card # declined") }, func() string { return "no errors" })
+	if body := reading.Get(t, "/errors", http.StatusOK); strings.Contains(body, "sweeps") {
 		t.Error("a page that only reads offers a retry")
 	}
 }
@@ -392,26 +393,26 @@ func TestUI_Errors(t *testing.T) {
 func TestUI_Queues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEnv(t)
-	e.openWorkerLease(t, []string{"mail", "other"}, nil)
-	e.create(t, request{TaskName: "send", Queue: ptr("mail"), Namespace: &e.ns})
-	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	e := NewEnv(t)
+	openWorkerLease(t, e, []string{"mail", "other"}, nil)
+	e.Create(t, Request{TaskName: "send", Queue: Ptr("mail"), Namespace: &e.NS})
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	shows := func(path string, words ...string) {
 		t.Helper()
-		eventually(t, func() bool {
-			body := site.get(t, path, http.StatusOK)
+		Eventually(t, func() bool {
+			body := site.Get(t, path, http.StatusOK)
 			return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(body, w) })
 		}, func() string {
-			return fmt.Sprintf("%s does not show %q:\n%s", path, words, site.get(t, path, http.StatusOK))
+			return fmt.Sprintf("%s does not show %q:\n%s", path, words, site.Get(t, path, http.StatusOK))
 		})
 	}
 	shows("/?queue=mail", "Served by w.", ">Pause</button>", `href="./?type=send"`)
 	shows("/?type=send", "type send", `href="./?queue=mail"`)
-	change := func(do string) uiResponse {
-		return site.send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {do}}, nil)
+	change := func(do string) UIResponse {
+		return site.Send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {do}}, nil)
 	}
-	if got := change("pause"); got.redirectPath(t) != "/?queue=mail" {
-		t.Errorf("pause leads to %s", got.redirectPath(t))
+	if got := change("pause"); got.RedirectPath(t) != "/?queue=mail" {
+		t.Errorf("pause leads to %s", got.RedirectPath(t))
 	}
 	shows("/?queue=mail", ">Resume</button>", "<strong>paused</strong>")
 	shows("/", "Queue mail has been paused", "<code>select pgqueue.resume_queue")
@@ -421,7 +422,7 @@ func TestUI_Queues(t *testing.T) {
 	if got := change("sing"); got.StatusCode != http.StatusBadRequest {
 		t.Errorf("sing: %s", got.Status)
 	}
-	if got := e.ui(t, pgqueueui.Options{}).send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden {
+	if got := e.UI(t, pgqueueui.Options{}).Send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden {
 		t.Errorf("a page that only reads pauses: %s", got.Status)
 	}
 }

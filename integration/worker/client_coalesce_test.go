@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -24,33 +25,24 @@ import (
 func newDirectClient(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	t.Helper()
 	db := pgtest.New(t)
-	client, err := pgqueue.NewClient(t.Context(), db.DirectPool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t)})
+	client, err := pgqueue.NewClient(t.Context(), db.DirectPool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return client, db.DirectPool(t)
 }
 
-// runCallers calls f from several goroutines concurrently, and returns when all have finished.
-func runCallers(callers int, f func(caller int)) {
-	var all sync.WaitGroup
-	for i := range callers {
-		all.Go(func() { f(i) })
-	}
-	all.Wait()
-}
-
 // A1, A9, A10, B3: concurrent enqueues are batched, and each gets the result that it would get alone.
 func TestA1_Coalesced(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	pool := h.db.Pool(t)
-	exec(t, pool, "select pgqueue.declare_task('small', max_payload_bytes => 10)")
+	h := NewClientEnv(t)
+	pool := h.DB.Pool(t)
+	Exec(t, pool, "select pgqueue.declare_task('small', max_payload_bytes => 10)")
 	const callers, rounds, keys = 32, 40, 50
 	var mu sync.Mutex
 	created, holders := 0, map[string]pgqueue.TaskID{}
-	runCallers(callers, func(caller int) {
+	RunCallers(callers, func(caller int) {
 		for round := range rounds {
 			key := fmt.Sprint((caller + round*7) % keys)
 			got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: "send", ActiveKey: key, Payload: json.RawMessage(fmt.Sprint(caller))})
@@ -75,31 +67,31 @@ func TestA1_Coalesced(t *testing.T) {
 			}
 		}
 	})
-	if n := value[int](t, pool, "select count(*) from pgqueue.task where name = 'send'"); created != keys || n != keys {
+	if n := Value[int](t, pool, "select count(*) from pgqueue.task where name = 'send'"); created != keys || n != keys {
 		t.Errorf("%d tasks for %d keys, %d receipts say CREATED", n, keys, created)
 	}
 
 	// Batching depends on how goroutines are scheduled, so repeat until the transactions average at least two tasks each.
 	var tasks, transactions, try int
-	eventually(t, func() bool {
+	Eventually(t, func() bool {
 		try++
 		name := fmt.Sprint("plain", try)
-		runCallers(callers, func(int) {
+		RunCallers(callers, func(int) {
 			for range rounds {
 				if got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: name}); err != nil || !got.Created() {
 					t.Errorf("a task without a key: %+v, %v", got, err)
 				}
 			}
 		})
-		if tasks = value[int](t, pool, "select count(*) from pgqueue.task where name = $1::text", name); tasks != callers*rounds {
+		if tasks = Value[int](t, pool, "select count(*) from pgqueue.task where name = $1::text", name); tasks != callers*rounds {
 			t.Fatalf("%d tasks, want %d", tasks, callers*rounds)
 		}
-		transactions = value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task where name = $1::text", name)
+		transactions = Value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task where name = $1::text", name)
 		return transactions <= tasks/2
 	}, func() string {
 		return fmt.Sprintf("the calls are not batched: %d tasks in %d transactions", tasks, transactions)
 	})
-	checkInvariants(t, pool)
+	CheckInvariants(t, pool)
 }
 
 // A16: if an uncommitted transaction holds an enqueue's active key, only that enqueue waits. The other enqueues in the same batch must
@@ -126,12 +118,12 @@ func TestA16_OnlyBlockedCoalescedEnqueueWaits(t *testing.T) {
 		}
 		defer func() {
 			for range cap(waiting) {
-				if got := wait(t, waiting); got.TaskID != first.TaskID || got.Created() {
+				if got := Wait(t, waiting); got.TaskID != first.TaskID || got.Created() {
 					t.Errorf("a duplicate of %s got %+v", first.TaskID, got)
 				}
 			}
 		}()
-		runCallers(20, func(caller int) {
+		RunCallers(20, func(caller int) {
 			if got, err := client.Enqueue(ctx, pgqueue.Request{TaskName: "send", ActiveKey: fmt.Sprint(caller)}); err != nil || !got.Created() {
 				t.Errorf("%+v, %v", got, err)
 			}
@@ -144,23 +136,23 @@ func TestA16_OnlyBlockedCoalescedEnqueueWaits(t *testing.T) {
 	if err != nil && !errors.Is(err, pgx.ErrTxClosed) {
 		t.Fatal(err)
 	}
-	checkInvariants(t, pool)
+	CheckInvariants(t, pool)
 }
 
 // If a server error rolls a batch back, each request is sent again individually, so only the one at fault fails.
 func TestCoalescedErrors(t *testing.T) {
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	pool := h.db.Pool(t)
-	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
+	h := NewClientEnv(t, pgtest.Private())
+	pool := h.DB.Pool(t)
+	Exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin
 			if new.name = 'fault' then raise 'fault'; end if;
 			return new;
 		end $$;
 		create trigger fault before insert on pgqueue.task for each row execute function public.fault()`)
 	const callers = 24
-	runCallers(callers, func(caller int) {
+	RunCallers(callers, func(caller int) {
 		name := "send"
 		if caller%4 == 0 {
 			name = "fault"
@@ -172,7 +164,7 @@ func TestCoalescedErrors(t *testing.T) {
 			}
 		}
 	})
-	if n := value[int](t, pool, "select count(*) from pgqueue.task"); n != callers*3/4*10 {
+	if n := Value[int](t, pool, "select count(*) from pgqueue.task"); n != callers*3/4*10 {
 		t.Errorf("%d tasks", n)
 	}
 }
@@ -180,11 +172,11 @@ func TestCoalescedErrors(t *testing.T) {
 // If the connection is lost while a batch is in flight, the batch may have committed, so nothing is sent again.
 func TestCoalescedConnectionLost(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	pool := h.db.Pool(t)
-	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
+	h := NewClientEnv(t, pgtest.Private())
+	pool := h.DB.Pool(t)
+	Exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin
 			if new.name = 'end' then perform pg_terminate_backend(pg_backend_pid()); end if;
 			return new;
@@ -192,7 +184,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 		create trigger fault before insert on pgqueue.task for each row execute function public.fault()`)
 	var mu sync.Mutex
 	created := 0
-	runCallers(24, func(caller int) {
+	RunCallers(24, func(caller int) {
 		for round := range 10 {
 			name := "send"
 			if caller == 0 && round%3 == 0 {
@@ -205,7 +197,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 			}
 		}
 	})
-	if n := value[int](t, pool, "select count(*) from pgqueue.task"); n != created {
+	if n := Value[int](t, pool, "select count(*) from pgqueue.task"); n != created {
 		t.Errorf("%d tasks, %d receipts", n, created)
 	}
 }
@@ -213,10 +205,10 @@ func TestCoalescedConnectionLost(t *testing.T) {
 // Enqueue returns immediately when its context is cancelled. The query that sends a batch is cancelled once all callers in that batch have
 // cancelled their contexts.
 func TestCoalescedContext(t *testing.T) {
-	notOnCitus(t, "it sets a trigger on a table of the queue")
+	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	client, pool := newDirectClient(t)
-	exec(t, pool, `create function public.slow() returns trigger language plpgsql as $$
+	Exec(t, pool, `create function public.slow() returns trigger language plpgsql as $$
 		begin perform pg_sleep(600); return new; end $$;
 		create trigger slow before insert on pgqueue.task for each row execute function public.slow()`)
 	cancelled, cancel := context.WithCancel(t.Context())
@@ -229,19 +221,19 @@ func TestCoalescedContext(t *testing.T) {
 		}()
 	}
 	sleeping := func(query string) int {
-		return value[int](t, pool, `select count(*) from pg_stat_activity
+		return Value[int](t, pool, `select count(*) from pg_stat_activity
 			where datname = current_database() and wait_event = 'PgSleep' and query like $1::text`, "%"+query+"%")
 	}
 	close(start)
-	eventually(t, func() bool { return sleeping("enqueue_arrays") > 0 }, func() string { return "no batch is on its way" })
+	Eventually(t, func() bool { return sleeping("enqueue_arrays") > 0 }, func() string { return "no batch is on its way" })
 	cancel()
 	for range cap(errs) {
-		if err := wait(t, errs); !errors.Is(err, context.Canceled) {
+		if err := Wait(t, errs); !errors.Is(err, context.Canceled) {
 			t.Errorf("the error is %v", err)
 		}
 	}
-	eventually(t, func() bool { return sleeping("") == 0 }, func() string { return "the server goes on" })
-	if n := value[int](t, pool, "select count(*) from pgqueue.task"); n != 0 {
+	Eventually(t, func() bool { return sleeping("") == 0 }, func() string { return "the server goes on" })
+	if n := Value[int](t, pool, "select count(*) from pgqueue.task"); n != 0 {
 		t.Errorf("%d tasks", n)
 	}
 }
@@ -255,14 +247,14 @@ func TestNoCoalescing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runCallers(16, func(int) {
+	RunCallers(16, func(int) {
 		for range 5 {
 			if _, err := client.Enqueue(t.Context(), pgqueue.Request{TaskName: "send"}); err != nil {
 				t.Error(err)
 			}
 		}
 	})
-	if n := value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task"); n != 16*5 {
+	if n := Value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task"); n != 16*5 {
 		t.Errorf("%d transactions for %d tasks", n, 16*5)
 	}
 }
@@ -286,7 +278,7 @@ func TestCoalescedWindowKeys(t *testing.T) {
 	t.Parallel()
 	var batches batchCounter
 	pool := pgtest.New(t).Pool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = &batches })
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -311,7 +303,7 @@ func TestCoalescedWindowKeys(t *testing.T) {
 	}
 	var receipts [callers * rounds]pgqueue.Receipt
 	var conflicts [callers * rounds]error
-	runCallers(callers, func(caller int) {
+	RunCallers(callers, func(caller int) {
 		for n := caller * rounds; n < (caller+1)*rounds; n++ {
 			var err error
 			if receipts[n], err = client.Enqueue(t.Context(), request(n)); err != nil || !receipts[n].Created() {
@@ -332,5 +324,5 @@ func TestCoalescedWindowKeys(t *testing.T) {
 			t.Fatalf("conflict %d: %v by itself, %v in a batch", n, alone, conflicts[n])
 		}
 	}
-	checkInvariants(t, pool)
+	CheckInvariants(t, pool)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -37,7 +38,7 @@ func jsonOf(v any) string {
 // A1, A5: when the typed client enqueues a duplicate, the receipt describes the existing task rather than the new request.
 func TestClientEnqueue(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	first, err := sendInvoice.Enqueue(t.Context(), h.Client, invoice{OrderID: 42})
 	if err != nil || !first.Created() || first.Queue != "billing" || first.Priority != 3 || first.Status != pgqueue.Ready {
 		t.Fatalf("receipt %+v, %v", first, err)
@@ -57,8 +58,8 @@ func TestClientEnqueue(t *testing.T) {
 // A10, A16: the task commits or rolls back with the caller's transaction, and a rejection leaves the transaction usable. Case09.
 func TestClientEnqueueTx(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	pool := h.db.Pool(t)
+	h := NewClientEnv(t)
+	pool := h.DB.Pool(t)
 	request := pgqueue.Request{TaskName: "w", Payload: json.RawMessage(`1`), WindowKey: "k", Window: time.Hour}
 	rolledBack := errors.New("roll back")
 	err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
@@ -88,17 +89,17 @@ func TestClientEnqueueTx(t *testing.T) {
 	if err != nil || !first.Created() {
 		t.Fatalf("receipt %+v, %v", first, err)
 	}
-	h.awaitStatus(t, first.TaskID, pgqueue.Ready)
+	h.AwaitStatus(t, first.TaskID, pgqueue.Ready)
 }
 
 // Each of pgqueue's SQLSTATEs maps to a Go error, whether the SQL function raises it or returns it in a receipt.
 func TestClientErrors(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	h.exec(t, `select pgqueue.declare_task('declared', active_key_selector => '$.id')`)
-	h.exec(t, `select pgqueue.declare_task('strict', active_key_selector => 'strict $.id')`)
+	h := NewClientEnv(t)
+	h.Exec(t, `select pgqueue.declare_task('declared', active_key_selector => '$.id')`)
+	h.Exec(t, `select pgqueue.declare_task('strict', active_key_selector => 'strict $.id')`)
 	unknown := pgqueue.TaskID{1}
-	done := h.enqueue(t, 1)
+	done := h.EnqueueJob(t, 1)
 	if err := h.Discard(t.Context(), done); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +124,7 @@ func TestClientErrors(t *testing.T) {
 		"unknown lookup": {func() error { _, err := h.Task(t.Context(), unknown); return err }, pgqueue.ErrUnknownTask, "PQ008", unknown.String()},
 		"invalid state":  {func() error { return h.Discard(t.Context(), done) }, pgqueue.ErrInvalidState, "PQ009", "DISCARDED"},
 		"no name":        {enqueue(pgqueue.Request{}), pgqueue.ErrInvalidArgument, "", "task_name"},
-		"bad priority":   {enqueue(pgqueue.Request{TaskName: "t", Priority: ptr(101)}), pgqueue.ErrInvalidArgument, "22023", "101"},
+		"bad priority":   {enqueue(pgqueue.Request{TaskName: "t", Priority: Ptr(101)}), pgqueue.ErrInvalidArgument, "22023", "101"},
 		"payload NUL":    {enqueue(pgqueue.Request{TaskName: "t", Payload: json.RawMessage(`"a\u0000"`)}), pgqueue.ErrInvalidArgument, "22023", `\u0000`},
 		"surrogate":      {enqueue(pgqueue.Request{TaskName: "t", Payload: json.RawMessage(`"\ud800"`)}), pgqueue.ErrInvalidArgument, "22023", `\ud800`},
 		"not JSON":       {enqueue(pgqueue.Request{TaskName: "t", Payload: json.RawMessage(`{`)}), pgqueue.ErrInvalidArgument, "22023", "JSON"},
@@ -148,7 +149,7 @@ func TestClientErrors(t *testing.T) {
 // succeeds.
 func TestClientRegister(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	daily := pgqueue.Define("daily", pgqueue.TaskOptions[invoice]{
 		UniqueRequest: func(a invoice) string { return jsonOf(a.OrderID) }, Window: 24 * time.Hour,
 	})
@@ -158,7 +159,7 @@ func TestClientRegister(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	conn := h.db.Conn(t)
+	conn := h.DB.Conn(t)
 	for _, c := range []struct{ sql, code string }{
 		{`select pgqueue.enqueue('send_invoice', '{"order_id": 1}')`, "PQ004"},
 		{`select pgqueue.enqueue_unique('send_invoice', '{"order_id": 1}')`, "PQ004"},
@@ -192,13 +193,13 @@ func TestClientRegister(t *testing.T) {
 
 func TestDefinePanics(t *testing.T) {
 	t.Parallel()
-	key := func(job) string { return "k" }
+	key := func(Job) string { return "k" }
 	for name, define := range map[string]func(){
-		"no name":        func() { pgqueue.Define("", pgqueue.TaskOptions[job]{}) },
-		"two keys":       func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{UniquePayload: true, UniqueWhileActive: key}) },
-		"no window":      func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{UniqueRequest: key}) },
-		"window alone":   func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{Window: time.Hour}) },
-		"second handler": func() { w := pgqueue.NewWorker(newClientEnv(t).Client, pgqueue.WorkerConfig{}); handleTwice(w) },
+		"no name":        func() { pgqueue.Define("", pgqueue.TaskOptions[Job]{}) },
+		"two keys":       func() { pgqueue.Define("t", pgqueue.TaskOptions[Job]{UniquePayload: true, UniqueWhileActive: key}) },
+		"no window":      func() { pgqueue.Define("t", pgqueue.TaskOptions[Job]{UniqueRequest: key}) },
+		"window alone":   func() { pgqueue.Define("t", pgqueue.TaskOptions[Job]{Window: time.Hour}) },
+		"second handler": func() { w := pgqueue.NewWorker(NewClientEnv(t).Client, pgqueue.WorkerConfig{}); handleTwice(w) },
 	} {
 		func() {
 			defer func() {
@@ -213,7 +214,7 @@ func TestDefinePanics(t *testing.T) {
 
 func handleTwice(w *pgqueue.Worker) {
 	for range 2 {
-		pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+		pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	}
 }
 
@@ -231,7 +232,7 @@ func TestClientNeedsSchema(t *testing.T) {
 // B1: the client's EnqueueMany returns results in input order, and deduplicates later items against earlier ones in the same call.
 func TestClientEnqueueMany(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	receipts, err := sendInvoice.EnqueueMany(t.Context(), h.Client, []invoice{{OrderID: 1}, {OrderID: 2}, {OrderID: 1, Note: "x"}})
 	if err != nil || len(receipts) != 3 || !receipts[0].Created() || !receipts[1].Created() || receipts[2].Created() ||
 		receipts[2].TaskID != receipts[0].TaskID || receipts[2].Queue != "billing" {
@@ -255,7 +256,7 @@ func TestClientEnqueueMany(t *testing.T) {
 	if !errors.Is(err, pgqueue.ErrInvalidKey) || !strings.Contains(err.Error(), "item 2") {
 		t.Errorf("error is %v", err)
 	}
-	if found, err := gen.QueueStats(t.Context(), h.db.Pool(t), gen.QueueStatsParams{}); err != nil || len(found) != 2 {
+	if found, err := gen.QueueStats(t.Context(), h.DB.Pool(t), gen.QueueStatsParams{}); err != nil || len(found) != 2 {
 		t.Errorf("queues: %+v, %v", found, err)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -23,21 +24,21 @@ import (
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	log := &syncBuffer{}
+	h := NewClientEnv(t, pgtest.Private())
+	log := &SyncBuffer{}
 	// Bypass the connection pooler. The handlers could occupy all of its few server sessions, which would block the worker's own
 	// connections too.
-	pool := h.db.DirectPool(t, pgtest.MaxConns(2))
+	pool := h.DB.DirectPool(t, pgtest.MaxConns(2))
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil)),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := &clientEnv{Client: client, db: h.db, listen: h.listen, admin: h.admin}
-	w := small.newWorker(withShortLease)
+	small := &ClientEnv{Client: client, DB: h.DB, Listen: h.Listen, Admin: h.Admin}
+	w := small.NewWorker(WithShortLease)
 	holding, finish := make(chan struct{}, 100), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == 0 {
 			return nil
 		}
@@ -51,11 +52,11 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 			}
 		})
 	})
-	held, cancelled := h.enqueue(t, 1), h.enqueue(t, 2)
-	startWorker(t, w)
-	receive(t, holding, "the first transaction")
-	receive(t, holding, "the second")
-	log.await(t, "pool_max_conns=2 concurrency=4", 1)
+	held, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
+	StartWorker(t, w)
+	Receive(t, holding, "the first transaction")
+	Receive(t, holding, "the second")
+	log.Await(t, "pool_max_conns=2 concurrency=4", 1)
 
 	waiting, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer stop()
@@ -64,19 +65,19 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 		t.Errorf("a call without a free connection: %v", err)
 	}
 
-	h.awaitStatus(t, h.enqueue(t, 0), pgqueue.Successful)
-	h.exec(t, "select pgqueue.enqueue('job', '{\"n\": 0}', queue => 'lost')")
+	h.AwaitStatus(t, h.EnqueueJob(t, 0), pgqueue.Successful)
+	h.Exec(t, "select pgqueue.enqueue('job', '{\"n\": 0}', queue => 'lost')")
 	var lost pgqueue.TaskID
-	h.awaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
-	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
-	h.awaitStatus(t, lost, pgqueue.Ready)
+	h.AwaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
+	h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
+	h.AwaitStatus(t, lost, pgqueue.Ready)
 	// The worker learns of a cancellation only when it renews its lease, so this checks that it can still renew the lease.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, cancelled, pgqueue.Discarded)
+	h.AwaitStatus(t, cancelled, pgqueue.Discarded)
 	close(finish)
-	if task := h.awaitStatus(t, held, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber != 1 {
+	if task := h.AwaitStatus(t, held, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber != 1 {
 		t.Errorf("the task whose handler held a connection: %+v", task)
 	}
 }
@@ -100,18 +101,18 @@ func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEn
 // compile the functions and plan their queries, so a session that has cached those plans has to stay available for claims.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
+	h := NewClientEnv(t, pgtest.Private())
 	sessions := &claimSessions{}
-	pool := h.db.DirectPool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = sessions })
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	pool := h.DB.DirectPool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = sessions })
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ListenConfig: h.listen})
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
+	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ListenConfig: h.Listen})
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
 	for n := range 3 {
-		h.awaitStatus(t, h.enqueue(t, n), pgqueue.Successful)
+		h.AwaitStatus(t, h.EnqueueJob(t, n), pgqueue.Successful)
 	}
 	traced := false
 	for conn := range sessions.claims.Range {

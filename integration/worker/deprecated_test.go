@@ -1,5 +1,5 @@
 //nolint:staticcheck // these tests call the deprecated API on purpose
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,13 +17,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/ui"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func hookedClient(t *testing.T, e *env, hooks pgqueue.Hooks) *pgqueue.Client {
+func hookedClient(t *testing.T, e *Env, hooks pgqueue.Hooks) *pgqueue.Client {
 	t.Helper()
-	c, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Hooks: hooks})
+	c, err := pgqueue.NewClient(t.Context(), e.Pool, pgqueue.Config{Namespace: e.NS, Hooks: hooks})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +34,7 @@ func hookedClient(t *testing.T, e *env, hooks pgqueue.Hooks) *pgqueue.Client {
 func TestDeprecatedEnqueueHooks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, ctx := newEnv(t), t.Context()
+	e, ctx := NewEnv(t), t.Context()
 	trace := map[string]string{"traceparent": "hook"}
 	var calls []string
 	c := hookedClient(t, e, pgqueue.Hooks{
@@ -56,7 +55,7 @@ func TestDeprecatedEnqueueHooks(t *testing.T) {
 	if _, err := c.Enqueue(ctx, keyed); err != nil {
 		t.Fatal(err)
 	}
-	if err := pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error {
+	if err := pgx.BeginFunc(ctx, e.Pool, func(tx pgx.Tx) error {
 		_, err := c.EnqueueTx(ctx, tx, keyed)
 		return err
 	}); err != nil {
@@ -75,7 +74,7 @@ func TestDeprecatedEnqueueHooks(t *testing.T) {
 	if batch[0].Metadata != nil {
 		t.Error("the hook changed the caller's requests")
 	}
-	if n := value[int](t, e.pool, "select count(*) from pgqueue.task_view where metadata->>'traceparent' = 'hook'"); n != 2 {
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task_view where metadata->>'traceparent' = 'hook'"); n != 2 {
 		t.Errorf("%d tasks have the hooks' metadata, want 2", n)
 	}
 }
@@ -84,8 +83,8 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 	t.Parallel()
 	type key struct{}
 	var claimed, written atomic.Int64
-	var results syncBuffer
-	c := hookedClient(t, newEnv(t), pgqueue.Hooks{
+	var results SyncBuffer
+	c := hookedClient(t, NewEnv(t), pgqueue.Hooks{
 		Execute: func(ctx context.Context, x pgqueue.Execution) (context.Context, func(pgqueue.ExecutionResult)) {
 			return context.WithValue(ctx, key{}, x.ID), func(r pgqueue.ExecutionResult) {
 				fmt.Fprintf(&results, "%s %s %d/%d: %v, %t\n", x.Worker, x.Name, x.Attempt, x.MaxAttempts, r.Err, r.BrokenOff)
@@ -98,7 +97,7 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 			}
 		},
 	})
-	ctx, stop := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, stop := context.WithTimeout(t.Context(), WaitTimeout)
 	defer stop()
 	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{Name: "w", Concurrency: 1, DrainTimeout: time.Millisecond})
 	for i, name := range []string{"succeeds", "panics", "interrupted"} {
@@ -134,7 +133,7 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 
 func TestDeprecatedUI(t *testing.T) {
 	t.Parallel()
-	c := hookedClient(t, newEnv(t), pgqueue.Hooks{})
+	c := hookedClient(t, NewEnv(t), pgqueue.Hooks{})
 	receipt, err := c.Enqueue(t.Context(), pgqueue.Request{TaskName: "a", Payload: json.RawMessage(`"the payload"`)})
 	if err != nil {
 		t.Fatal(err)
@@ -162,11 +161,11 @@ func TestDeprecatedUI(t *testing.T) {
 
 func TestDeprecatedPruneOptions(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t)
+	e := NewEnv(t)
 	c := hookedClient(t, e, pgqueue.Hooks{})
-	e.addFinishedTasks(t, 1, pgqueue.Lost, time.Hour)
-	e.addFinishedTasks(t, 2, pgqueue.Discarded, time.Hour)
-	e.addFinishedTasks(t, 4, pgqueue.Failed, time.Hour)
+	e.AddFinishedTasks(t, 1, pgqueue.Lost, time.Hour)
+	e.AddFinishedTasks(t, 2, pgqueue.Discarded, time.Hour)
+	e.AddFinishedTasks(t, 4, pgqueue.Failed, time.Hour)
 	for want, options := range map[int64]pgqueue.PruneOptions{1: {LostRetention: new(time.Minute)}, 2: {DiscardedRetention: new(time.Minute)}} {
 		if found, err := c.PreviewPrune(t.Context(), options); !errors.Is(err, pgqueue.ErrInvalidArgument) {
 			t.Errorf("the preview ignores an option: %v, %v", found, err)
@@ -175,49 +174,4 @@ func TestDeprecatedPruneOptions(t *testing.T) {
 			t.Errorf("pruned %d tasks, want %d (%v)", pruned.Tasks, want, err)
 		}
 	}
-}
-
-// cliDoctorRetention checks that the flag --retention of "pgqueue doctor" decides whether old tasks count as overdue for pruning.
-func cliDoctorRetention(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	e.addFinishedTasks(t, 1, pgqueue.Successful, 20*24*time.Hour)
-	for retention, wantOK := range map[string]bool{"1d": false, "30d": true} {
-		p := s.start(t, "", "doctor", "--json", "--namespace", e.ns, "--retention", retention)
-		p.wait(t)
-		severities := map[string]string{}
-		for line := range strings.Lines(p.stdout.String()) {
-			var finding struct{ Check, Severity string }
-			decode(t, line, &finding)
-			severities[finding.Check] = finding.Severity
-		}
-		if got := severities["retention"]; got == "" || (got == "OK") != wantOK {
-			t.Errorf("--retention %s: %v\n%s", retention, severities, &p.stderr)
-		}
-	}
-	s.fails(t, 2, "", "must not be negative", "doctor", "--retention", "-1s")
-}
-
-// cliSQLExtension checks that pgqueue sql --extension, which calls sql.Extension, writes the same control file and extension scripts as
-// pgqueue sql --files, and nothing else.
-func cliSQLExtension(t *testing.T, bin string) {
-	s, all, extension := cliWithURL(bin, ""), t.TempDir(), t.TempDir()
-	s.run(t, "", "sql", "--files", all)
-	scripts, err := filepath.Glob(filepath.Join(all, "pgqueue--*.sql"))
-	if err != nil || len(scripts) == 0 {
-		t.Fatalf("extension scripts: %q, %v", scripts, err)
-	}
-	printed, wantPrinted := s.run(t, "", "sql", "--extension", extension), ""
-	for _, original := range append(scripts, filepath.Join(all, "pgqueue.control")) {
-		path := filepath.Join(extension, filepath.Base(original))
-		wantPrinted += path + "\n"
-		got, gotErr := os.ReadFile(path)
-		want, wantErr := os.ReadFile(original)
-		if err := errors.Join(gotErr, wantErr); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s differs from %s (%v)", path, original, err)
-		}
-	}
-	if printed != wantPrinted {
-		t.Errorf("output:\n%swant:\n%s", printed, wantPrinted)
-	}
-	s.fails(t, 2, "", "--extension: expected a directory", "sql", "--extension", "")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -13,31 +14,31 @@ import (
 
 func drainWith(t *testing.T, w *pgqueue.Worker) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), WaitTimeout)
 	defer cancel()
 	if err := w.RunUntilEmpty(ctx); err != nil || ctx.Err() != nil {
 		t.Fatalf("the drain returned %v, and its context %v", err, ctx.Err())
 	}
 }
 
-// noopWorker returns a worker whose plainJob handler does nothing and succeeds. Its ReapInterval is so long that it reclaims tasks only as
+// noopWorker returns a worker whose PlainJob handler does nothing and succeeds. Its ReapInterval is so long that it reclaims tasks only as
 // part of RunUntilEmpty.
-func (h *clientEnv) noopWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
-	w := h.newWorker(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+func noopWorker(h *ClientEnv, change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
+	w := h.NewWorker(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	return w
 }
 
-func (h *clientEnv) wantStatus(t *testing.T, id pgqueue.TaskID, want pgqueue.TaskStatus) {
+func wantStatus(t *testing.T, h *ClientEnv, id pgqueue.TaskID, want pgqueue.TaskStatus) {
 	t.Helper()
 	if task, err := h.Task(t.Context(), id); err != nil || task.Status != want {
-		t.Errorf("task is %s, %v; want %s", show(task), err, want)
+		t.Errorf("task is %s, %v; want %s", Show(task), err, want)
 	}
 }
 
-func (h *clientEnv) wantCount(t *testing.T, from string, want int) {
+func wantCount(t *testing.T, h *ClientEnv, from string, want int) {
 	t.Helper()
-	if n := value[int](t, h.admin, "select count(*) from "+from); n != want {
+	if n := Value[int](t, h.Admin, "select count(*) from "+from); n != want {
 		t.Errorf("%d rows in %s, want %d", n, from, want)
 	}
 }
@@ -45,32 +46,32 @@ func (h *clientEnv) wantCount(t *testing.T, from string, want int) {
 func TestL30_DrainRecoversAndRunsSchedules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	reclaimed := h.enqueue(t, 1)
-	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
-	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	h.exec(t, `select pgqueue.declare_schedule('s' || i, '{"task_name": "job", "payload": {}}', every => '1 hour') from generate_series(1, 120) i`)
-	h.exec(t, "update pgqueue.schedule set due_at = $1::timestamptz, next_at = $1::timestamptz", time.Now().Add(-time.Hour))
-	drainWith(t, h.noopWorker())
-	h.wantStatus(t, reclaimed, pgqueue.Successful)
-	h.wantCount(t, "pgqueue.schedule where last_task_id is null", 0)
-	h.wantCount(t, "pgqueue.task where status <> 'SUCCESSFUL'", 0)
+	h := NewClientEnv(t)
+	reclaimed := h.EnqueueJob(t, 1)
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
+	h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
+	h.Exec(t, `select pgqueue.declare_schedule('s' || i, '{"task_name": "job", "payload": {}}', every => '1 hour') from generate_series(1, 120) i`)
+	h.Exec(t, "update pgqueue.schedule set due_at = $1::timestamptz, next_at = $1::timestamptz", time.Now().Add(-time.Hour))
+	drainWith(t, noopWorker(h))
+	wantStatus(t, h, reclaimed, pgqueue.Successful)
+	wantCount(t, h, "pgqueue.schedule where last_task_id is null", 0)
+	wantCount(t, h, "pgqueue.task where status <> 'SUCCESSFUL'", 0)
 }
 
 func TestL30_DrainArchivesAndPrunes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	h.exec(t, "select pgqueue.set_retention('1 millisecond')")
-	h.enqueue(t, 1)
-	drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
-	h.wantCount(t, "pgqueue.task_history", 1)
+	h := NewClientEnv(t)
+	h.Exec(t, "select pgqueue.set_retention('1 millisecond')")
+	h.EnqueueJob(t, 1)
+	drainWith(t, noopWorker(h, func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
+	wantCount(t, h, "pgqueue.task_history", 1)
 	// After this call, prune_step does nothing for a few seconds. That keeps the worker's periodic maintenance from pruning, so the test
 	// shows that RunUntilEmpty prunes by itself.
-	h.exec(t, "select pgqueue.prune_step()")
-	h.enqueue(t, 2)
-	drainWith(t, h.noopWorker())
-	h.wantCount(t, "pgqueue.task", 0)
+	h.Exec(t, "select pgqueue.prune_step()")
+	h.EnqueueJob(t, 2)
+	drainWith(t, noopWorker(h))
+	wantCount(t, h, "pgqueue.task", 0)
 }
 
 // While an old snapshot is open, claims use a saved position to skip the dead index entries at the front of the queue (see "Positions" in
@@ -85,13 +86,13 @@ func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			h := newClientEnv(t)
-			exec(t, h.db.Conn(t), "begin isolation level repeatable read; select from pgqueue.task")
-			h.exec(t, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'job', 'payload', '{}'::jsonb,
+			h := NewClientEnv(t)
+			Exec(t, h.DB.Conn(t), "begin isolation level repeatable read; select from pgqueue.task")
+			h.Exec(t, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'job', 'payload', '{}'::jsonb,
 				'run_after', now() - interval '1 hour', 'fairness_key', `+key+`,
 				'after', case when i > 2500 then jsonb_build_array(i - 1) end)) from generate_series(1, 2503) i))`)
-			drainWith(t, h.noopWorker())
-			h.wantCount(t, "pgqueue.task where status = 'SUCCESSFUL'", 2503)
+			drainWith(t, noopWorker(h))
+			wantCount(t, h, "pgqueue.task where status = 'SUCCESSFUL'", 2503)
 		})
 	}
 }
@@ -99,60 +100,60 @@ func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 func TestL30_DrainWaitsForLockedDueTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log := newClientEnv(t), &syncBuffer{}
-	id := h.enqueue(t, 1)
-	tx := h.openTx(t)
-	exec(t, tx, "select pgqueue.cancel($1::uuid)", id.String())
+	h, log := NewClientEnv(t), &SyncBuffer{}
+	id := h.EnqueueJob(t, 1)
+	tx := openTx(t, h)
+	Exec(t, tx, "select pgqueue.cancel($1::uuid)", id.String())
 	ended := make(chan error, 1)
-	go func() { ended <- h.noopWorker(logTo(t, log)).RunUntilEmpty(t.Context()) }()
-	log.await(t, "the drain is not finished", 1)
+	go func() { ended <- noopWorker(h, LogTo(t, log)).RunUntilEmpty(t.Context()) }()
+	log.Await(t, "the drain is not finished", 1)
 	rollBack(t, tx)
-	if err := receive(t, ended, "the end of the drain"); err != nil {
+	if err := Receive(t, ended, "the end of the drain"); err != nil {
 		t.Fatal(err)
 	}
-	h.wantStatus(t, id, pgqueue.Successful)
+	wantStatus(t, h, id, pgqueue.Successful)
 }
 
 func TestL30_DrainWaitsOnlyForItsOwnTasks(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	h.exec(t, "select pgqueue.declare_scope('api:*', rate => 1, per => '300 ms')")
-	h.exec(t, "select count(pgqueue.enqueue('other', queue => 'elsewhere', resource_keys => '{api:other}')) from generate_series(1, 1000)")
-	other := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"elsewhere"} })
-	pgqueue.Handle(other, pgqueue.Define("other", pgqueue.TaskOptions[*job]{Queue: "elsewhere"}), func(context.Context, *pgqueue.Task[*job]) error { return nil })
-	startWorker(t, other)
-	h.awaitRow(t, "select from pgqueue.task where waits_for is not null limit 1")
+	h := NewClientEnv(t)
+	h.Exec(t, "select pgqueue.declare_scope('api:*', rate => 1, per => '300 ms')")
+	h.Exec(t, "select count(pgqueue.enqueue('other', queue => 'elsewhere', resource_keys => '{api:other}')) from generate_series(1, 1000)")
+	other := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"elsewhere"} })
+	pgqueue.Handle(other, pgqueue.Define("other", pgqueue.TaskOptions[*Job]{Queue: "elsewhere"}), func(context.Context, *pgqueue.Task[*Job]) error { return nil })
+	StartWorker(t, other)
+	h.AwaitRow(t, "select from pgqueue.task where waits_for is not null limit 1")
 
-	h.exec(t, "select pgqueue.enqueue('unknown'), pgqueue.enqueue('job', queue => 'paused'), pgqueue.pause_queue('paused')")
-	h.enqueue(t, 0, pgqueue.WithDelay(time.Hour))
-	h.enqueue(t, 0, pgqueue.WithResourceKeys("held"))
-	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('alive', '1 hour', task_names => '{job}'))")
-	h.enqueue(t, 0, pgqueue.WithResourceKeys("held"))
+	h.Exec(t, "select pgqueue.enqueue('unknown'), pgqueue.enqueue('job', queue => 'paused'), pgqueue.pause_queue('paused')")
+	h.EnqueueJob(t, 0, pgqueue.WithDelay(time.Hour))
+	h.EnqueueJob(t, 0, pgqueue.WithResourceKeys("held"))
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('alive', '1 hour', task_names => '{job}'))")
+	h.EnqueueJob(t, 0, pgqueue.WithResourceKeys("held"))
 	for _, queues := range [][]string{{"default", "paused"}, {"*"}} {
 		var last pgqueue.TaskID
 		for n := range 3 {
-			last = h.enqueue(t, n, pgqueue.WithResourceKeys("api:mine"))
+			last = h.EnqueueJob(t, n, pgqueue.WithResourceKeys("api:mine"))
 		}
-		drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.Queues = queues }))
-		h.wantStatus(t, last, pgqueue.Successful)
+		drainWith(t, noopWorker(h, func(c *pgqueue.WorkerConfig) { c.Queues = queues }))
+		wantStatus(t, h, last, pgqueue.Successful)
 	}
-	h.wantCount(t, "pgqueue.task where name = 'job' and status = 'SUCCESSFUL'", 6)
+	wantCount(t, h, "pgqueue.task where name = 'job' and status = 'SUCCESSFUL'", 6)
 }
 
 func TestL30_DrainReportsFailingMaintenance(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it uses a trigger")
+	NotOnCitus(t, "it uses a trigger")
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	h.exec(t, `create function public.reject() returns trigger language plpgsql as $$ begin raise exception 'injected fault'; end $$;
+	h := NewClientEnv(t, pgtest.Private())
+	h.Exec(t, `create function public.reject() returns trigger language plpgsql as $$ begin raise exception 'injected fault'; end $$;
 		create trigger reject before update on pgqueue.chore for each row execute function public.reject()`)
-	id := h.enqueue(t, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	id := h.EnqueueJob(t, 1)
+	ctx, cancel := context.WithTimeout(t.Context(), WaitTimeout)
 	defer cancel()
-	if err := h.noopWorker().RunUntilEmpty(ctx); err == nil || !strings.Contains(err.Error(), "injected fault") {
+	if err := noopWorker(h).RunUntilEmpty(ctx); err == nil || !strings.Contains(err.Error(), "injected fault") {
 		t.Errorf("the drain returned %v", err)
 	}
-	h.wantStatus(t, id, pgqueue.Successful)
-	h.wantNoLease(t)
+	wantStatus(t, h, id, pgqueue.Successful)
+	wantNoLease(t, h)
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -15,11 +16,11 @@ import (
 func TestG9_FromGo(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	part := pgqueue.Define("part", pgqueue.TaskOptions[job]{UniquePayload: true})
+	h := NewClientEnv(t)
+	part := pgqueue.Define("part", pgqueue.TaskOptions[Job]{UniquePayload: true})
 	total := pgqueue.Define("total", pgqueue.TaskOptions[string]{})
-	w := h.newWorker()
-	pgqueue.Handle(w, part, func(_ context.Context, task *pgqueue.Task[job]) error {
+	w := h.NewWorker()
+	pgqueue.Handle(w, part, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N < 0 {
 			return pgqueue.Discard(errors.New("no such part"))
 		}
@@ -32,7 +33,7 @@ func TestG9_FromGo(t *testing.T) {
 		}
 		return task.SetResult(parts)
 	})
-	group := func(options pgqueue.GroupOptions, parts ...job) pgqueue.TaskID {
+	group := func(options pgqueue.GroupOptions, parts ...Job) pgqueue.TaskID {
 		t.Helper()
 		receipt, err := h.EnqueueGroup(t.Context(), total.Request("sum"), part.Requests(parts), options)
 		if err != nil {
@@ -40,14 +41,14 @@ func TestG9_FromGo(t *testing.T) {
 		}
 		return receipt.TaskID
 	}
-	if _, err := part.Enqueue(t.Context(), h.Client, job{2}); err != nil {
+	if _, err := part.Enqueue(t.Context(), h.Client, Job{N: 2}); err != nil {
 		t.Fatal(err)
 	}
-	good := group(pgqueue.GroupOptions{NeedsSuccess: true}, job{1}, job{2}, job{3})
-	bad := group(pgqueue.GroupOptions{}, job{4}, job{-1})
-	worse := group(pgqueue.GroupOptions{NeedsSuccess: true}, job{5}, job{-2})
+	good := group(pgqueue.GroupOptions{NeedsSuccess: true}, Job{N: 1}, Job{N: 2}, Job{N: 3})
+	bad := group(pgqueue.GroupOptions{}, Job{N: 4}, Job{N: -1})
+	worse := group(pgqueue.GroupOptions{NeedsSuccess: true}, Job{N: 5}, Job{N: -2})
 	none := group(pgqueue.GroupOptions{})
-	startWorker(t, w)
+	StartWorker(t, w)
 	if got, err := pgqueue.Await[[]int](t.Context(), h.Client, good); err != nil || !slices.Equal(got, []int{10, 20, 30}) {
 		t.Errorf("the last task read %v, %v", got, err)
 	}
@@ -68,22 +69,22 @@ func TestG9_FromGo(t *testing.T) {
 func TestG3_MemberAddsMembers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	type site struct{ Group pgqueue.TaskID }
 	crawl := pgqueue.Define("crawl", pgqueue.TaskOptions[site]{})
-	page := pgqueue.Define("page", pgqueue.TaskOptions[job]{})
+	page := pgqueue.Define("page", pgqueue.TaskOptions[Job]{})
 	index := pgqueue.Define("index", pgqueue.TaskOptions[string]{})
-	w := h.newWorker()
+	w := h.NewWorker()
 	pgqueue.Handle(w, crawl, func(ctx context.Context, task *pgqueue.Task[site]) error {
-		if _, err := page.EnqueueMany(ctx, h.Client, []job{{1}, {2}}, pgqueue.WithGroup(task.Args.Group)); err != nil {
+		if _, err := page.EnqueueMany(ctx, h.Client, []Job{{N: 1}, {N: 2}}, pgqueue.WithGroup(task.Args.Group)); err != nil {
 			return err
 		}
-		if _, err := page.Enqueue(ctx, h.Client, job{3}, pgqueue.WithGroup(task.Args.Group)); err != nil {
+		if _, err := page.Enqueue(ctx, h.Client, Job{N: 3}, pgqueue.WithGroup(task.Args.Group)); err != nil {
 			return err
 		}
 		return errors.Join(task.SetResult(0), h.SealGroup(ctx, task.Args.Group, pgqueue.GroupOptions{NeedsSuccess: true}))
 	})
-	pgqueue.Handle(w, page, func(_ context.Context, task *pgqueue.Task[job]) error { return task.SetResult(task.Args.N) })
+	pgqueue.Handle(w, page, func(_ context.Context, task *pgqueue.Task[Job]) error { return task.SetResult(task.Args.N) })
 	pgqueue.Handle(w, index, func(ctx context.Context, task *pgqueue.Task[string]) error {
 		pages, err := pgqueue.GroupResults[int](ctx, h.Client, task.ID)
 		return errors.Join(err, task.SetResult(pages))
@@ -95,7 +96,7 @@ func TestG3_MemberAddsMembers(t *testing.T) {
 	if _, err := crawl.Enqueue(t.Context(), h.Client, site{group.TaskID}, pgqueue.WithGroup(group.TaskID)); err != nil {
 		t.Fatal(err)
 	}
-	startWorker(t, w)
+	StartWorker(t, w)
 	if got, err := pgqueue.Await[[]int](t.Context(), h.Client, group.TaskID); err != nil || !slices.Equal(got, []int{0, 1, 2, 3}) {
 		t.Errorf("the last task read %v, %v", got, err)
 	}

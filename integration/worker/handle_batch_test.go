@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -16,11 +16,12 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-type jobBatch = pgqueue.Batch[job]
+type jobBatch = pgqueue.Batch[Job]
 
 // batchHandlerEnv is a worker with one slot and a batch handler. Its calls field records the job numbers that each call of the handler
 // received.
@@ -38,9 +39,9 @@ type batchSetup struct {
 	middleware []pgqueue.Middleware
 }
 
-func (e *env) newBatchHandlerEnv(t *testing.T, s batchSetup, handler func(context.Context, *jobBatch) error) *batchHandlerEnv {
+func newBatchHandlerEnv(t *testing.T, e *Env, s batchSetup, handler func(context.Context, *jobBatch) error) *batchHandlerEnv {
 	t.Helper()
-	client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Logger: testLog(t), Middleware: s.middleware})
+	client, err := pgqueue.NewClient(t.Context(), e.Pool, pgqueue.Config{Namespace: e.NS, Logger: NewLogger(t), Middleware: s.middleware})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func (e *env) newBatchHandlerEnv(t *testing.T, s batchSetup, handler func(contex
 		s.worker(&config)
 	}
 	r := &batchHandlerEnv{Worker: pgqueue.NewWorker(client, config)}
-	pgqueue.HandleBatch(r.Worker, plainJob, s.BatchConfig, func(ctx context.Context, b *jobBatch) error {
+	pgqueue.HandleBatch(r.Worker, PlainJob, s.BatchConfig, func(ctx context.Context, b *jobBatch) error {
 		var call []int
 		for _, args := range b.Args() {
 			call = append(call, args.N)
@@ -66,7 +67,7 @@ func (e *env) newBatchHandlerEnv(t *testing.T, s batchSetup, handler func(contex
 
 func (r *batchHandlerEnv) drain(t *testing.T, wantCalls string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), WaitTimeout)
 	defer cancel()
 	if err := errors.Join(r.RunUntilEmpty(ctx), ctx.Err()); err != nil {
 		t.Fatal(err)
@@ -83,14 +84,14 @@ func (r *batchHandlerEnv) wantCalls(t *testing.T, want string) {
 	}
 }
 
-func (e *env) awaitCount(t *testing.T, status gen.TaskStatus, want int) {
+func awaitCount(t *testing.T, e *Env, status gen.TaskStatus, want int) {
 	t.Helper()
-	eventually(t, func() bool { return e.countStatus(t, status) == want }, func() string { return fmt.Sprintf("not %d tasks are %s", want, status) })
+	Eventually(t, func() bool { return e.CountStatus(t, status) == want }, func() string { return fmt.Sprintf("not %d tasks are %s", want, status) })
 }
 
 func succeedBatch(context.Context, *jobBatch) error { return nil }
 
-func hasJob(b *jobBatch, n int) bool { return slices.Contains(b.Args(), job{n}) }
+func hasJob(b *jobBatch, n int) bool { return slices.Contains(b.Args(), Job{N: n}) }
 
 func sized(size int) batchSetup { return batchSetup{BatchConfig: pgqueue.BatchConfig{Size: size}} }
 
@@ -98,12 +99,12 @@ func sized(size int) batchSetup { return batchSetup{BatchConfig: pgqueue.BatchCo
 func TestY3_BatchOutcomes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	scenarios(t, map[string]func(*testing.T, *env){
-		"each task has its own outcome, and a drain does not wait": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 5, "")
-			e.add(t, gen.EnqueueParams{TaskName: "job", Payload: json.RawMessage(`"undecodable"`), MaxAttempts: ptr(1)})
-			e.jobs(t, 6, 8, ", max_attempts => 1")
-			e.newBatchHandlerEnv(t, batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 6, Wait: time.Hour}}, func(_ context.Context, b *jobBatch) error {
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"each task has its own outcome, and a drain does not wait": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 5, "")
+			e.Add(t, gen.EnqueueParams{TaskName: "job", Payload: json.RawMessage(`"undecodable"`), MaxAttempts: Ptr(1)})
+			jobs(t, e, 6, 8, ", max_attempts => 1")
+			newBatchHandlerEnv(t, e, batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 6, Wait: time.Hour}}, func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 6) {
 					b.Fail(b.Tasks[0], pgqueue.Discard(nil))
 					b.Fail(b.Tasks[1], nil)
@@ -113,28 +114,28 @@ func TestY3_BatchOutcomes(t *testing.T) {
 				b.Fail(b.Tasks[1], pgqueue.Snooze(time.Hour))
 				return b.Tasks[2].SetResult("three")
 			}).drain(t, "[[1 2 3 4 5] [6 7 8]]")
-			e.wantTally(t, "DISCARDED/1: 1, FAILED/1: 3, READY/0: 1, READY/1: 1, SUCCESSFUL/1: 3")
-			if got := value[string](t, e.pool, "select payload ->> 'n' from pgqueue.task where namespace = $1::text and result = '\"three\"'", e.ns); got != "3" {
+			wantTally(t, e, "DISCARDED/1: 1, FAILED/1: 3, READY/0: 1, READY/1: 1, SUCCESSFUL/1: 3")
+			if got := Value[string](t, e.Pool, "select payload ->> 'n' from pgqueue.task where namespace = $1::text and result = '\"three\"'", e.NS); got != "3" {
 				t.Errorf("task %s has the result", got)
 			}
 		},
-		"a timer ends the wait of a partial batch": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 2, ", delay => '200 ms'")
+		"a timer ends the wait of a partial batch": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 2, ", delay => '200 ms'")
 			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Wait: 200 * time.Millisecond}, worker: func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour }}
-			r := e.newBatchHandlerEnv(t, s, func(_ context.Context, b *jobBatch) error {
+			r := newBatchHandlerEnv(t, e, s, func(_ context.Context, b *jobBatch) error {
 				if b.Tasks[0].Waited < s.Wait {
 					t.Errorf("the batch was claimed after %s", b.Tasks[0].Waited)
 				}
 				return nil
 			})
-			startWorker(t, r.Worker)
-			e.awaitCount(t, pgqueue.Successful, 2)
+			StartWorker(t, r.Worker)
+			awaitCount(t, e, pgqueue.Successful, 2)
 		},
-		"a shutdown returns a running batch, and leaves a partial one alone": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 5, "")
+		"a shutdown returns a running batch, and leaves a partial one alone": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 5, "")
 			begun := make(chan struct{})
 			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 3, Wait: time.Hour}, worker: func(c *pgqueue.WorkerConfig) { c.Concurrency = 2 }}
-			r := e.newBatchHandlerEnv(t, s, func(ctx context.Context, _ *jobBatch) error {
+			r := newBatchHandlerEnv(t, e, s, func(ctx context.Context, _ *jobBatch) error {
 				close(begun)
 				<-ctx.Done()
 				if !errors.Is(context.Cause(ctx), pgqueue.ErrShutdown) {
@@ -142,24 +143,24 @@ func TestY3_BatchOutcomes(t *testing.T) {
 				}
 				return ctx.Err()
 			})
-			stop := startWorker(t, r.Worker)
-			receive(t, begun, "the call")
-			e.wantTally(t, "READY/0: 2, RUNNING/1: 3")
+			stop := StartWorker(t, r.Worker)
+			Receive(t, begun, "the call")
+			wantTally(t, e, "READY/0: 2, RUNNING/1: 3")
 			r.Abandon()
 			stop()
-			e.wantTally(t, "READY/0: 5")
+			wantTally(t, e, "READY/0: 5")
 			r.wantCalls(t, "[[1 2 3]]")
 		},
-		"MaxBytes": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 7, ", metadata => to_jsonb(repeat('x', 10000))")
-			e.newBatchHandlerEnv(t, batchSetup{BatchConfig: pgqueue.BatchConfig{MaxBytes: 25_000}}, succeedBatch).drain(t, "[[1 2 3] [4 5 6] [7]]")
-			e.wantTally(t, "SUCCESSFUL/1: 7")
+		"MaxBytes": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 7, ", metadata => to_jsonb(repeat('x', 10000))")
+			newBatchHandlerEnv(t, e, batchSetup{BatchConfig: pgqueue.BatchConfig{MaxBytes: 25_000}}, succeedBatch).drain(t, "[[1 2 3] [4 5 6] [7]]")
+			wantTally(t, e, "SUCCESSFUL/1: 7")
 		},
-		"one transaction completes all that have not failed": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 6, ", max_attempts => 1")
-			db := stdlib.OpenDBFromPool(e.pool)
+		"one transaction completes all that have not failed": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 6, ", max_attempts => 1")
+			db := stdlib.OpenDBFromPool(e.Pool)
 			defer db.Close()
-			e.newBatchHandlerEnv(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+			newBatchHandlerEnv(t, e, sized(3), func(ctx context.Context, b *jobBatch) error {
 				tx, err := db.BeginTx(ctx, nil)
 				if err != nil {
 					return err
@@ -169,10 +170,10 @@ func TestY3_BatchOutcomes(t *testing.T) {
 				if err := errors.Join(b.Tasks[1].SetResult(1), b.CompleteTx(ctx, pgqueue.SQLTx(tx))); err != nil || hasJob(b, 4) {
 					return err // the second batch (the one with job 4) deliberately returns without committing
 				}
-				defer e.wantTally(t, "READY/0: 3, RUNNING/1: 1, SUCCESSFUL/1: 2")
+				defer wantTally(t, e, "READY/0: 3, RUNNING/1: 1, SUCCESSFUL/1: 2")
 				return tx.Commit()
 			}).drain(t, "[[1 2 3] [4 5 6]]")
-			e.wantTally(t, "DISCARDED/1: 2, FAILED/1: 2, SUCCESSFUL/1: 2")
+			wantTally(t, e, "DISCARDED/1: 2, FAILED/1: 2, SUCCESSFUL/1: 2")
 		},
 	})
 }
@@ -181,30 +182,30 @@ func TestY3_BatchOutcomes(t *testing.T) {
 func TestY4_Y5_BatchIsolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	failsAlone := func(fault func(), want string) func(*testing.T, *env) {
-		return func(t *testing.T, e *env) {
-			e.jobs(t, 1, 8, ", max_attempts => 1")
-			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
+	failsAlone := func(fault func(), want string) func(*testing.T, *Env) {
+		return func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 8, ", max_attempts => 1")
+			newBatchHandlerEnv(t, e, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
 					fault()
 				}
 				return nil
 			}).drain(t, "[[1 2 3 4 5 6 7 8] [1 2 3 4] [1 2] [3 4] [3] [4] [5 6 7 8]]")
-			e.wantTally(t, "FAILED/1: 1, SUCCESSFUL/1: 7")
-			got := value[string](t, e.pool, "select error || error_trace from pgqueue.attempt where namespace = $1::text", e.ns)
+			wantTally(t, e, "FAILED/1: 1, SUCCESSFUL/1: 7")
+			got := Value[string](t, e.Pool, "select error || error_trace from pgqueue.attempt where namespace = $1::text", e.NS)
 			if !strings.HasPrefix(got, want) || !strings.Contains(got, "handle_batch_test.go") {
 				t.Errorf("the attempt has %s", got)
 			}
 		}
 	}
-	scenarios(t, map[string]func(*testing.T, *env){
+	Scenarios(t, map[string]func(*testing.T, *Env){
 		"panic":  failsAlone(func() { panic("poison") }, "panic: poison"),
 		"Goexit": failsAlone(runtime.Goexit, "the handler ended its goroutine"),
-		"crash": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 8, ", max_attempts => 1")
-			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
+		"crash": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 8, ", max_attempts => 1")
+			newBatchHandlerEnv(t, e, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
-					e.crash(t)
+					e.Crash(t)
 					// In a real crash the worker would record no outcome, but this worker is still alive. If the handler returned an error,
 					// the worker might report it before noticing that its lease has expired, and the database accepts a late failure of a
 					// LOST task. The handler snoozes instead, because the database always rejects a late snooze.
@@ -212,12 +213,12 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 				}
 				return nil
 			}).drain(t, "[[1 2 3 4 5 6 7 8] [1 2] [3 4] [3] [4] [5 6] [7 8]]")
-			e.wantTally(t, "LOST/1: 1, SUCCESSFUL/1: 7")
+			wantTally(t, e, "LOST/1: 1, SUCCESSFUL/1: 7")
 		},
-		"a panic repeats only what was not committed": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 4, ", max_attempts => 1")
-			e.newBatchHandlerEnv(t, sized(4), func(ctx context.Context, b *jobBatch) error {
-				err := pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error {
+		"a panic repeats only what was not committed": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 4, ", max_attempts => 1")
+			newBatchHandlerEnv(t, e, sized(4), func(ctx context.Context, b *jobBatch) error {
+				err := pgx.BeginFunc(ctx, e.Pool, func(tx pgx.Tx) error {
 					err := b.CompleteTx(ctx, tx)
 					if len(b.Tasks) == 4 {
 						panic("before the commit")
@@ -229,27 +230,27 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 				}
 				return err
 			}).drain(t, "[[1 2 3 4] [1 2] [3 4]]")
-			e.wantTally(t, "SUCCESSFUL/1: 4")
+			wantTally(t, e, "SUCCESSFUL/1: 4")
 		},
-		"a shorter timeout": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 4, ", max_attempts => 1, timeout => case when i in (2, 3) then interval '200 ms' end")
-			e.newBatchHandlerEnv(t, sized(4), func(ctx context.Context, b *jobBatch) error {
+		"a shorter timeout": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 4, ", max_attempts => 1, timeout => case when i in (2, 3) then interval '200 ms' end")
+			newBatchHandlerEnv(t, e, sized(4), func(ctx context.Context, b *jobBatch) error {
 				if _, limited := ctx.Deadline(); limited {
 					<-ctx.Done()
 				}
 				return ctx.Err()
 			}).drain(t, "")
-			e.wantTally(t, "FAILED/1: 2, SUCCESSFUL/1: 2")
-			if n := value[int](t, e.pool, "select count(*) from pgqueue.attempt where namespace = $1::text and error like '%timed out%'", e.ns); n != 2 {
+			wantTally(t, e, "FAILED/1: 2, SUCCESSFUL/1: 2")
+			if n := Value[int](t, e.Pool, "select count(*) from pgqueue.attempt where namespace = $1::text and error like '%timed out%'", e.NS); n != 2 {
 				t.Errorf("%d attempts timed out", n)
 			}
 		},
-		"cancellation": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 3, ", max_attempts => 1")
-			s := batchSetup{worker: withShortLease}
-			e.newBatchHandlerEnv(t, s, func(ctx context.Context, b *jobBatch) error {
+		"cancellation": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 3, ", max_attempts => 1")
+			s := batchSetup{worker: WithShortLease}
+			newBatchHandlerEnv(t, e, s, func(ctx context.Context, b *jobBatch) error {
 				if hasJob(b, 2) {
-					e.cancel(t, b.Tasks[1].ID)
+					e.Cancel(t, b.Tasks[1].ID)
 					<-ctx.Done()
 				}
 				for _, task := range b.Tasks {
@@ -257,24 +258,24 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 				}
 				return nil
 			}).drain(t, "[[1 2 3] [1 3]]")
-			e.wantTally(t, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
+			wantTally(t, e, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
 		},
-		"a task is lost before CompleteTx": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 3, ", max_attempts => 1")
-			e.newBatchHandlerEnv(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+		"a task is lost before CompleteTx": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 3, ", max_attempts => 1")
+			newBatchHandlerEnv(t, e, sized(3), func(ctx context.Context, b *jobBatch) error {
 				if hasJob(b, 2) {
-					exec(t, e.pool, "select pgqueue.cancel($1, $2, force => true)", b.Tasks[1].ID, e.ns)
+					Exec(t, e.Pool, "select pgqueue.cancel($1, $2, force => true)", b.Tasks[1].ID, e.NS)
 				}
-				return pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error { return b.CompleteTx(ctx, tx) })
+				return pgx.BeginFunc(ctx, e.Pool, func(tx pgx.Tx) error { return b.CompleteTx(ctx, tx) })
 			}).drain(t, "[[1 2 3] [1 3]]")
-			e.wantTally(t, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
+			wantTally(t, e, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
 		},
-		"a stuck handler is reported once, and ForceAfter frees its slot": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 6, ", max_attempts => 1, timeout => case when i <= 3 then interval '200 ms' end")
-			log, release := &syncBuffer{}, make(chan struct{})
+		"a stuck handler is reported once, and ForceAfter frees its slot": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 6, ", max_attempts => 1, timeout => case when i <= 3 then interval '200 ms' end")
+			log, release := &SyncBuffer{}, make(chan struct{})
 			s := sized(3)
-			s.worker = func(c *pgqueue.WorkerConfig) { withForceAfter(c); logTo(t, log)(c) }
-			r := e.newBatchHandlerEnv(t, s, func(_ context.Context, b *jobBatch) error {
+			s.worker = func(c *pgqueue.WorkerConfig) { withForceAfter(c); LogTo(t, log)(c) }
+			r := newBatchHandlerEnv(t, e, s, func(_ context.Context, b *jobBatch) error {
 				if !hasJob(b, 4) {
 					ignoreContext(t, release)
 				}
@@ -283,7 +284,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 			r.drain(t, "")
 			close(release)
 			awaitHealth(t, r.Worker, func(h pgqueue.Health) bool { return h.DetachedHandlers == 0 })
-			e.wantTally(t, "FAILED/1: 3, SUCCESSFUL/1: 3")
+			wantTally(t, e, "FAILED/1: 3, SUCCESSFUL/1: 3")
 			if text := log.String(); strings.Count(text, "handler is stuck") != 1 || !strings.Contains(text, "ignoreContext") {
 				t.Errorf("the log has:\n%s", text)
 			}

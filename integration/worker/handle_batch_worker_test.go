@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -29,9 +30,9 @@ func aroundHandlers(f func(context.Context, *pgqueue.Task[json.RawMessage], pgqu
 func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	scenarios(t, map[string]func(*testing.T, *env){
-		"middleware wraps each task": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 4, ", max_attempts => 1, metadata => to_jsonb(i)")
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"middleware wraps each task": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 4, ", max_attempts => 1, metadata => to_jsonb(i)")
 			type key struct{}
 			var mu sync.Mutex
 			var seen []string
@@ -45,7 +46,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				seen = append(seen, fmt.Sprintf("%s %s", task.Metadata, task.StatusAfter(err)))
 				return err
 			})}
-			e.newBatchHandlerEnv(t, s, func(ctx context.Context, b *jobBatch) error {
+			newBatchHandlerEnv(t, e, s, func(ctx context.Context, b *jobBatch) error {
 				for _, task := range b.Tasks {
 					if b.Context(task).Value(key{}) != task.ID || ctx.Value(key{}) != nil {
 						t.Errorf("task %d does not have its own context", task.Args.N)
@@ -59,27 +60,27 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			if slices.Sort(seen); strings.Join(seen, ", ") != "2 FAILED, 2 READY, 3 READY, 3 SUCCESSFUL, 4 READY, 4 SUCCESSFUL" {
 				t.Errorf("the middleware saw %q", seen)
 			}
-			e.wantTally(t, "DISCARDED/1: 1, FAILED/1: 1, SUCCESSFUL/1: 2")
+			wantTally(t, e, "DISCARDED/1: 1, FAILED/1: 1, SUCCESSFUL/1: 2")
 		},
-		"middleware that admits few tasks at a time causes no deadlock": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 6, "")
+		"middleware that admits few tasks at a time causes no deadlock": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 6, "")
 			admitted := make(chan struct{}, 2)
 			s := batchSetup{middleware: aroundHandlers(func(ctx context.Context, task *pgqueue.Task[json.RawMessage], next pgqueue.HandlerFunc) error {
 				admitted <- struct{}{}
 				defer func() { <-admitted }()
 				return next(ctx, task)
 			})}
-			e.newBatchHandlerEnv(t, s, succeedBatch).drain(t, "")
-			e.wantTally(t, "SUCCESSFUL/1: 6")
+			newBatchHandlerEnv(t, e, s, succeedBatch).drain(t, "")
+			wantTally(t, e, "SUCCESSFUL/1: 6")
 		},
-		"batches and plain tasks take turns at one slot": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 6, "")
+		"batches and plain tasks take turns at one slot": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 6, "")
 			for range 3 {
-				e.add(t, gen.EnqueueParams{})
+				e.Add(t, gen.EnqueueParams{})
 			}
 			s := sized(2)
 			s.worker = func(c *pgqueue.WorkerConfig) { c.NoPrefetch = true }
-			r := e.newBatchHandlerEnv(t, s, succeedBatch)
+			r := newBatchHandlerEnv(t, e, s, succeedBatch)
 			pgqueue.Handle(r.Worker, singleJob, func(context.Context, *pgqueue.Task[json.RawMessage]) error {
 				r.mu.Lock()
 				defer r.mu.Unlock()
@@ -88,14 +89,14 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			})
 			r.drain(t, "[[] [1 2] [] [3 4] [] [5 6]]")
 		},
-		"slow batches leave plain tasks their share of the slots": func(t *testing.T, e *env) {
+		"slow batches leave plain tasks their share of the slots": func(t *testing.T, e *Env) {
 			const plain = 20
-			e.jobs(t, 1, 20, "")
-			exec(t, e.pool, "select pgqueue.enqueue('work', namespace => $1) from generate_series(1, $2::integer)", e.ns, plain)
+			jobs(t, e, 1, 20, "")
+			Exec(t, e.Pool, "select pgqueue.enqueue('work', namespace => $1) from generate_series(1, $2::integer)", e.NS, plain)
 			var handled atomic.Int32
 			release, s := make(chan struct{}), sized(2)
 			s.worker = func(c *pgqueue.WorkerConfig) { c.Concurrency, c.NoPrefetch = 4, true }
-			r := e.newBatchHandlerEnv(t, s, func(context.Context, *jobBatch) error {
+			r := newBatchHandlerEnv(t, e, s, func(context.Context, *jobBatch) error {
 				ignoreContext(t, release)
 				return nil
 			})
@@ -106,15 +107,15 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				return nil
 			})
 			r.drain(t, "")
-			e.wantTally(t, "SUCCESSFUL/1: 40")
+			wantTally(t, e, "SUCCESSFUL/1: 40")
 		},
-		"a batch has one task of each sequence, also after a failure": func(t *testing.T, e *env) {
-			e.jobs(t, 1, 6, ", sequence_key => 'k' || i % 2")
-			e.newBatchHandlerEnv(t, sized(6), func(_ context.Context, b *jobBatch) error {
+		"a batch has one task of each sequence, also after a failure": func(t *testing.T, e *Env) {
+			jobs(t, e, 1, 6, ", sequence_key => 'k' || i % 2")
+			newBatchHandlerEnv(t, e, sized(6), func(_ context.Context, b *jobBatch) error {
 				keys := map[int]bool{}
 				for _, task := range b.Tasks {
-					earlier := value[int](t, e.pool, `select count(*) from pgqueue.task where namespace = $1::text and status <> 'SUCCESSFUL'
-						and (payload -> 'n')::integer in ($2::integer - 2, $2::integer - 4)`, e.ns, task.Args.N)
+					earlier := Value[int](t, e.Pool, `select count(*) from pgqueue.task where namespace = $1::text and status <> 'SUCCESSFUL'
+						and (payload -> 'n')::integer in ($2::integer - 2, $2::integer - 4)`, e.NS, task.Args.N)
 					if earlier > 0 || keys[task.Args.N%2] {
 						t.Errorf("task %d is out of order in %v", task.Args.N, b.Args())
 					}
@@ -124,13 +125,13 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				}
 				return nil
 			}).drain(t, "")
-			e.wantTally(t, "SUCCESSFUL/1: 5, SUCCESSFUL/2: 1")
+			wantTally(t, e, "SUCCESSFUL/1: 5, SUCCESSFUL/2: 1")
 		},
-		"bad configuration": func(t *testing.T, e *env) {
+		"bad configuration": func(t *testing.T, e *Env) {
 			for words, config := range map[string]pgqueue.BatchConfig{
 				"Size is 10001": {Size: 10001}, "Size is -1": {Size: -1}, "Wait is -1s": {Wait: -time.Second}, "MaxBytes": {MaxBytes: -1}, "HandleOther": {},
 			} {
-				r := e.newBatchHandlerEnv(t, batchSetup{BatchConfig: config}, succeedBatch)
+				r := newBatchHandlerEnv(t, e, batchSetup{BatchConfig: config}, succeedBatch)
 				if words == "HandleOther" {
 					pgqueue.HandleOther(r.Worker, func(context.Context, *pgqueue.Task[json.RawMessage]) error { return errors.ErrUnsupported })
 				}
@@ -146,11 +147,11 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 func TestY6_BatchMetrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	collect := h.useMetrics(t)
-	h.exec(t, "select pgqueue.enqueue('job', '{}') from generate_series(1, 5)")
-	w := h.newWorker()
-	pgqueue.HandleBatch(w, plainJob, pgqueue.BatchConfig{}, succeedBatch)
+	h := NewClientEnv(t)
+	collect := useMetrics(t, h)
+	h.Exec(t, "select pgqueue.enqueue('job', '{}') from generate_series(1, 5)")
+	w := h.NewWorker()
+	pgqueue.HandleBatch(w, PlainJob, pgqueue.BatchConfig{}, succeedBatch)
 	if err := w.RunUntilEmpty(t.Context()); err != nil {
 		t.Fatal(err)
 	}

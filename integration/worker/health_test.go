@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -18,47 +19,47 @@ import (
 // not treat them as a database outage.
 func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it changes functions and limits on one node")
+	NotOnCitus(t, "it changes functions and limits on one node")
 	t.Parallel()
-	for name, fault := range map[string]func(t *testing.T, h *clientEnv, role string, log *syncBuffer) (repair func()){
-		"error": func(t *testing.T, h *clientEnv, role string, _ *syncBuffer) func() {
-			h.exec(t, "revoke execute on function pgqueue.claim from "+quoted(role))
-			return func() { h.exec(t, "select pgqueue.grant_worker($1::text)", role) }
+	for name, fault := range map[string]func(t *testing.T, h *ClientEnv, role string, log *SyncBuffer) (repair func()){
+		"error": func(t *testing.T, h *ClientEnv, role string, _ *SyncBuffer) func() {
+			h.Exec(t, "revoke execute on function pgqueue.claim from "+Quoted(role))
+			return func() { h.Exec(t, "select pgqueue.grant_worker($1::text)", role) }
 		},
-		"lock": func(t *testing.T, h *clientEnv, _ string, _ *syncBuffer) func() {
-			tx := h.openTx(t)
-			exec(t, tx, "lock table pgqueue.queue")
+		"lock": func(t *testing.T, h *ClientEnv, _ string, _ *SyncBuffer) func() {
+			tx := openTx(t, h)
+			Exec(t, tx, "lock table pgqueue.queue")
 			return func() { rollBack(t, tx) }
 		},
-		"connection limit": func(t *testing.T, h *clientEnv, role string, log *syncBuffer) func() {
-			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
+		"connection limit": func(t *testing.T, h *ClientEnv, role string, log *SyncBuffer) func() {
+			h.Exec(t, "alter role "+Quoted(role)+" connection limit 0")
 			// Repeatedly terminate the sessions whose latest statement is a claim, until the worker has to reconnect and hits the
 			// connection limit. Doing this once may not be enough: the worker's pool for claims can have a spare connection, and this query
 			// matches that connection only after the worker has used it for a claim.
-			admin := h.conn(t)
-			eventually(t, func() bool {
-				exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+			admin := h.Conn(t)
+			Eventually(t, func() bool {
+				Exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
 					where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
 				return strings.Contains(log.String(), "SQLSTATE 53300") && strings.Contains(log.String(), "it cannot claim tasks")
 			}, log.String)
-			return func() { h.exec(t, "alter role "+quoted(role)+" connection limit -1") }
+			return func() { h.Exec(t, "alter role "+Quoted(role)+" connection limit -1") }
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, log := newClientEnv(t, pgtest.Private()), &syncBuffer{}
-			role := (&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "worker")
-			h.exec(t, "select pgqueue.grant_worker($1::text)", role)
-			w := (&clientEnv{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
-			startWorker(t, w)
-			h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+			h, log := NewClientEnv(t, pgtest.Private()), &SyncBuffer{}
+			role := (&Env{DB: h.DB, Pool: h.DB.DirectPool(t)}).Role(t, "worker")
+			h.Exec(t, "select pgqueue.grant_worker($1::text)", role)
+			w := noopWorker((&ClientEnv{Client: directClient(t, h, LoginAs(role)), DB: h.DB}), LogTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+			StartWorker(t, w)
+			h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 			repair := fault(t, h, role, log)
-			log.await(t, "it cannot claim tasks", 1)
+			log.Await(t, "it cannot claim tasks", 1)
 			if health := w.Health(); health.Healthy || health.LeaseValid && !strings.Contains(health.Problem, "cannot claim") {
-				t.Errorf("health: %s", show(health))
+				t.Errorf("health: %s", Show(health))
 			}
 			repair()
-			log.await(t, "claims succeed again", 1)
+			log.Await(t, "claims succeed again", 1)
 			awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Healthy })
 			if strings.Contains(log.String(), "database unavailable") {
 				t.Error("the log reports an outage")
@@ -67,22 +68,20 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	}
 }
 
-const noNotifications = "notifications do not arrive"
-
 func TestL31_WarningWhenNotificationsDoNotArrive(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, working, misdirected := newClientEnv(t), &syncBuffer{}, &syncBuffer{}
+	h, working, misdirected := NewClientEnv(t), &SyncBuffer{}, &SyncBuffer{}
 	elsewhere, err := pgx.ParseConfig(pgtest.Empty(t).URL())
 	if err != nil {
 		t.Fatal(err)
 	}
-	startWorker(t, h.noopWorker(logTo(t, working)))
-	h.awaitWaiting(t)
-	startWorker(t, h.noopWorker(logTo(t, misdirected), func(c *pgqueue.WorkerConfig) { c.ListenConfig = elsewhere }))
-	misdirected.await(t, noNotifications, 1)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
-	if strings.Contains(working.String(), noNotifications) || strings.Count(misdirected.String(), noNotifications) != 1 {
+	StartWorker(t, noopWorker(h, LogTo(t, working)))
+	h.AwaitWaiting(t)
+	StartWorker(t, noopWorker(h, LogTo(t, misdirected), func(c *pgqueue.WorkerConfig) { c.ListenConfig = elsewhere }))
+	misdirected.Await(t, NoNotifications, 1)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
+	if strings.Contains(working.String(), NoNotifications) || strings.Count(misdirected.String(), NoNotifications) != 1 {
 		t.Error("want one warning, from the worker that listens on another database")
 	}
 }
@@ -92,19 +91,19 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 	if os.Getenv(pgtest.PoolerURLEnv) == "" {
 		t.Skip("needs a pooler: run .ci/pooler")
 	}
-	h, log := newClientEnv(t), &syncBuffer{}
-	stop := startWorker(t, h.noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.ListenConfig = nil }))
-	log.await(t, "LISTEN does not work through a transaction pooler", 1)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	h, log := NewClientEnv(t), &SyncBuffer{}
+	stop := StartWorker(t, noopWorker(h, LogTo(t, log), func(c *pgqueue.WorkerConfig) { c.ListenConfig = nil }))
+	log.Await(t, "LISTEN does not work through a transaction pooler", 1)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 	stop()
-	pool := h.db.Pool(t)
+	pool := h.DB.Pool(t)
 	for range 2 { // the pooler has two server sessions, and each open transaction occupies one
 		tx, err := pool.Begin(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer rollBack(t, tx)
-		if n := value[int](t, tx, "select count(*) from pg_catalog.pg_listening_channels()"); n != 0 {
+		if n := Value[int](t, tx, "select count(*) from pg_catalog.pg_listening_channels()"); n != 0 {
 			t.Errorf("a pooled session listens on %d channels", n)
 		}
 	}
@@ -115,29 +114,29 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, finish := newClientEnv(t), make(chan struct{})
+	h, finish := NewClientEnv(t), make(chan struct{})
 	defer close(finish)
-	w := (&clientEnv{Client: h.directClient(t), db: h.db}).newWorker()
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+	w := (&ClientEnv{Client: directClient(t, h), DB: h.DB}).NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 		ignoreContext(t, finish)
 		return nil
 	})
-	startWorker(t, w)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Running)
+	StartWorker(t, w)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Running)
 	before, err := h.Workers(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	db := h.conn(t)
-	eventually(t, func() bool {
-		exec(t, db, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+	db := h.Conn(t)
+	Eventually(t, func() bool {
+		Exec(t, db, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
 			where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
-		return value[int](t, db, "select count(*) from pgqueue.lease where expires_at is not null") > 1
+		return Value[int](t, db, "select count(*) from pgqueue.lease where expires_at is not null") > 1
 	}, func() string { return "the worker keeps its lease" })
-	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Running)
-	h.exec(t, "select pgqueue.open_lease('quick')") // another worker with the same name
+	h.AwaitStatus(t, h.EnqueueJob(t, 2), pgqueue.Running)
+	h.Exec(t, "select pgqueue.open_lease('quick')") // another worker with the same name
 	workers, err := h.Workers(t.Context())
 	if err != nil || len(workers) != 2 || workers[0].Running != 2 || !workers[0].OpenedAt.Equal(before[0].OpenedAt) {
-		t.Errorf("workers: %s, %v", show(workers), err)
+		t.Errorf("workers: %s, %v", Show(workers), err)
 	}
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -20,8 +21,8 @@ func TestL21_ListenerRunsPoolHooks(t *testing.T) {
 	for _, name := range []string{"default", "ListenConfig"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newClientEnv(t)
-			pool := h.db.DirectPool(t, pgtest.Configure(func(c *pgxpool.Config) {
+			h := NewClientEnv(t)
+			pool := h.DB.DirectPool(t, pgtest.Configure(func(c *pgxpool.Config) {
 				c.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
 					config.RuntimeParams["application_name"] = "before"
 					return nil
@@ -31,7 +32,7 @@ func TestL21_ListenerRunsPoolHooks(t *testing.T) {
 					return err
 				}
 			}))
-			client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+			client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -40,10 +41,10 @@ func TestL21_ListenerRunsPoolHooks(t *testing.T) {
 				config.ListenConfig = pool.Config().ConnConfig
 			}
 			w := pgqueue.NewWorker(client, config)
-			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-			startWorker(t, w)
+			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+			StartWorker(t, w)
 			var got string
-			h.awaitRow(t, "select application_name from pg_stat_activity where datname = current_database() and query like 'listen %'", &got)
+			h.AwaitRow(t, "select application_name from pg_stat_activity where datname = current_database() and query like 'listen %'", &got)
 			if got != "before after" {
 				t.Errorf("the listener's application_name is %q", got)
 			}

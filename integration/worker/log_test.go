@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -16,42 +17,42 @@ import (
 func TestL16_OutageInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	network := &lossyNetwork{}
-	log := &syncBuffer{}
-	lossy := h.withLossyNetwork(t, network)
-	w := lossy.newWorker(withMediumLease, logTo(t, log))
+	h := NewClientEnv(t)
+	network := &LossyNetwork{}
+	log := &SyncBuffer{}
+	lossy := h.WithLossyNetwork(t, network)
+	w := lossy.NewWorker(withMediumLease, LogTo(t, log))
 	running, finish := make(chan struct{}), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == 1 {
 			close(running)
 			<-finish
 		}
 		return nil
 	})
-	id := h.enqueue(t, 1)
-	startWorker(t, w)
-	receive(t, running, "the start of the task")
-	h.awaitWaiting(t)
+	id := h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	Receive(t, running, "the start of the task")
+	h.AwaitWaiting(t)
 	before := log.String()
 
 	cut := func(cut bool) (refused int) {
-		network.mu.Lock()
-		defer network.mu.Unlock()
-		network.cut = cut
-		return network.refused
+		network.Mu.Lock()
+		defer network.Mu.Unlock()
+		network.Cut = cut
+		return network.Refused
 	}
 	cut(true)
-	network.each(func(w *lossyConn) { w.Close() })
+	network.Each(func(w *LossyConn) { w.Close() })
 	close(finish) // let the handler return, so that the worker has an outcome to write during the outage
 	// The worker normally logs the outage immediately. On a slow server, it may already have seen another outage within the last minute.
 	// Its log is rate-limited, so it can then take ten seconds to report this one.
-	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
-	eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
+	log.Await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
+	Eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)
-	h.awaitStatus(t, id, pgqueue.Successful)
-	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)
-	log.await(t, "database available again", strings.Count(before, "database available again")+1)
+	h.AwaitStatus(t, id, pgqueue.Successful)
+	h.AwaitStatus(t, h.EnqueueJob(t, 2), pgqueue.Successful)
+	log.Await(t, "database available again", strings.Count(before, "database available again")+1)
 	lines := regexp.MustCompile("(?m)^.*level=(INFO|WARN|ERROR).*$").FindAllString(log.String()[len(before):], -1)
 	if len(lines) != 2 || !strings.Contains(lines[0], "level=WARN msg=\"database unavailable") || !strings.Contains(lines[1], "away=") {
 		t.Errorf("the outage left %d lines:\n%s", len(lines), strings.Join(lines, "\n"))
@@ -63,11 +64,11 @@ func TestL16_OutageInLog(t *testing.T) {
 func TestL16_LevelsInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	log := &syncBuffer{}
-	w := h.newWorker(logTo(t, log), withMediumLease)
+	h := NewClientEnv(t)
+	log := &SyncBuffer{}
+	w := h.NewWorker(LogTo(t, log), withMediumLease)
 	running := make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		switch task.Args.N {
 		case 1:
 			return pgqueue.RetryAfter(time.Hour, errors.New("busy"))
@@ -84,21 +85,21 @@ func TestL16_LevelsInLog(t *testing.T) {
 		}
 		return nil
 	})
-	stop := startWorker(t, w)
+	stop := StartWorker(t, w)
 	want := map[pgqueue.TaskID]string{
-		h.enqueue(t, 0): "",
-		h.enqueue(t, 1): `level=INFO msg="task failed, will retry"`,
-		h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)):                         `level=ERROR msg="task failed permanently"`,
-		h.enqueue(t, 3, func(r *pgqueue.Request) { r.Backoff = time.Hour }): `level=ERROR msg="task failed, will retry"`,
-		h.enqueue(t, 4): `level=INFO msg="task discarded"`,
+		h.EnqueueJob(t, 0): "",
+		h.EnqueueJob(t, 1): `level=INFO msg="task failed, will retry"`,
+		h.EnqueueJob(t, 2, pgqueue.WithMaxAttempts(1)):                         `level=ERROR msg="task failed permanently"`,
+		h.EnqueueJob(t, 3, func(r *pgqueue.Request) { r.Backoff = time.Hour }): `level=ERROR msg="task failed, will retry"`,
+		h.EnqueueJob(t, 4): `level=INFO msg="task discarded"`,
 	}
-	cancelled := h.enqueue(t, 5)
+	cancelled := h.EnqueueJob(t, 5)
 	want[cancelled] = `level=INFO msg="task discarded"`
-	receive(t, running, "the task to cancel")
+	Receive(t, running, "the task to cancel")
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, cancelled, pgqueue.Discarded)
+	h.AwaitStatus(t, cancelled, pgqueue.Discarded)
 	stop()
 	for id, want := range want {
 		line := regexp.MustCompile("(?m)^.*task=" + id.String() + ".*$").FindString(log.String())
@@ -121,12 +122,12 @@ func TestL16_LevelsInLog(t *testing.T) {
 func TestWorkerServesItsHandlers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	done := func(context.Context, *pgqueue.Task[job]) error { return nil }
-	mail, report := pgqueue.Define("mail", pgqueue.TaskOptions[job]{Queue: "mail"}), pgqueue.Define("report", pgqueue.TaskOptions[job]{Queue: "slow"})
+	h := NewClientEnv(t)
+	done := func(context.Context, *pgqueue.Task[Job]) error { return nil }
+	mail, report := pgqueue.Define("mail", pgqueue.TaskOptions[Job]{Queue: "mail"}), pgqueue.Define("report", pgqueue.TaskOptions[Job]{Queue: "slow"})
 	var ids []pgqueue.TaskID
-	for _, kind := range []*pgqueue.TaskType[job]{mail, report, plainJob} {
-		receipt, err := kind.Enqueue(t.Context(), h.Client, job{})
+	for _, kind := range []*pgqueue.TaskType[Job]{mail, report, PlainJob} {
+		receipt, err := kind.Enqueue(t.Context(), h.Client, Job{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,11 +135,11 @@ func TestWorkerServesItsHandlers(t *testing.T) {
 	}
 	run := func(queues ...string) string {
 		t.Helper()
-		log := &syncBuffer{}
-		w := h.newWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Queues, c.ExitWhenEmpty = queues, true })
+		log := &SyncBuffer{}
+		w := h.NewWorker(LogTo(t, log), func(c *pgqueue.WorkerConfig) { c.Queues, c.ExitWhenEmpty = queues, true })
 		pgqueue.Handle(w, mail, done)
 		pgqueue.Handle(w, report, done)
-		pgqueue.Handle(w, plainJob, done)
+		pgqueue.Handle(w, PlainJob, done)
 		if err := w.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -147,12 +148,12 @@ func TestWorkerServesItsHandlers(t *testing.T) {
 	if log := run("default", "mail"); !strings.Contains(log, "add it to Queues\" worker=quick name=report queue=slow") || strings.Count(log, "add it to Queues") != 1 {
 		t.Error("the log does not name the one handler whose queue is not served")
 	}
-	h.awaitStatus(t, ids[1], pgqueue.Ready)
+	h.AwaitStatus(t, ids[1], pgqueue.Ready)
 	if log := run(); strings.Contains(log, "add it to Queues") || !strings.Contains(log, `queues="[default mail slow]"`) {
 		t.Error("by default the worker does not serve the queues of its handlers")
 	}
 	for _, id := range ids {
-		h.awaitStatus(t, id, pgqueue.Successful)
+		h.AwaitStatus(t, id, pgqueue.Successful)
 	}
 	if log := run("*"); strings.Contains(log, "add it to Queues") {
 		t.Error("a worker for every queue misses one")

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/stdlib"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
@@ -22,7 +23,7 @@ import (
 func TestMiddlewareEnqueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	var seen []string
 	errFull := errors.New("full")
 	named := func(name string) pgqueue.Middleware {
@@ -44,8 +45,8 @@ func TestMiddlewareEnqueue(t *testing.T) {
 			return next(ctx, slices.DeleteFunc(requests, func(r pgqueue.Request) bool { return string(r.Payload) == `{"n":14}` }))
 		}
 	}}
-	pool := h.db.Pool(t)
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Middleware: []pgqueue.Middleware{named("a"), {}, named("b"), few}, Logger: testLog(t)})
+	pool := h.DB.Pool(t)
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Middleware: []pgqueue.Middleware{named("a"), {}, named("b"), few}, Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer tx.Rollback(context.WithoutCancel(t.Context()))
-	requests := plainJob.Requests([]job{{1}, {2}})
+	requests := PlainJob.Requests([]Job{{N: 1}, {N: 2}})
 	for name, enqueue := range map[string]func(pgqueue.Request) error{
 		"one":    func(r pgqueue.Request) error { _, err := client.Enqueue(t.Context(), r); return err },
 		"one tx": func(r pgqueue.Request) error { _, err := client.EnqueueTx(t.Context(), tx, r); return err },
@@ -68,10 +69,10 @@ func TestMiddlewareEnqueue(t *testing.T) {
 		if err := enqueue(requests[0]); err != nil || !slices.Equal(seen, []string{"a", "b"}) {
 			t.Errorf("%s: %v, went through %v", name, err, seen)
 		}
-		if err := enqueue(plainJob.Request(job{13})); !errors.Is(err, errFull) {
+		if err := enqueue(PlainJob.Request(Job{N: 13})); !errors.Is(err, errFull) {
 			t.Errorf("%s refused: %v", name, err)
 		}
-		if err := enqueue(plainJob.Request(job{14})); err == nil || !strings.Contains(err.Error(), "number of requests") {
+		if err := enqueue(PlainJob.Request(Job{N: 14})); err == nil || !strings.Contains(err.Error(), "number of requests") {
 			t.Errorf("%s dropped: %v", name, err)
 		}
 	}
@@ -81,7 +82,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 	if requests[0].Queue != "" {
 		t.Errorf("the caller's request was changed: %q", requests[0].Queue)
 	}
-	if n := value[int](t, h.db.Pool(t), "select count(*) from pgqueue.task where queue = 'ab'"); n != 4 {
+	if n := Value[int](t, h.DB.Pool(t), "select count(*) from pgqueue.task where queue = 'ab'"); n != 4 {
 		t.Errorf("%d tasks, want 4", n)
 	}
 }
@@ -91,7 +92,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 func TestMiddlewareHandle(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	var mu sync.Mutex
 	fates := map[string]pgqueue.TaskStatus{}
 	watch := func(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
@@ -106,12 +107,12 @@ func TestMiddlewareHandle(t *testing.T) {
 			return err
 		}
 	}
-	client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Middleware: []pgqueue.Middleware{{Handle: watch}}, Logger: testLog(t)})
+	client, err := pgqueue.NewClient(t.Context(), h.DB.Pool(t), pgqueue.Config{Middleware: []pgqueue.Middleware{{Handle: watch}}, Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		switch task.Args.N {
 		case 1:
 			return task.SetResult("good")
@@ -122,7 +123,7 @@ func TestMiddlewareHandle(t *testing.T) {
 	})
 	ids := make([]pgqueue.TaskID, 3)
 	for i := range ids {
-		receipt, err := plainJob.Enqueue(t.Context(), client, job{i + 1})
+		receipt, err := PlainJob.Enqueue(t.Context(), client, Job{N: i + 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +141,7 @@ func TestMiddlewareHandle(t *testing.T) {
 	}
 	attempts, err := client.Attempts(t.Context(), ids[1])
 	if err != nil || len(attempts) != 1 || attempts[0].ErrorTrace == nil || !strings.Contains(*attempts[0].ErrorTrace, "TestMiddlewareHandle") {
-		t.Errorf("the panic left %s, %v", show(attempts), err)
+		t.Errorf("the panic left %s, %v", Show(attempts), err)
 	}
 }
 
@@ -148,8 +149,8 @@ func TestMiddlewareHandle(t *testing.T) {
 func TestSQLTx(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	db := stdlib.OpenDBFromPool(h.db.Pool(t))
+	h := NewClientEnv(t)
+	db := stdlib.OpenDBFromPool(h.DB.Pool(t))
 	defer db.Close()
 	within := func(commit bool, do func(tx pgqueue.DB)) {
 		t.Helper()
@@ -164,38 +165,38 @@ func TestSQLTx(t *testing.T) {
 	}
 	for _, commit := range []bool{false, true} {
 		within(commit, func(tx pgqueue.DB) {
-			first, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{1}, pgqueue.WithActiveKey("k"), pgqueue.WithDelay(0), pgqueue.WithResourceKeys("a", "b"))
+			first, err := PlainJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 1}, pgqueue.WithActiveKey("k"), pgqueue.WithDelay(0), pgqueue.WithResourceKeys("a", "b"))
 			if err != nil || !first.Created() || first.Queue != "default" || first.CreatedAt.IsZero() {
 				t.Fatalf("receipt %+v, %v", first, err)
 			}
-			again, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{1}, pgqueue.WithActiveKey("k"))
+			again, err := PlainJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 1}, pgqueue.WithActiveKey("k"))
 			if err != nil || again.TaskID != first.TaskID || again.Disposition != pgqueue.Reused {
 				t.Errorf("receipt %+v, %v", again, err)
 			}
-			if _, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{1}, pgqueue.WithPriority(1000)); !errors.Is(err, pgqueue.ErrInvalidArgument) {
+			if _, err := PlainJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 1}, pgqueue.WithPriority(1000)); !errors.Is(err, pgqueue.ErrInvalidArgument) {
 				t.Errorf("a refusal is %v", err)
 			}
-			if task := pgqueuetest.RequireEnqueued(t, tx, plainJob, job{1}); task.ID != first.TaskID || !slices.Equal(task.ResourceKeys, []string{"a", "b"}) {
-				t.Errorf("the task is %s", show(task))
+			if task := pgqueuetest.RequireEnqueued(t, tx, PlainJob, Job{N: 1}); task.ID != first.TaskID || !slices.Equal(task.ResourceKeys, []string{"a", "b"}) {
+				t.Errorf("the task is %s", Show(task))
 			}
-			many, err := h.EnqueueManyTx(t.Context(), tx, plainJob.Requests([]job{{2}, {3}}), pgqueue.BatchOptions{})
+			many, err := h.EnqueueManyTx(t.Context(), tx, PlainJob.Requests([]Job{{N: 2}, {N: 3}}), pgqueue.BatchOptions{})
 			if err != nil || len(many) != 2 {
 				t.Errorf("outcomes %+v, %v", many, err)
 			}
 		})
 		if !commit {
-			pgqueuetest.RequireNotEnqueued(t, h.db.Pool(t), plainJob)
+			pgqueuetest.RequireNotEnqueued(t, h.DB.Pool(t), PlainJob)
 		}
 	}
-	pgqueuetest.RequireNotEnqueued(t, h.db.Pool(t), plainJob, job{4})
+	pgqueuetest.RequireNotEnqueued(t, h.DB.Pool(t), PlainJob, Job{N: 4})
 	w := pgqueue.NewWorker(h.Client, pgqueue.WorkerConfig{})
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		var err error
 		within(task.Args.N != 3, func(tx pgqueue.DB) { err = task.CompleteTx(ctx, tx) })
 		return err
 	})
 	pgqueuetest.Drain(t, w)
-	if n := value[int](t, h.db.Pool(t), "select count(*) from pgqueue.task where status = 'SUCCESSFUL'"); n != 2 {
+	if n := Value[int](t, h.DB.Pool(t), "select count(*) from pgqueue.task where status = 'SUCCESSFUL'"); n != 2 {
 		t.Errorf("%d tasks are complete, want 2", n)
 	}
 	pgqueuetest.Drain(t, w)

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
@@ -16,7 +17,7 @@ import (
 
 // useMetrics adds the OpenTelemetry middleware and queue metrics to the client. The returned function collects the current metrics, keyed
 // by name.
-func (h *clientEnv) useMetrics(t *testing.T) (collect func() map[string]metricdata.Aggregation) {
+func useMetrics(t *testing.T, h *ClientEnv) (collect func() map[string]metricdata.Aggregation) {
 	t.Helper()
 	reader := metric.NewManualReader()
 	provider := metric.NewMeterProvider(metric.WithReader(reader))
@@ -24,7 +25,7 @@ func (h *clientEnv) useMetrics(t *testing.T) (collect func() map[string]metricda
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.use(t, telemetry)
+	use(t, h, telemetry)
 	if _, err := pgqueueotel.Observe(provider, h.Client); err != nil {
 		t.Fatal(err)
 	}
@@ -54,11 +55,11 @@ func total(data metricdata.Aggregation) (n int64) {
 func TestOpenTelemetryConventions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	collect := h.useMetrics(t)
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return pgqueue.Snooze(time.Hour) })
-	h.enqueue(t, 1)
+	h := NewClientEnv(t)
+	collect := useMetrics(t, h)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return pgqueue.Snooze(time.Hour) })
+	h.EnqueueJob(t, 1)
 	if err := w.RunUntilEmpty(t.Context()); err != nil {
 		t.Fatal(err)
 	}

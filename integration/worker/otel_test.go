@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -24,7 +25,7 @@ import (
 func TestOpenTelemetry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	spans, metrics := tracetest.NewSpanRecorder(), metric.NewManualReader()
 	provider := metric.NewMeterProvider(metric.WithReader(metrics))
 	telemetry, err := pgqueueotel.New(pgqueueotel.Config{
@@ -33,7 +34,7 @@ func TestOpenTelemetry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Middleware: []pgqueue.Middleware{telemetry}, Logger: testLog(t)})
+	client, err := pgqueue.NewClient(t.Context(), h.DB.Pool(t), pgqueue.Config{Middleware: []pgqueue.Middleware{telemetry}, Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,21 +42,21 @@ func TestOpenTelemetry(t *testing.T) {
 		t.Fatal(err)
 	}
 	once := pgqueue.WithWindowKey("w", time.Hour)
-	first, err := plainJob.Enqueue(t.Context(), client, job{1}, once, pgqueue.WithMetadata([]byte(`{"who": "me"}`)))
+	first, err := PlainJob.Enqueue(t.Context(), client, Job{N: 1}, once, pgqueue.WithMetadata([]byte(`{"who": "me"}`)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := plainJob.Enqueue(t.Context(), client, job{1}, once, pgqueue.WithMetadata([]byte(`{"who": "me"}`))); err != nil || again.TaskID != first.TaskID {
+	if again, err := PlainJob.Enqueue(t.Context(), client, Job{N: 1}, once, pgqueue.WithMetadata([]byte(`{"who": "me"}`))); err != nil || again.TaskID != first.TaskID {
 		t.Fatalf("receipt %+v, %v", again, err)
 	}
-	if _, err := plainJob.Enqueue(t.Context(), client, job{1}, once); !errors.Is(err, pgqueue.ErrConflict) {
+	if _, err := PlainJob.Enqueue(t.Context(), client, Job{N: 1}, once); !errors.Is(err, pgqueue.ErrConflict) {
 		t.Fatalf("other metadata: %v", err)
 	}
 	if _, err := client.EnqueueMany(t.Context(), []pgqueue.Request{{TaskName: "job", Payload: []byte(`{"n": 2}`)}}, pgqueue.BatchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ExitWhenEmpty: true})
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == 2 {
 			return pgqueue.Discard(errors.New("no"))
 		}
@@ -110,14 +111,14 @@ func TestOpenTelemetry(t *testing.T) {
 // attempt fails.
 func TestCompleteTx(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	h.exec(t, "create table public.ledger (n int)")
-	pool := h.db.Pool(t)
+	h := NewClientEnv(t, pgtest.Private())
+	h.Exec(t, "create table public.ledger (n int)")
+	pool := h.DB.Pool(t)
 	// Run one handler at a time. A handler's open transaction occupies a server connection, the worker needs another, and a pooler may have
 	// only two.
-	log := new(syncBuffer)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, logTo(t, log))
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	log := new(SyncBuffer)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, LogTo(t, log))
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		tx, err := pool.Begin(ctx)
 		if err != nil {
 			return err
@@ -143,13 +144,13 @@ func TestCompleteTx(t *testing.T) {
 		}
 		return errors.New("failed after the commit")
 	})
-	good, bad, late := h.enqueue(t, 1), h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)), h.enqueue(t, 4)
-	stop := startWorker(t, w)
-	if task := h.awaitStatus(t, good, pgqueue.Successful); string(task.Result) != `"written"` || string(task.Progress) != "0.5" {
+	good, bad, late := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2, pgqueue.WithMaxAttempts(1)), h.EnqueueJob(t, 4)
+	stop := StartWorker(t, w)
+	if task := h.AwaitStatus(t, good, pgqueue.Successful); string(task.Result) != `"written"` || string(task.Progress) != "0.5" {
 		t.Errorf("task %+v", task)
 	}
-	h.awaitStatus(t, bad, pgqueue.Failed)
-	h.awaitStatus(t, late, pgqueue.Successful)
+	h.AwaitStatus(t, bad, pgqueue.Failed)
+	h.AwaitStatus(t, late, pgqueue.Successful)
 	stop()
 	if text := log.String(); strings.Count(text, "task stays successful") != 1 || !strings.Contains(text, "failed after the commit") {
 		t.Errorf("want one warning, for the error after the commit:\n%s", text)

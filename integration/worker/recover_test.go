@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
@@ -94,12 +95,12 @@ func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, log := newClientEnv(t), &syncBuffer{}
-			h.use(t, middleware, pgqueue.Middleware{
+			h, log := NewClientEnv(t), &SyncBuffer{}
+			use(t, h, middleware, pgqueue.Middleware{
 				Claimed: func(context.Context, string, int, time.Duration, error) { runtime.Goexit() },
 				Written: func(context.Context, string, int, time.Duration, error) { panicForever() },
 			})
-			w := h.newWorker(logTo(t, log))
+			w := h.NewWorker(LogTo(t, log))
 			pgqueue.HandleOther(w, func(_ context.Context, task *pgqueue.Task[json.RawMessage]) error { return cases[task.Name].run(task) })
 			pgqueue.Handle(w, pgqueue.Define("undecodable", pgqueue.TaskOptions[undecodable]{}), nil)
 			ids := map[string]pgqueue.TaskID{}
@@ -110,33 +111,24 @@ func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
 				}
 				ids[name] = receipt.TaskID
 			}
-			startWorker(t, w)
+			StartWorker(t, w)
 			for name, c := range cases {
-				h.awaitStatus(t, ids[name], c.status)
-				if attempt := h.onlyAttempt(t, ids[name]); !strings.Contains(*attempt.Error, c.text) {
+				h.AwaitStatus(t, ids[name], c.status)
+				if attempt := h.OnlyAttempt(t, ids[name]); !strings.Contains(*attempt.Error, c.text) {
 					t.Errorf("%s: error %q, want %q", name, *attempt.Error, c.text)
 				}
 			}
-			log.await(t, "callback=Claimed error=runtime.Goexit", 1)
-			log.await(t, `callback=Written error="panic: unprintable`, 1)
+			log.Await(t, "callback=Claimed error=runtime.Goexit", 1)
+			log.Await(t, `callback=Written error="panic: unprintable`, 1)
 		})
 	}
 }
 
 // use replaces the client with one that has middleware.
-func (h *clientEnv) use(t *testing.T, middleware ...pgqueue.Middleware) {
+func use(t *testing.T, h *ClientEnv, middleware ...pgqueue.Middleware) {
 	t.Helper()
 	var err error
-	if h.Client, err = pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Middleware: middleware, Logger: testLog(t)}); err != nil {
+	if h.Client, err = pgqueue.NewClient(t.Context(), h.DB.Pool(t), pgqueue.Config{Middleware: middleware, Logger: NewLogger(t)}); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func (h *clientEnv) onlyAttempt(t *testing.T, id pgqueue.TaskID) pgqueue.Attempt {
-	t.Helper()
-	attempts, err := h.Attempts(t.Context(), id)
-	if err != nil || len(attempts) != 1 {
-		t.Fatalf("attempts %s, %v; want one", show(attempts), err)
-	}
-	return attempts[0]
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -15,29 +16,29 @@ import (
 func TestT3_BusyWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
 	running, finish := make(chan struct{}, 100), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 		running <- struct{}{}
 		<-finish
 		return nil
 	})
-	h.enqueue(t, 1)
-	startWorker(t, w)
-	receive(t, running, "the start of the task")
-	if _, err := h.Schedule(t.Context(), plainJob.Schedule(pgqueue.ScheduleOptions{Name: "s", Every: time.Second}, job{2})); err != nil {
+	h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	Receive(t, running, "the start of the task")
+	if _, err := h.Schedule(t.Context(), PlainJob.Schedule(pgqueue.ScheduleOptions{Name: "s", Every: time.Second}, Job{N: 2})); err != nil {
 		t.Fatal(err)
 	}
 	var tasks int
-	h.awaitRow(t, "select count(*) from pgqueue.task where status = 'READY' and scheduled_at is not null having count(*) >= 2", &tasks)
+	h.AwaitRow(t, "select count(*) from pgqueue.task where status = 'READY' and scheduled_at is not null having count(*) >= 2", &tasks)
 	close(finish)
 }
 
 // T1, T11: a service declares its schedules in Go. Every field of the request is stored.
 func TestT11_FromGo(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	priority := 7
 	all := pgqueue.Request{
 		TaskName: "work", Payload: json.RawMessage(`{"a": [1]}`), Queue: "q", Priority: &priority, Delay: time.Second, ActiveKey: "k", WindowKey: "w", Window: time.Hour,
@@ -57,7 +58,7 @@ func TestT11_FromGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	var members int
-	h.awaitRow(t, `select count(*) from pgqueue.task t, jsonb_each_text(to_jsonb(t)) m where t.active_key = 'k' and t.run_after > t.created_at and (m.key, m.value) in (
+	h.AwaitRow(t, `select count(*) from pgqueue.task t, jsonb_each_text(to_jsonb(t)) m where t.active_key = 'k' and t.run_after > t.created_at and (m.key, m.value) in (
 		('payload', '{"a": [1]}'), ('queue', 'q'), ('priority', '7'), ('max_attempts', '3'), ('resource_keys', '["r"]'), ('metadata', '{"m": 1}'),
 		('policy', '{"lease": 300000, "backoff": 1000, "timeout": 1500, "max_backoff": 60000}'))`, &members)
 	if members != 7 || !receipt.Created() {

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -11,31 +11,32 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[job]{
-	ResourceKeys: func(a job) []string { return []string{fmt.Sprintf("tenant:%d", a.N%10)} },
+var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[Job]{
+	ResourceKeys: func(a Job) []string { return []string{fmt.Sprintf("tenant:%d", a.N%10)} },
 })
 
 // S12: a Go task type derives a task's resource keys from its arguments, whichever method enqueues the task.
 func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	const key = "tenant:7"
 	with := pgqueue.WithResourceKeys("api:acme")
-	receipts, err := keyedJob.EnqueueMany(t.Context(), h.Client, []job{{7}, {17}}, with)
+	receipts, err := keyedJob.EnqueueMany(t.Context(), h.Client, []Job{{N: 7}, {N: 17}}, with)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tx, err := h.conn(t).Begin(t.Context())
+	tx, err := h.Conn(t).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	receipt, err := keyedJob.EnqueueTx(t.Context(), h.Client, tx, job{27}, with)
+	receipt, err := keyedJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 27}, with)
 	if err = errors.Join(err, tx.Commit(t.Context())); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	var mu sync.Mutex
 	for range 50 { // enough concurrent calls that the client combines most of them into batches
 		together.Go(func() {
-			receipt, err := keyedJob.Enqueue(t.Context(), h.Client, job{37}, with)
+			receipt, err := keyedJob.Enqueue(t.Context(), h.Client, Job{N: 37}, with)
 			if err != nil {
 				t.Error(err)
 			}
@@ -60,7 +61,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 			t.Fatalf("%v, task %+v", err, task)
 		}
 	}
-	if _, err := keyedJob.Enqueue(t.Context(), h.Client, job{1}, pgqueue.WithResourceKeys("tenant:*")); !errors.Is(err, pgqueue.ErrInvalidKey) {
+	if _, err := keyedJob.Enqueue(t.Context(), h.Client, Job{N: 1}, pgqueue.WithResourceKeys("tenant:*")); !errors.Is(err, pgqueue.ErrInvalidKey) {
 		t.Errorf("a class as a task's key: %v", err)
 	}
 }
@@ -68,7 +69,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 // S11, S16: limits are declared, explained, listed and removed from Go.
 func TestS11_S16_ScopesFromGo(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	explain := func(key string) pgqueue.ScopeState {
 		t.Helper()
 		state, err := h.ExplainScope(t.Context(), key)
@@ -121,46 +122,46 @@ func TestS11_S16_ScopesFromGo(t *testing.T) {
 func TestS5_WorkersWake(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	first := h.enqueue(t, 1, pgqueue.WithResourceKeys("a"))
-	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead', length => '1 day'))")
-	second := h.enqueue(t, 2, pgqueue.WithResourceKeys("a"))
-	third := h.enqueue(t, 3, pgqueue.WithResourceKeys("b"))
+	h := NewClientEnv(t)
+	first := h.EnqueueJob(t, 1, pgqueue.WithResourceKeys("a"))
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('dead', length => '1 day'))")
+	second := h.EnqueueJob(t, 2, pgqueue.WithResourceKeys("a"))
+	third := h.EnqueueJob(t, 3, pgqueue.WithResourceKeys("b"))
 	if err := h.CloseScope(t.Context(), "b", time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
 	for id, key := range map[pgqueue.TaskID]string{second: "key a", third: "key b"} {
-		h.await(t, id, "kept back by "+key, func(task *pgqueue.TaskInfo) bool { return task.WaitsFor != nil && *task.WaitsFor == key })
+		h.AwaitTask(t, id, "kept back by "+key, func(task *pgqueue.TaskInfo) bool { return task.WaitsFor != nil && *task.WaitsFor == key })
 	}
-	h.exec(t, "delete from pgqueue.task where id = $1", first)
+	h.Exec(t, "delete from pgqueue.task where id = $1", first)
 	if err := h.CloseScope(t.Context(), "b", 0); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, second, pgqueue.Successful)
-	h.awaitStatus(t, third, pgqueue.Successful)
+	h.AwaitStatus(t, second, pgqueue.Successful)
+	h.AwaitStatus(t, third, pgqueue.Successful)
 }
 
 // S5: a worker that exits when the queue is empty first runs the tasks whose resource key has free capacity, or will have it shortly.
 func TestS5_DrainRunsTasksWithFreeCapacity(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	if err := h.DeclareScope(t.Context(), pgqueue.ScopeOptions{Key: "api", Capacity: new(5), Rate: new(1), Per: new(300 * time.Millisecond)}); err != nil {
 		t.Fatal(err)
 	}
-	unseen := h.enqueue(t, 1, pgqueue.WithResourceKeys("a"))
-	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead', length => '1 day'))")
-	ids := []pgqueue.TaskID{h.enqueue(t, 2, pgqueue.WithResourceKeys("a"))}
-	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('late'))")
-	h.exec(t, "delete from pgqueue.task where id = $1", unseen)
+	unseen := h.EnqueueJob(t, 1, pgqueue.WithResourceKeys("a"))
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('dead', length => '1 day'))")
+	ids := []pgqueue.TaskID{h.EnqueueJob(t, 2, pgqueue.WithResourceKeys("a"))}
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('late'))")
+	h.Exec(t, "delete from pgqueue.task where id = $1", unseen)
 	for n := range 4 {
-		ids = append(ids, h.enqueue(t, n, pgqueue.WithResourceKeys("api")))
+		ids = append(ids, h.EnqueueJob(t, n, pgqueue.WithResourceKeys("api")))
 	}
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	if err := w.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -176,11 +177,11 @@ func TestS5_DrainRunsTasksWithFreeCapacity(t *testing.T) {
 func TestS15_HandlerClosesKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	log := &syncBuffer{}
-	w := h.newWorker(logTo(t, log))
+	h := NewClientEnv(t)
+	log := &SyncBuffer{}
+	w := h.NewWorker(LogTo(t, log))
 	busy := errors.New("429 Too Many Requests")
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		switch task.Args.N {
 		case 1:
 			// The second resource key is invalid. The worker must still record the failure and close the first key.
@@ -190,41 +191,41 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 		}
 		return nil
 	})
-	failed, snoozed := h.enqueue(t, 1, pgqueue.WithResourceKeys("api:acme")), h.enqueue(t, 2, pgqueue.WithResourceKeys("api:other"))
-	startWorker(t, w)
+	failed, snoozed := h.EnqueueJob(t, 1, pgqueue.WithResourceKeys("api:acme")), h.EnqueueJob(t, 2, pgqueue.WithResourceKeys("api:other"))
+	StartWorker(t, w)
 	later := func(task *pgqueue.TaskInfo) bool {
 		return task.Status == pgqueue.Ready && time.Until(task.RunAfter) > 50*time.Minute
 	}
-	if task := h.await(t, failed, "put off", later); task.Attempt != 1 {
+	if task := h.AwaitTask(t, failed, "put off", later); task.Attempt != 1 {
 		t.Errorf("after RetryAfter the task is %+v", task)
 	}
-	if task := h.await(t, snoozed, "put off", later); task.Attempt != 0 {
+	if task := h.AwaitTask(t, snoozed, "put off", later); task.Attempt != 0 {
 		t.Errorf("after Snooze the task is %+v", task)
 	}
-	log.await(t, "resource key not closed", 1)
+	log.Await(t, "resource key not closed", 1)
 	var waiting []pgqueue.TaskID
 	for _, key := range []string{"api:acme", "api:other"} {
 		state, err := h.ExplainScope(t.Context(), key)
 		if err != nil || state.OpensAt == nil || time.Until(*state.OpensAt) < 50*time.Minute {
 			t.Errorf("%v, the key is %+v", err, state)
 		}
-		id := h.enqueue(t, 3, pgqueue.WithResourceKeys(key))
-		h.await(t, id, "kept back", func(task *pgqueue.TaskInfo) bool { return task.WaitsFor != nil && task.Attempt == 0 })
+		id := h.EnqueueJob(t, 3, pgqueue.WithResourceKeys(key))
+		h.AwaitTask(t, id, "kept back", func(task *pgqueue.TaskInfo) bool { return task.WaitsFor != nil && task.Attempt == 0 })
 		waiting = append(waiting, id)
 		if err := h.CloseScope(t.Context(), key, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, id := range waiting {
-		h.awaitStatus(t, id, pgqueue.Successful)
+		h.AwaitStatus(t, id, pgqueue.Successful)
 	}
 }
 
 // reapAll reclaims all running tasks, as if their workers had missed their heartbeats, in a transaction that the caller ends. It returns
 // the number of tasks.
-func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
+func reapAll(t *testing.T, h *ClientEnv) (tx pgx.Tx, reaped int64) {
 	t.Helper()
-	tx, err := h.conn(t).Begin(t.Context())
+	tx, err := h.Conn(t).Begin(t.Context())
 	if err == nil {
 		// Lock the leases to block claims, because a claim in progress would prevent its lease from being reaped.
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
@@ -247,26 +248,26 @@ func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 // Each start of a task with the same resource key gets a higher Task.Fence.
 func TestS13_Guard(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it locks a row without naming its namespace")
+	NotOnCitus(t, "it locks a row without naming its namespace")
 	t.Parallel()
 	const losing = 2
 	for _, c := range []struct {
 		name  string
-		guard func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error
+		guard func(ctx context.Context, task *pgqueue.Task[Job], tx pgx.Tx) error
 		// lost is the expected final status of a task that has no resource keys, and that has become LOST before its handler calls guard.
 		lost pgqueue.TaskStatus
 	}{
-		{"Guard", func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error { return task.Guard(ctx, tx) }, pgqueue.Lost},
-		{"CompleteTx", func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error { return task.CompleteTx(ctx, tx) }, pgqueue.Successful},
+		{"Guard", func(ctx context.Context, task *pgqueue.Task[Job], tx pgx.Tx) error { return task.Guard(ctx, tx) }, pgqueue.Lost},
+		{"CompleteTx", func(ctx context.Context, task *pgqueue.Task[Job], tx pgx.Tx) error { return task.CompleteTx(ctx, tx) }, pgqueue.Successful},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			h := newClientEnv(t, pgtest.Private())
-			h.exec(t, "create table public.effect (fence bigint)")
-			pool := h.db.Pool(t, atLevel(readCommitted))
-			w := h.newWorker()
+			h := NewClientEnv(t, pgtest.Private())
+			h.Exec(t, "create table public.effect (fence bigint)")
+			pool := h.DB.Pool(t, AtLevel(ReadCommitted))
+			w := h.NewWorker()
 			started, goOn, guarded, ended := make(chan struct{}), make(chan struct{}), make(chan error), make(chan struct{})
-			pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+			pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 				defer func() { ended <- struct{}{} }()
 				started <- struct{}{}
 				<-goOn
@@ -286,18 +287,18 @@ func TestS13_Guard(t *testing.T) {
 			})
 			run := func(n int, keys ...string) pgqueue.TaskID {
 				t.Helper()
-				id := h.enqueue(t, n, pgqueue.WithResourceKeys(keys...), pgqueue.WithMaxAttempts(1))
-				receive(t, started, "the start of the task")
+				id := h.EnqueueJob(t, n, pgqueue.WithResourceKeys(keys...), pgqueue.WithMaxAttempts(1))
+				Receive(t, started, "the start of the task")
 				return id
 			}
-			startWorker(t, w)
+			StartWorker(t, w)
 
 			kept := run(1, "a")
 			goOn <- struct{}{}
-			if err := receive(t, guarded, "the guard"); err != nil {
+			if err := Receive(t, guarded, "the guard"); err != nil {
 				t.Fatal(err)
 			}
-			tx, reaped := h.reapAll(t)
+			tx, reaped := reapAll(t, h)
 			if reaped != 0 {
 				t.Errorf("%d tasks were taken away from a handler that has called Guard", reaped)
 			}
@@ -305,12 +306,12 @@ func TestS13_Guard(t *testing.T) {
 				t.Fatal(err)
 			}
 			goOn <- struct{}{}
-			receive(t, ended, "the end of the handler")
-			h.awaitStatus(t, kept, pgqueue.Successful)
+			Receive(t, ended, "the end of the handler")
+			h.AwaitStatus(t, kept, pgqueue.Successful)
 
 			for _, keys := range [][]string{{"a"}, nil} {
 				id := run(losing, keys...)
-				tx, reaped := h.reapAll(t)
+				tx, reaped := reapAll(t, h)
 				if err := tx.Commit(t.Context()); err != nil || reaped != 1 {
 					t.Fatalf("%v, %d tasks were taken away", err, reaped)
 				}
@@ -319,23 +320,23 @@ func TestS13_Guard(t *testing.T) {
 					want = c.lost
 				}
 				goOn <- struct{}{}
-				if err := receive(t, guarded, "the guard"); errors.Is(err, pgqueue.ErrLeaseLost) != (want == pgqueue.Lost) {
+				if err := Receive(t, guarded, "the guard"); errors.Is(err, pgqueue.ErrLeaseLost) != (want == pgqueue.Lost) {
 					t.Errorf("with resource keys %v, after the task was lost: %v", keys, err)
 				}
 				goOn <- struct{}{}
-				receive(t, ended, "the end of the handler")
-				h.awaitStatus(t, id, want)
+				Receive(t, ended, "the end of the handler")
+				h.AwaitStatus(t, id, want)
 			}
 			again := run(1, "a")
 			goOn <- struct{}{}
-			if err := receive(t, guarded, "the guard"); err != nil {
+			if err := Receive(t, guarded, "the guard"); err != nil {
 				t.Fatal(err)
 			}
 			goOn <- struct{}{}
-			receive(t, ended, "the end of the handler")
-			h.awaitStatus(t, again, pgqueue.Successful)
+			Receive(t, ended, "the end of the handler")
+			h.AwaitStatus(t, again, pgqueue.Successful)
 			var fences []int64
-			h.awaitRow(t, "select array_agg(fence order by ctid) from public.effect where fence > 0", &fences)
+			h.AwaitRow(t, "select array_agg(fence order by ctid) from public.effect where fence > 0", &fences)
 			if len(fences) != 2 || fences[0] >= fences[1] {
 				t.Errorf("the effects have the fences %v", fences)
 			}
@@ -347,11 +348,11 @@ func TestS13_Guard(t *testing.T) {
 func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	network := &lossyNetwork{}
-	w := h.withLossyNetwork(t, network).newWorker(withShortLease)
+	h := NewClientEnv(t)
+	network := &LossyNetwork{}
+	w := h.WithLossyNetwork(t, network).NewWorker(WithShortLease)
 	running, cause := make(chan struct{}, 1), make(chan error, 1)
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		if task.LeaseNumber > 1 {
 			return nil
 		}
@@ -360,22 +361,22 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 		cause <- context.Cause(ctx)
 		return ctx.Err()
 	})
-	id := h.enqueue(t, 1)
-	conn := h.conn(t)
-	startWorker(t, w)
-	receive(t, running, "the start of the task")
+	id := h.EnqueueJob(t, 1)
+	conn := h.Conn(t)
+	StartWorker(t, w)
+	Receive(t, running, "the start of the task")
 	cut := func(cut bool) {
-		network.mu.Lock()
-		defer network.mu.Unlock()
-		network.cut = cut
+		network.Mu.Lock()
+		defer network.Mu.Unlock()
+		network.Cut = cut
 	}
 	cut(true)
-	network.each(func(w *lossyConn) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.dead = true
+	network.Each(func(w *LossyConn) {
+		w.Mu.Lock()
+		defer w.Mu.Unlock()
+		w.Dead = true
 	})
-	if err := receive(t, cause, "the end of the context"); !errors.Is(err, pgqueue.ErrLeaseLost) {
+	if err := Receive(t, cause, "the end of the context"); !errors.Is(err, pgqueue.ErrLeaseLost) {
 		t.Errorf("cause is %v", err)
 	}
 	var left time.Duration
@@ -383,5 +384,5 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 		t.Errorf("%v; the lease had %s left when the context ended", err, left)
 	}
 	cut(false)
-	h.awaitStatus(t, id, pgqueue.Successful)
+	h.AwaitStatus(t, id, pgqueue.Successful)
 }

@@ -1,9 +1,10 @@
-package integration_test
+package worker_test
 
 import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -13,11 +14,11 @@ import (
 // later, the worker accepts it as a renewal.
 func TestSlowHeartbeatStillCounts(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "the test adds a trigger")
+	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
+	h := NewClientEnv(t, pgtest.Private())
 	// The first heartbeat waits for a lock. All later ones fail, as does opening a second lease.
-	h.exec(t, `create sequence public.heartbeats;
+	h.Exec(t, `create sequence public.heartbeats;
 		create function public.delay_heartbeat() returns trigger language plpgsql as $$
 		begin
 			case nextval('public.heartbeats')
@@ -28,27 +29,27 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 			return null;
 		end $$;
 		create trigger delay_heartbeat before insert or update of renewed_at on pgqueue.lease execute function public.delay_heartbeat()`)
-	holder := h.conn(t)
-	exec(t, holder, "select pg_advisory_lock(1)")
-	w := h.noopWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second })
-	startWorker(t, w)
-	h.awaitRow(t, "select from public.heartbeats where last_value > 2")
+	holder := h.Conn(t)
+	Exec(t, holder, "select pg_advisory_lock(1)")
+	w := noopWorker(h, func(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second })
+	StartWorker(t, w)
+	h.AwaitRow(t, "select from public.heartbeats where last_value > 2")
 	opened := w.Health().LastHeartbeat
-	exec(t, holder, "select pg_advisory_unlock(1)")
-	eventually(t, func() bool { return w.Health().LastHeartbeat.After(opened) }, func() string { return "the late heartbeat was dropped" })
+	Exec(t, holder, "select pg_advisory_unlock(1)")
+	Eventually(t, func() bool { return w.Health().LastHeartbeat.After(opened) }, func() string { return "the late heartbeat was dropped" })
 }
 
 // If a shutdown does not have to wait for handlers, it can spend the time reserved for them on closing the lease. Here, closing takes 4.1
 // seconds, which exceeds the worker's closeTimeout of 4 seconds, and must still succeed.
 func TestSlowCloseSucceeds(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "the test adds a trigger")
+	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newClientEnv(t, pgtest.Private())
-	h.exec(t, `create function public.delay_close() returns trigger language plpgsql as $$ begin perform pg_sleep(4.1); return null; end $$;
+	h := NewClientEnv(t, pgtest.Private())
+	h.Exec(t, `create function public.delay_close() returns trigger language plpgsql as $$ begin perform pg_sleep(4.1); return null; end $$;
 		create trigger delay_close before update of closed_at on pgqueue.lease execute function public.delay_close()`)
-	if err := h.noopWorker().RunUntilEmpty(t.Context()); err != nil {
+	if err := noopWorker(h).RunUntilEmpty(t.Context()); err != nil {
 		t.Error(err)
 	}
-	h.wantNoLease(t)
+	wantNoLease(t, h)
 }

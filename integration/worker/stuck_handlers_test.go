@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"encoding/json"
@@ -10,13 +10,14 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-func (e *env) wantStuck(t *testing.T, thorough bool, causes string) {
+func wantStuck(t *testing.T, e *Env, thorough bool, causes string) {
 	t.Helper()
-	got := value[string](t, e.pool, "select coalesce(string_agg(cause, ' '), '') from pgqueue.list_stuck_handlers($1::boolean, $2::text)", thorough, e.ns)
+	got := Value[string](t, e.Pool, "select coalesce(string_agg(cause, ' '), '') from pgqueue.list_stuck_handlers($1::boolean, $2::text)", thorough, e.NS)
 	if got != causes {
 		t.Errorf("stuck handlers: %q, want %q", got, causes)
 	}
@@ -25,35 +26,35 @@ func (e *env) wantStuck(t *testing.T, thorough bool, causes string) {
 func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	lease := e.lease(t, time.Minute)
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	lease := e.Lease(t, time.Minute)
 	heartbeat := func(after time.Duration) []uuid.UUID {
-		clock.forward(t, after)
-		renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
+		clock.Forward(t, after)
+		renewal, err := gen.RenewLease(t.Context(), e.Pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.NS})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return renewal.Cancelled
 	}
-	timed := e.claim(t, e.pool, lease, e.create(t, request{TaskName: "t", Timeout: ptr(time.Second), Namespace: &e.ns}))
-	cancelled := e.claim(t, e.pool, lease, e.create(t, e.active("cancelled")))
-	e.claim(t, e.pool, lease, e.create(t, e.active("merely slow")))
-	exec(t, e.pool, "select pgqueue.cancel($1::uuid, $2::text)", cancelled.ID.String(), e.ns)
+	timed := e.Claim(t, e.Pool, lease, e.Create(t, Request{TaskName: "t", Timeout: Ptr(time.Second), Namespace: &e.NS}))
+	cancelled := e.Claim(t, e.Pool, lease, e.Create(t, e.Active("cancelled")))
+	e.Claim(t, e.Pool, lease, e.Create(t, e.Active("merely slow")))
+	Exec(t, e.Pool, "select pgqueue.cancel($1::uuid, $2::text)", cancelled.ID.String(), e.NS)
 	heartbeat(5 * time.Second)
-	e.wantStuck(t, false, "")
+	wantStuck(t, e, false, "")
 	heartbeat(time.Second)
-	e.wantStuck(t, false, "timeout")
+	wantStuck(t, e, false, "timeout")
 	heartbeat(time.Minute)
-	e.wantStuck(t, false, "cancellation timeout")
-	e.fail(t, e.pool, cancelled, gen.TaskStatusDiscarded)
+	wantStuck(t, e, false, "cancellation timeout")
+	e.Fail(t, e.Pool, cancelled, gen.TaskStatusDiscarded)
 
-	found := problems(t, e.pool, gen.DiagnoseParams{Namespace: &e.ns})
+	found := Problems(t, e.Pool, gen.DiagnoseParams{Namespace: &e.NS})
 	if len(found) != 1 || found[0].CheckName != "stuck_handlers" || !strings.Contains(found[0].Description, timed.ID.String()) {
-		t.Fatalf("findings: %s", show(found))
+		t.Fatalf("findings: %s", Show(found))
 	}
-	applyRemedy(t, e.session(t, readCommitted), *found[0].Remedy)
-	e.wantStuck(t, true, "")
+	ApplyRemedy(t, e.Session(t, ReadCommitted), *found[0].Remedy)
+	wantStuck(t, e, true, "")
 	if got := heartbeat(time.Second); !slices.Equal(got, []uuid.UUID{timed.ID}) {
 		t.Errorf("the heartbeat after a forced cancel lists %v", got)
 	}
@@ -61,43 +62,43 @@ func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
 		t.Errorf("a later heartbeat lists %v", got)
 	}
 
-	e.retry(t, e.pool, timed.ID)
-	again := e.claim(t, e.pool, lease, timed.ID)
-	wantError(t, gen.Guard(t.Context(), e.pool, gen.GuardParams{TaskID: timed.ID, LeaseNumber: timed.LeaseNumber, Namespace: &e.ns}), "PQ011")
-	late, err := gen.Complete(t.Context(), e.pool, gen.CompleteParams{TaskID: timed.ID, LeaseNumber: timed.LeaseNumber, Namespace: &e.ns})
+	e.Retry(t, e.Pool, timed.ID)
+	again := e.Claim(t, e.Pool, lease, timed.ID)
+	WantError(t, gen.Guard(t.Context(), e.Pool, gen.GuardParams{TaskID: timed.ID, LeaseNumber: timed.LeaseNumber, Namespace: &e.NS}), "PQ011")
+	late, err := gen.Complete(t.Context(), e.Pool, gen.CompleteParams{TaskID: timed.ID, LeaseNumber: timed.LeaseNumber, Namespace: &e.NS})
 	if err != nil || late != gen.WriteResultLeaseLost {
 		t.Errorf("late outcome: %s, %v", late, err)
 	}
-	e.complete(t, e.pool, again)
+	e.Complete(t, e.Pool, again)
 	for id, code := range map[uuid.UUID]string{timed.ID: "PQ009", uuid.Nil: "PQ008"} {
-		_, err = gen.Cancel(t.Context(), e.pool, gen.CancelParams{TaskID: id, Force: ptr(true), Namespace: &e.ns})
-		wantError(t, err, code)
+		_, err = gen.Cancel(t.Context(), e.Pool, gen.CancelParams{TaskID: id, Force: Ptr(true), Namespace: &e.NS})
+		WantError(t, err, code)
 	}
-	_, err = gen.ReportStuck(t.Context(), e.pool, gen.ReportStuckParams{LeaseID: lease, TaskIDs: []uuid.UUID{timed.ID}, Namespace: &e.ns})
-	wantError(t, err, "22023")
+	_, err = gen.ReportStuck(t.Context(), e.Pool, gen.ReportStuckParams{LeaseID: lease, TaskIDs: []uuid.UUID{timed.ID}, Namespace: &e.NS})
+	WantError(t, err, "22023")
 }
 
 func TestL23_SearchIsBounded(t *testing.T) {
 	slow.Test(t)
-	notOnCitus(t, "it counts the pages that the coordinator reads")
+	NotOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
-	e, clock := newClockEnv(t, pgtest.Private())
-	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
+	e, clock := NewClockEnv(t, pgtest.Private())
+	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	pagesAfter := func(finished int) int {
-		exec(t, conn, `insert into pgqueue.task (namespace, id, name, queue, priority, max_attempts, run_after, created_at, status, claimable, payload,
+		Exec(t, conn, `insert into pgqueue.task (namespace, id, name, queue, priority, max_attempts, run_after, created_at, status, claimable, payload,
 				attempt, lease_number, lease_id, started_at, finished_at)
 			select $1::text, gen_random_uuid(), 't', 'default', 0, 1, now(), now(), 'SUCCESSFUL', false, '1', 1, 1, $2::uuid, now(), now()
-			from generate_series(1, $3::integer)`, e.ns, lease.String(), finished)
-		exec(t, conn, "analyze pgqueue.task, pgqueue.lease")
-		query := "select from pgqueue.list_stuck_handlers(namespace => '" + e.ns + "')"
-		exec(t, conn, query) // warms the catalog caches, so that catalog reads are not counted below
+			from generate_series(1, $3::integer)`, e.NS, lease.String(), finished)
+		Exec(t, conn, "analyze pgqueue.task, pgqueue.lease")
+		query := "select from pgqueue.list_stuck_handlers(namespace => '" + e.NS + "')"
+		Exec(t, conn, query) // warms the catalog caches, so that catalog reads are not counted below
 		var plans []struct {
 			Plan struct {
 				Hit  int `json:"Shared Hit Blocks"`
 				Read int `json:"Shared Read Blocks"`
 			}
 		}
-		if err := json.Unmarshal([]byte(value[string](t, conn, "explain (analyze, buffers, format json) "+query)), &plans); err != nil {
+		if err := json.Unmarshal([]byte(Value[string](t, conn, "explain (analyze, buffers, format json) "+query)), &plans); err != nil {
 			t.Fatal(err)
 		}
 		return plans[0].Plan.Hit + plans[0].Plan.Read
@@ -105,18 +106,9 @@ func TestL23_SearchIsBounded(t *testing.T) {
 	if small, large := pagesAfter(2500), pagesAfter(20000); large > 2*small {
 		t.Errorf("%d pages, and %d with nine times as many finished tasks", small, large)
 	}
-	task := e.claim(t, e.pool, lease, e.create(t, request{TaskName: "t", Timeout: ptr(time.Second), Namespace: &e.ns}))
-	clock.forward(t, time.Minute)
-	e.wantStuck(t, true, "timeout")
-	exec(t, conn, "select pgqueue.report_stuck($1::uuid, array[$2::uuid], array[$3::integer], $4::text)", lease.String(), task.ID.String(), task.LeaseNumber, e.ns)
-	e.wantStuck(t, false, "timeout")
-}
-
-func cliForceCancel(t *testing.T, bin string) {
-	s, e := newCLIEnv(t, bin)
-	id := e.create(t, request{TaskName: "t", Timeout: ptr(time.Second), Namespace: &e.ns})
-	e.claim(t, e.pool, e.lease(t, time.Hour), id)
-	if out := s.run(t, "", "cancel", "--force", id.String()); out != "DISCARDED "+id.String()+"\n" || e.task(t, id).Status != gen.TaskStatusDiscarded {
-		t.Errorf("cancel --force prints %q, and the task is %s", out, e.task(t, id).Status)
-	}
+	task := e.Claim(t, e.Pool, lease, e.Create(t, Request{TaskName: "t", Timeout: Ptr(time.Second), Namespace: &e.NS}))
+	clock.Forward(t, time.Minute)
+	wantStuck(t, e, true, "timeout")
+	Exec(t, conn, "select pgqueue.report_stuck($1::uuid, array[$2::uuid], array[$3::integer], $4::text)", lease.String(), task.ID.String(), task.LeaseNumber, e.NS)
+	wantStuck(t, e, false, "timeout")
 }

@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -19,11 +20,11 @@ import (
 func TestWorkerDrains(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	log := &syncBuffer{}
-	w := h.newWorker(withShortLease, logTo(t, log))
+	h := NewClientEnv(t)
+	log := &SyncBuffer{}
+	w := h.NewWorker(WithShortLease, LogTo(t, log))
 	running, finish := make(chan struct{}, 2), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		running <- struct{}{}
 		if task.Args.N == 2 {
 			<-ctx.Done()
@@ -32,78 +33,78 @@ func TestWorkerDrains(t *testing.T) {
 		<-finish
 		return ctx.Err()
 	})
-	id, cancelled := h.enqueue(t, 1), h.enqueue(t, 2)
+	id, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(ctx) }()
-	receive(t, running, "the start of a task")
-	receive(t, running, "the start of the other")
+	Receive(t, running, "the start of a task")
+	Receive(t, running, "the start of the other")
 	cancel()
-	log.await(t, "msg=draining", 1) // Wait until the worker has stopped claiming. Otherwise a claim that is still in flight could take the task enqueued below.
-	later := h.enqueue(t, 3)
+	log.Await(t, "msg=draining", 1) // Wait until the worker has stopped claiming. Otherwise a claim that is still in flight could take the task enqueued below.
+	later := h.EnqueueJob(t, 3)
 	// A worker learns of a cancellation only when it renews its lease, so this checks that the draining worker still renews it.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, cancelled, pgqueue.Discarded)
+	h.AwaitStatus(t, cancelled, pgqueue.Discarded)
 	select {
 	case err := <-ended:
 		t.Fatalf("Run ended with a task running: %v", err)
 	default:
 	}
 	close(finish)
-	if err := receive(t, ended, "the end of Run"); err != nil {
+	if err := Receive(t, ended, "the end of Run"); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, id, pgqueue.Successful)
-	if task := h.awaitStatus(t, later, pgqueue.Ready); task.Attempt != 0 {
+	h.AwaitStatus(t, id, pgqueue.Successful)
+	if task := h.AwaitStatus(t, later, pgqueue.Ready); task.Attempt != 0 {
 		t.Errorf("a draining worker claimed a task: %+v", task)
 	}
-	h.wantNoLease(t)
+	wantNoLease(t, h)
 }
 
 // Worker.Abandon cancels the running handlers. Their tasks are requeued, and the interrupted run does not count as an attempt.
 func TestWorkerAbandons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
+	h := NewClientEnv(t)
+	w := h.NewWorker()
 	running := make(chan struct{}, 1)
 	cause := make(chan error, 1)
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, _ *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
 		running <- struct{}{}
 		<-ctx.Done()
 		cause <- context.Cause(ctx)
 		return ctx.Err()
 	})
-	id := h.enqueue(t, 1)
+	id := h.EnqueueJob(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(ctx) }()
-	receive(t, running, "the start of the task")
+	Receive(t, running, "the start of the task")
 	cancel()
 	w.Abandon()
-	if err := receive(t, ended, "the end of Run"); err != nil {
+	if err := Receive(t, ended, "the end of Run"); err != nil {
 		t.Fatal(err)
 	}
-	if err := receive(t, cause, "the end of the handler"); !errors.Is(err, pgqueue.ErrShutdown) {
+	if err := Receive(t, cause, "the end of the handler"); !errors.Is(err, pgqueue.ErrShutdown) {
 		t.Errorf("cause is %v", err)
 	}
-	if task := h.awaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 2 {
+	if task := h.AwaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 2 {
 		t.Errorf("task is %+v", task)
 	}
-	h.wantNoLease(t)
+	wantNoLease(t, h)
 }
 
 // L2: a worker whose lease was reclaimed cancels its tasks, and their outcomes are rejected.
 func TestWorkerLosesLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
+	h := NewClientEnv(t)
+	w := h.NewWorker()
 	started := make(chan int, 1)
 	cause := make(chan error, 1)
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		started <- task.Attempt
 		if task.Attempt == 1 {
 			<-ctx.Done()
@@ -111,24 +112,24 @@ func TestWorkerLosesLease(t *testing.T) {
 		}
 		return nil // attempt 1 also succeeds, but that outcome must be rejected
 	})
-	id := h.enqueue(t, 1)
-	startWorker(t, w)
-	receive(t, started, "the first attempt")
+	id := h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	Receive(t, started, "the first attempt")
 	// Expire the lease and reclaim its task in one transaction, because an outcome that the worker reported between the two would be
 	// accepted. The loop is needed because reap_lost skips the lease while one of the worker's claims has it locked.
-	h.exec(t, `do $$ begin
+	h.Exec(t, `do $$ begin
 		update pgqueue.lease set expires_at = 'epoch', renewed_at = 'epoch';
 		while (pgqueue.reap_lost()).requeued = 0 loop
 			perform pg_catalog.pg_sleep(0.001);
 		end loop;
 	end $$`)
-	if err := receive(t, cause, "the end of the first attempt"); !errors.Is(err, pgqueue.ErrLeaseLost) {
+	if err := Receive(t, cause, "the end of the first attempt"); !errors.Is(err, pgqueue.ErrLeaseLost) {
 		t.Errorf("cause is %v", err)
 	}
-	if n := receive(t, started, "the second attempt"); n != 2 {
+	if n := Receive(t, started, "the second attempt"); n != 2 {
 		t.Errorf("attempt %d", n)
 	}
-	task := h.awaitStatus(t, id, pgqueue.Successful)
+	task := h.AwaitStatus(t, id, pgqueue.Successful)
 	attempts, err := h.Attempts(t.Context(), id)
 	if err != nil || len(attempts) != 1 || attempts[0].Outcome != "LOST" || task.LeaseNumber != 3 {
 		t.Errorf("attempts %+v, %v; task %+v", attempts, err, task)
@@ -140,20 +141,20 @@ func TestWorkerLosesLease(t *testing.T) {
 func TestWorkerLosesClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"default", "other"} })
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"default", "other"} })
 	running, finish := make(chan struct{}, 10), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		running <- struct{}{}
 		if task.Args.N == 1 {
 			<-finish
 		}
 		return nil
 	})
-	busy := h.enqueue(t, 1)
-	startWorker(t, w)
-	receive(t, running, "the start of the task")
-	conn := h.conn(t)
+	busy := h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	Receive(t, running, "the start of the task")
+	conn := h.Conn(t)
 	tx, err := conn.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -168,10 +169,10 @@ func TestWorkerLosesClaim(t *testing.T) {
 	// under the worker's lease, as if that claim had committed, and terminates the blocked claim's connection.
 	run("lock table pgqueue.queue in access exclusive mode")
 	var pid uint32
-	h.awaitRow(t, `select pid from pg_catalog.pg_stat_activity
+	h.AwaitRow(t, `select pid from pg_catalog.pg_stat_activity
 		where datname = current_database() and wait_event_type = 'Lock' and query like '%pgqueue.claim(%'`, &pid)
 	// Enqueue in this transaction, because an enqueue from another session would block on the locked table.
-	receipt, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{2}, pgqueue.WithQueue("other"))
+	receipt, err := PlainJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 2}, pgqueue.WithQueue("other"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,13 +182,13 @@ func TestWorkerLosesClaim(t *testing.T) {
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, lost, pgqueue.Successful)
-	if task := h.awaitStatus(t, busy, pgqueue.Running); task.Attempt != 1 {
+	h.AwaitStatus(t, lost, pgqueue.Successful)
+	if task := h.AwaitStatus(t, busy, pgqueue.Running); task.Attempt != 1 {
 		t.Errorf("the task that ran all the while: %+v", task)
 	}
 	close(finish)
-	h.awaitStatus(t, busy, pgqueue.Successful)
-	if task := h.awaitStatus(t, lost, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber < 3 {
+	h.AwaitStatus(t, busy, pgqueue.Successful)
+	if task := h.AwaitStatus(t, lost, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber < 3 {
 		t.Errorf("the task that was claimed twice: %+v", task)
 	}
 }
@@ -197,22 +198,22 @@ func TestWorkerLosesClaim(t *testing.T) {
 func TestWorkerAbandonsHandlerThatIgnoresContext(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
 	running, finish, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 		defer close(done)
 		close(running)
 		<-finish
 		return nil
 	})
-	id := h.enqueue(t, 1)
-	stop := startWorker(t, w)
-	receive(t, running, "the start of the task")
+	id := h.EnqueueJob(t, 1)
+	stop := StartWorker(t, w)
+	Receive(t, running, "the start of the task")
 	stop()
-	task := h.awaitStatus(t, id, pgqueue.Ready)
+	task := h.AwaitStatus(t, id, pgqueue.Ready)
 	close(finish)
-	receive(t, done, "the end of the handler")
+	Receive(t, done, "the end of the handler")
 	if again, err := h.Task(t.Context(), id); err != nil || again.Status != pgqueue.Ready || again.LeaseNumber != task.LeaseNumber {
 		t.Errorf("task is %+v, %v", again, err)
 	}
@@ -222,31 +223,31 @@ func TestWorkerAbandonsHandlerThatIgnoresContext(t *testing.T) {
 func TestWorkerReapsOthers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	pool := h.db.Pool(t)
+	h := NewClientEnv(t)
+	pool := h.DB.Pool(t)
 	dead, err := gen.OpenLease(t.Context(), pool, gen.OpenLeaseParams{Worker: "dead"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, last := h.enqueue(t, 1), h.enqueue(t, 2, pgqueue.WithMaxAttempts(1))
+	again, last := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2, pgqueue.WithMaxAttempts(1))
 	two := 2
 	if claimed, err := gen.Claim(t.Context(), pool, gen.ClaimParams{LeaseID: dead, MaxTasks: &two}); err != nil || len(claimed) != 2 {
 		t.Fatalf("claimed %+v, %v", claimed, err)
 	}
-	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
-	if task := h.awaitStatus(t, again, pgqueue.Successful); task.Attempt != 2 {
+	h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
+	if task := h.AwaitStatus(t, again, pgqueue.Successful); task.Attempt != 2 {
 		t.Errorf("task is %+v", task)
 	}
-	h.awaitStatus(t, last, pgqueue.Lost)
+	h.AwaitStatus(t, last, pgqueue.Lost)
 }
 
-func (h *clientEnv) wantNoLease(t *testing.T) {
+func wantNoLease(t *testing.T, h *ClientEnv) {
 	t.Helper()
 	var leases int
-	if err := h.admin.QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
+	if err := h.Admin.QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
 		t.Errorf("%d leases are left, %v", leases, err)
 	}
 }
@@ -258,9 +259,9 @@ func TestWorkerRequeuesPrefetchedTasks(t *testing.T) {
 	t.Parallel()
 	const long, tasks = 1000, 2000
 	var peak atomic.Int64
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	var err error
-	h.Client, err = pgqueue.NewClient(t.Context(), h.db.Pool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{
+	h.Client, err = pgqueue.NewClient(t.Context(), h.DB.Pool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: NewLogger(t), Middleware: []pgqueue.Middleware{{
 		Claimed: func(_ context.Context, _ string, tasks int, _ time.Duration, _ error) {
 			peak.Store(max(peak.Load(), int64(tasks)))
 		},
@@ -270,14 +271,14 @@ func TestWorkerRequeuesPrefetchedTasks(t *testing.T) {
 	}
 	requests := make([]pgqueue.Request, tasks)
 	for i := range requests {
-		requests[i] = plainJob.Request(job{N: i + 1})
+		requests[i] = PlainJob.Request(Job{N: i + 1})
 	}
 	if _, err := h.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	running, finish := make(chan struct{}), make(chan struct{})
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.ExitWhenEmpty = 1, true })
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.ExitWhenEmpty = 1, true })
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Args.N == long {
 			close(running)
 			<-finish
@@ -286,19 +287,19 @@ func TestWorkerRequeuesPrefetchedTasks(t *testing.T) {
 	})
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(t.Context()) }()
-	receive(t, running, "the start of the long task")
+	Receive(t, running, "the start of the long task")
 	var runs, waits int
-	h.awaitRow(t, fmt.Sprintf(`select count(*) filter (where status = 'RUNNING'), count(*) filter (where status = 'READY' and attempt = 0) from pgqueue.task
+	h.AwaitRow(t, fmt.Sprintf(`select count(*) filter (where status = 'RUNNING'), count(*) filter (where status = 'READY' and attempt = 0) from pgqueue.task
 		having count(*) filter (where status = 'RUNNING') = 1 and count(*) filter (where status = 'READY' and attempt = 0) = %d`, tasks-long), &runs, &waits)
 	if peak.Load() == 1 {
 		t.Error("the worker claimed no task ahead")
 	}
 	close(finish)
-	if err := receive(t, ended, "the end of Run"); err != nil {
+	if err := Receive(t, ended, "the end of Run"); err != nil {
 		t.Fatal(err)
 	}
 	var once int
-	h.awaitRow(t, "select count(*) from pgqueue.task where status = 'SUCCESSFUL' and attempt = 1", &once)
+	h.AwaitRow(t, "select count(*) from pgqueue.task where status = 'SUCCESSFUL' and attempt = 1", &once)
 	if once != tasks {
 		t.Errorf("%d of %d tasks were successful in one attempt", once, tasks)
 	}

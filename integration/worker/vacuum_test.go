@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -25,18 +26,18 @@ const liveStatistics = " from pg_stat_user_tables where relid = 'pgqueue.task_li
 // churn leaves dead rows in task_live, and waits until the statistics include them.
 func (r vacuumEnv) churn(t *testing.T, rows int) {
 	t.Helper()
-	want := value[int](t, r.admin, "select n_tup_del"+liveStatistics) + rows
-	session := connectPlain(t, r.url)
-	exec(t, session, `insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
+	want := Value[int](t, r.admin, "select n_tup_del"+liveStatistics) + rows
+	session := ConnectPlain(t, r.url)
+	Exec(t, session, `insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select 'churn', gen_random_uuid(), 't', 'q', 'SUCCESSFUL', false, 0, 1, now(), now(), '1' from generate_series(1, $1)`, rows)
-	exec(t, session, "delete from pgqueue.task_live where namespace = 'churn'")
-	closeConn(t, session.PgConn()) // a backend flushes its statistics when it exits
+	Exec(t, session, "delete from pgqueue.task_live where namespace = 'churn'")
+	CloseConn(t, session.PgConn()) // a backend flushes its statistics when it exits
 	r.await(t, fmt.Sprint("n_tup_del = ", want))
 }
 
 func (r vacuumEnv) await(t *testing.T, condition string) {
 	t.Helper()
-	eventually(t, func() bool { return value[bool](t, r.admin, "select "+condition+liveStatistics) }, func() string { return "not true: " + condition })
+	Eventually(t, func() bool { return Value[bool](t, r.admin, "select "+condition+liveStatistics) }, func() string { return "not true: " + condition })
 }
 
 func (r vacuumEnv) pool(t *testing.T, role string) *pgxpool.Pool {
@@ -78,25 +79,25 @@ func (r vacuumEnv) wantVacuum(t *testing.T, when, role string, want bool) {
 func TestWorker_Vacuums(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	server, admin := startOwnServer(t, map[string]string{"autovacuum": "off"})
+	server, admin := StartOwnServer(t, map[string]string{"autovacuum": "off"})
 	r, owner := vacuumEnv{server.URL, admin}, admin.Config().User
-	exec(t, admin, "create role plain; select pgqueue.grant_worker('plain')")
+	Exec(t, admin, "create role plain; select pgqueue.grant_worker('plain')")
 
 	r.churn(t, 99)
 	r.wantVacuum(t, "below the threshold", owner, false)
 	r.churn(t, 1)
 	r.wantVacuum(t, "without the privilege", "plain", false)
-	exec(t, admin, "alter table pgqueue.task_live set (autovacuum_enabled = off)")
+	Exec(t, admin, "alter table pgqueue.task_live set (autovacuum_enabled = off)")
 	r.wantVacuum(t, "turned off for the table", owner, false)
-	exec(t, admin, "alter table pgqueue.task_live reset (autovacuum_enabled)")
-	other := connectPlain(t, r.url)
-	exec(t, other, "begin; lock table pgqueue.task_live in share update exclusive mode")
+	Exec(t, admin, "alter table pgqueue.task_live reset (autovacuum_enabled)")
+	other := ConnectPlain(t, r.url)
+	Exec(t, other, "begin; lock table pgqueue.task_live in share update exclusive mode")
 	r.wantVacuum(t, "during another vacuum", owner, false)
-	exec(t, other, "rollback")
+	Exec(t, other, "rollback")
 	vacuuming := owner
-	if value[int](t, admin, "select current_setting('server_version_num')::integer") >= 170000 {
-		exec(t, admin, "grant maintain on pgqueue.task_live to plain; select pgqueue.renew_grants()")
-		if value[bool](t, admin, "select exists (select from pgqueue._diagnose_privileges())") {
+	if Value[int](t, admin, "select current_setting('server_version_num')::integer") >= 170000 {
+		Exec(t, admin, "grant maintain on pgqueue.task_live to plain; select pgqueue.renew_grants()")
+		if Value[bool](t, admin, "select exists (select from pgqueue._diagnose_privileges())") {
 			t.Error("doctor warns about MAINTAIN")
 		}
 		vacuuming = "plain"
@@ -104,17 +105,17 @@ func TestWorker_Vacuums(t *testing.T) {
 	r.wantVacuum(t, "at the threshold", vacuuming, true)
 	r.await(t, "n_dead_tup = 0")
 
-	exec(t, other, "begin isolation level repeatable read; select 1")
+	Exec(t, other, "begin isolation level repeatable read; select 1")
 	r.churn(t, 1000)
 	r.wantVacuum(t, "first with an old snapshot", owner, true)
 	r.churn(t, 200)
 	r.wantVacuum(t, "with mostly rows that it could not remove", owner, false)
 	r.churn(t, 100)
 	r.wantVacuum(t, "after a fifth more rows", owner, true)
-	exec(t, other, "rollback")
+	Exec(t, other, "rollback")
 
 	r.churn(t, 25_000)
-	exec(t, admin, "select pgqueue.enqueue_arrays($1)", strings.Fields(strings.Repeat("job ", 100)))
+	Exec(t, admin, "select pgqueue.enqueue_arrays($1)", strings.Fields(strings.Repeat("job ", 100)))
 	client, err := pgqueue.NewClient(t.Context(), r.pool(t, owner), pgqueue.Config{})
 	if err != nil {
 		t.Fatal(err)

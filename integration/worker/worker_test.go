@@ -1,4 +1,4 @@
-package integration_test
+package worker_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -17,17 +18,17 @@ import (
 
 func TestWorkerCompletes(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		if task.Attempt != 1 || task.Name != "job" || task.Queue != "default" {
 			return fmt.Errorf("unexpected task %+v", task)
 		}
 		return task.SetResult(map[string]int{"doubled": 2 * task.Args.N})
 	})
-	id := h.enqueue(t, 21)
-	startWorker(t, w)
-	task := h.awaitStatus(t, id, pgqueue.Successful)
+	id := h.EnqueueJob(t, 21)
+	StartWorker(t, w)
+	task := h.AwaitStatus(t, id, pgqueue.Successful)
 	if string(task.Result) != `{"doubled": 42}` || task.FinishedAt == nil || task.Attempt != 1 {
 		t.Errorf("task is %+v", task)
 	}
@@ -36,9 +37,9 @@ func TestWorkerCompletes(t *testing.T) {
 // L4: a task with attempts left is requeued with a backoff, and each failed attempt is stored with its error, worker and times.
 func TestWorkerRetries(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		switch task.Attempt {
 		case 1:
 			return pgqueue.RetryAfter(0, errors.New("not\x00 yet \xff"))
@@ -47,13 +48,13 @@ func TestWorkerRetries(t *testing.T) {
 		}
 		return nil
 	})
-	backoff := pgqueue.Define("job", pgqueue.TaskOptions[job]{Backoff: time.Millisecond})
-	receipt, err := backoff.Enqueue(t.Context(), h.Client, job{})
+	backoff := pgqueue.Define("job", pgqueue.TaskOptions[Job]{Backoff: time.Millisecond})
+	receipt, err := backoff.Enqueue(t.Context(), h.Client, Job{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	startWorker(t, w)
-	h.awaitStatus(t, receipt.TaskID, pgqueue.Successful)
+	StartWorker(t, w)
+	h.AwaitStatus(t, receipt.TaskID, pgqueue.Successful)
 	attempts, err := h.Attempts(t.Context(), receipt.TaskID)
 	if err != nil || len(attempts) != 2 {
 		t.Fatalf("attempts %+v, %v", attempts, err)
@@ -69,12 +70,12 @@ func TestWorkerRetries(t *testing.T) {
 
 func TestWorkerExhaustsAttempts(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return pgqueue.RetryAfter(0, errors.New("never")) })
-	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(3))
-	startWorker(t, w)
-	if task := h.awaitStatus(t, id, pgqueue.Failed); task.Attempt != 3 {
+	h := NewClientEnv(t)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return pgqueue.RetryAfter(0, errors.New("never")) })
+	id := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(3))
+	StartWorker(t, w)
+	if task := h.AwaitStatus(t, id, pgqueue.Failed); task.Attempt != 3 {
 		t.Errorf("attempts: %d, want 3", task.Attempt)
 	}
 }
@@ -82,11 +83,11 @@ func TestWorkerExhaustsAttempts(t *testing.T) {
 // L9: a handler can snooze or discard its own task by returning Snooze or Discard.
 func TestWorkerSnoozesAndDiscards(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
+	h := NewClientEnv(t)
+	w := h.NewWorker()
 	var mu sync.Mutex
 	runs := map[pgqueue.TaskID]int{}
-	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 		mu.Lock()
 		defer mu.Unlock()
 		runs[task.ID]++
@@ -98,12 +99,12 @@ func TestWorkerSnoozesAndDiscards(t *testing.T) {
 		}
 		return nil
 	})
-	snoozed, discarded := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1)), h.enqueue(t, 2)
-	stop := startWorker(t, w)
-	if task := h.awaitStatus(t, snoozed, pgqueue.Successful); task.Attempt != 1 {
+	snoozed, discarded := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(1)), h.EnqueueJob(t, 2)
+	stop := StartWorker(t, w)
+	if task := h.AwaitStatus(t, snoozed, pgqueue.Successful); task.Attempt != 1 {
 		t.Errorf("attempt is %d, snoozed ones should not count", task.Attempt)
 	}
-	h.awaitStatus(t, discarded, pgqueue.Discarded)
+	h.AwaitStatus(t, discarded, pgqueue.Discarded)
 	stop()
 	if runs[snoozed] != 3 || runs[discarded] != 1 {
 		t.Errorf("runs: %v", runs)
@@ -116,19 +117,19 @@ func TestWorkerSnoozesAndDiscards(t *testing.T) {
 
 func TestWorkerTimeout(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker()
-	slow := pgqueue.Define("slow", pgqueue.TaskOptions[job]{Timeout: 30 * time.Millisecond, MaxAttempts: 1})
-	pgqueue.Handle(w, slow, func(ctx context.Context, _ *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker()
+	slow := pgqueue.Define("slow", pgqueue.TaskOptions[Job]{Timeout: 30 * time.Millisecond, MaxAttempts: 1})
+	pgqueue.Handle(w, slow, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
 		<-ctx.Done()
 		return ctx.Err()
 	})
-	receipt, err := slow.Enqueue(t.Context(), h.Client, job{})
+	receipt, err := slow.Enqueue(t.Context(), h.Client, Job{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	startWorker(t, w)
-	h.awaitStatus(t, receipt.TaskID, pgqueue.Failed)
+	StartWorker(t, w)
+	h.AwaitStatus(t, receipt.TaskID, pgqueue.Failed)
 	attempts, err := h.Attempts(t.Context(), receipt.TaskID)
 	if err != nil || len(attempts) != 1 || !strings.Contains(*attempts[0].Error, "timed out") || *attempts[0].ErrorType != "context.deadlineExceededError" {
 		t.Errorf("attempts: %+v, %v", attempts, err)
@@ -139,22 +140,22 @@ func TestWorkerTimeout(t *testing.T) {
 func TestWorkerCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(withShortLease)
+	h := NewClientEnv(t)
+	w := h.NewWorker(WithShortLease)
 	running := make(chan struct{})
-	pgqueue.Handle(w, plainJob, func(ctx context.Context, _ *pgqueue.Task[job]) error {
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
 		close(running)
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
-	id := h.enqueue(t, 1)
-	startWorker(t, w)
-	receive(t, running, "the start of the task")
+	id := h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	Receive(t, running, "the start of the task")
 	status, err := h.Cancel(t.Context(), id)
 	if err != nil || status != pgqueue.Running {
 		t.Fatalf("Cancel: %s, %v", status, err)
 	}
-	h.awaitStatus(t, id, pgqueue.Discarded)
+	h.AwaitStatus(t, id, pgqueue.Discarded)
 }
 
 // L13: in a rolling deployment, an old worker does not claim tasks of a type that only the new release handles, so they wait for a new
@@ -162,34 +163,34 @@ func TestWorkerCancel(t *testing.T) {
 func TestL13_RollingDeployment(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	log := &syncBuffer{}
-	done := func(context.Context, *pgqueue.Task[job]) error { return nil }
-	old := h.newWorker(logTo(t, log))
-	pgqueue.Handle(old, plainJob, done)
-	added := pgqueue.Define("added", pgqueue.TaskOptions[job]{MaxAttempts: 1})
+	h := NewClientEnv(t)
+	log := &SyncBuffer{}
+	done := func(context.Context, *pgqueue.Task[Job]) error { return nil }
+	old := h.NewWorker(LogTo(t, log))
+	pgqueue.Handle(old, PlainJob, done)
+	added := pgqueue.Define("added", pgqueue.TaskOptions[Job]{MaxAttempts: 1})
 	var ids []pgqueue.TaskID
 	for range 3 {
-		receipt, err := added.Enqueue(t.Context(), h.Client, job{})
+		receipt, err := added.Enqueue(t.Context(), h.Client, Job{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		ids = append(ids, receipt.TaskID)
 	}
-	startWorker(t, old)
-	log.await(t, "no handler for them\" worker=quick name=added queue=default", 1)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	StartWorker(t, old)
+	log.Await(t, "no handler for them\" worker=quick name=added queue=default", 1)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 	for _, id := range ids {
-		if task := h.awaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 0 {
+		if task := h.AwaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 0 {
 			t.Errorf("the old worker touched %+v", task)
 		}
 	}
-	released := h.newWorker()
-	pgqueue.Handle(released, plainJob, done)
+	released := h.NewWorker()
+	pgqueue.Handle(released, PlainJob, done)
 	pgqueue.Handle(released, added, done)
-	startWorker(t, released)
+	StartWorker(t, released)
 	for _, id := range ids {
-		h.awaitStatus(t, id, pgqueue.Successful)
+		h.AwaitStatus(t, id, pgqueue.Successful)
 	}
 	if n := strings.Count(log.String(), "no handler"); n != 1 {
 		t.Errorf("the old worker spoke of the new type %d times", n)
@@ -199,24 +200,24 @@ func TestL13_RollingDeployment(t *testing.T) {
 // L4: if a handler exits its goroutine with runtime.Goexit, as t.FailNow does, the attempt fails.
 func TestWorkerExitedHandler(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
 		runtime.Goexit()
 		return nil
 	})
-	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
+	id := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(1))
 	if err := w.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitStatus(t, id, pgqueue.Failed)
+	h.AwaitStatus(t, id, pgqueue.Failed)
 }
 
 // Each of many tasks runs once when several workers compete for them.
 func TestWorkersShareTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
+	h := NewClientEnv(t)
 	const tasks = 2000
 	requests := make([]pgqueue.Request, tasks)
 	for i := range requests {
@@ -229,8 +230,8 @@ func TestWorkersShareTasks(t *testing.T) {
 	runs := make([]int, tasks)
 	var workers sync.WaitGroup
 	for range 3 {
-		w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
-		pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
+		w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+		pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error {
 			mu.Lock()
 			defer mu.Unlock()
 			runs[task.Args.N]++
@@ -257,49 +258,42 @@ func TestWorkersShareTasks(t *testing.T) {
 // A notification wakes an idle worker long before its poll interval.
 func TestWorkerListens(t *testing.T) {
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
-	h.awaitWaiting(t)
-	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
+	h.AwaitWaiting(t)
+	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 }
 
 // Case52: when the worker's LISTEN connection dies, the worker reconnects and then polls for tasks that were enqueued in the meantime.
 func TestWorkerListenerReconnects(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t)
-	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
-	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	startWorker(t, w)
-	h.awaitWaiting(t)
+	h := NewClientEnv(t)
+	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+	StartWorker(t, w)
+	h.AwaitWaiting(t)
 	for n := range 3 {
-		h.exec(t, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+		h.Exec(t, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
 			where datname = current_database() and query like 'listen %'`)
-		h.awaitStatus(t, h.enqueue(t, n), pgqueue.Successful)
+		h.AwaitStatus(t, h.EnqueueJob(t, n), pgqueue.Successful)
 	}
-}
-
-// awaitWaiting blocks until the worker has run LISTEN and has set queue.waiting_until, which makes enqueues send notifications.
-func (h *clientEnv) awaitWaiting(t *testing.T) {
-	t.Helper()
-	h.awaitRow(t, "select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle'")
-	h.awaitRow(t, "select from pgqueue.queue where waiting_until > now()")
 }
 
 // I7: workers use READ COMMITTED regardless of the database's default. Case06.
 func TestWorkerAtSerializableDefault(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newClientEnv(t, pgtest.WithIsolation("serializable"))
+	h := NewClientEnv(t, pgtest.WithIsolation("serializable"))
 	var workers sync.WaitGroup
 	for range 200 {
-		h.enqueue(t, 1)
+		h.EnqueueJob(t, 1)
 	}
 	for range 3 {
-		w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
-		pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+		w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+		pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 		workers.Go(func() {
 			if err := w.Run(t.Context()); err != nil {
 				t.Error(err)
@@ -308,8 +302,11 @@ func TestWorkerAtSerializableDefault(t *testing.T) {
 	}
 	workers.Wait()
 	var left, attempts int
-	err := h.admin.QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
+	err := h.Admin.QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
 	if err != nil || left != 0 || attempts != 1 {
 		t.Errorf("%d tasks left, at most %d attempts, %v", left, attempts, err)
 	}
 }
+
+// withMediumLease is like WithShortLease, but sets a longer lease, for tests in which the lease must not expire even on a slow machine.
+func withMediumLease(c *pgqueue.WorkerConfig) { c.Lease = 20 * time.Second }

@@ -9,9 +9,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +22,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pgqueue/pgqueue/integration/internal/suite"
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
@@ -49,8 +52,15 @@ func run(ctx context.Context, names []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	tests := filepath.Join(dir, "integration.test")
-	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-o", tests, "./integration").CombinedOutput(); err != nil {
+	packages, patterns, err := locate(chosen)
+	if err != nil {
+		return err
+	}
+	build := []string{"test", "-c", "-o", dir}
+	for pkg := range patterns {
+		build = append(build, "./"+pkg)
+	}
+	if out, err := exec.CommandContext(ctx, "go", build...).CombinedOutput(); err != nil {
 		return fmt.Errorf("build the tests: %w\n%s", err, out)
 	}
 	servers := make(chan *server, concurrency)
@@ -62,21 +72,51 @@ func run(ctx context.Context, names []string) (err error) {
 			err = errors.Join(err, (<-servers).stop(ctx))
 		}
 	}()
-	test := func(name, pattern string) result {
+	test := func(pkg, name, pattern string) result {
 		s := <-servers
 		defer func() { servers <- s }()
-		return runTests(ctx, s, tests, name, pattern)
+		return runTests(ctx, s, filepath.Join(dir, path.Base(pkg)+".test"), pkg, name, pattern)
 	}
 	// Run the tests without a mutation first: a test that always fails would seem to detect every mutation.
-	var patterns []string
+	for _, pkg := range slices.Sorted(maps.Keys(patterns)) {
+		if r := test(pkg, "", strings.Join(patterns[pkg], "|")); r.err != nil || r.ran == 0 {
+			return fmt.Errorf("%s without a mutation: %w\n%s", pkg, r.problem(), r.output)
+		}
+	}
+	return checkMutations(ctx, chosen, func(name, pattern string) (r result) {
+		for _, pkg := range packages[name] {
+			if r = test(pkg, name, pattern); r.err != nil {
+				break
+			}
+		}
+		return r
+	})
+}
+
+// locate finds the mutations' tests. It returns the packages that have them by the mutation's name, and the patterns that match by package.
+func locate(chosen []mutation.Mutation) (packages, patterns map[string][]string, err error) {
+	packages, patterns = map[string][]string{}, map[string][]string{}
+	for _, pkg := range suite.Packages {
+		tests, err := suite.Tests(pkg)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, m := range chosen {
+			matcher, err := regexp.Compile(m.Tests)
+			if err != nil {
+				return nil, nil, fmt.Errorf("%s: %w", m.Name, err)
+			}
+			if slices.ContainsFunc(tests, matcher.MatchString) {
+				packages[m.Name], patterns[pkg] = append(packages[m.Name], pkg), append(patterns[pkg], m.Tests)
+			}
+		}
+	}
 	for _, m := range chosen {
-		patterns = append(patterns, m.Tests)
+		if len(packages[m.Name]) == 0 {
+			return nil, nil, fmt.Errorf("%s: no test matches %s", m.Name, m.Tests)
+		}
 	}
-	slices.Sort(patterns)
-	if r := test("", strings.Join(slices.Compact(patterns), "|")); r.err != nil || r.ran == 0 {
-		return fmt.Errorf("without a mutation: %w\n%s", r.problem(), r.output)
-	}
-	return checkMutations(ctx, chosen, test)
+	return packages, patterns, nil
 }
 
 func choose(names []string) ([]mutation.Mutation, error) {
@@ -145,13 +185,13 @@ var (
 	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // a failed test, or one still running at a timeout
 )
 
-func runTests(ctx context.Context, s *server, tests, name, pattern string) result {
+func runTests(ctx context.Context, s *server, tests, pkg, name, pattern string) result {
 	serverEnv, err := s.env(ctx)
 	if err != nil {
 		return result{err: err}
 	}
 	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", testTimeout)
-	cmd.Dir = "integration"
+	cmd.Dir = pkg
 	// Enable the long tests too, because a skipped test cannot detect a mutation.
 	cmd.Env = slices.Concat(os.Environ(), serverEnv, []string{mutation.Env + "=" + name, slow.LongEnv + "=1"})
 	// Interrupt rather than kill, so that the tests drop their databases and stop their own servers.
