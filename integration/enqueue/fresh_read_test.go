@@ -1,0 +1,136 @@
+package enqueue_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// I4: at REPEATABLE READ and SERIALIZABLE, if the holder of an active key has changed since the snapshot, the client reads the holder again
+// on another connection (a "fresh read"). The enqueue returns REUSED if the same task is still pending, and ErrRace otherwise.
+func TestFreshRead(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it calls functions in a query over the tables")
+	t.Parallel()
+	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {
+		for name, c := range map[string]struct {
+			change string
+			race   bool
+		}{
+			"changed":  {`update pgqueue.task set priority = 9`, false},
+			"claimed":  {`select pgqueue.claim(pgqueue.open_lease('w'))`, false},
+			"settled":  {`select pgqueue.discard(id) from pgqueue.task`, true},
+			"deleted":  {`delete from pgqueue.task`, true},
+			"moved on": {`select pgqueue.discard(id) from pgqueue.task; select pgqueue.enqueue_unique('t', active_key => 'k')`, true},
+		} {
+			t.Run(string(level)+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				h := NewClientEnv(t)
+				held, tx := snapshot(t, h, level)
+				h.Exec(t, c.change)
+				receipt, err := UntilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, keyed) })
+				switch {
+				case c.race && !errors.Is(err, pgqueue.ErrRace):
+					t.Errorf("receipt %+v, %v; want the race", receipt, err)
+				case !c.race && (err != nil || receipt.Created() || receipt.TaskID != held.TaskID):
+					t.Errorf("receipt %+v, %v; want task %s", receipt, err, held.TaskID)
+				case name == "changed" && receipt.Priority != 9:
+					t.Errorf("receipt %+v is not the fresh row", receipt)
+				}
+				if _, err := tx.Exec(t.Context(), "select 1"); err != nil {
+					t.Errorf("the transaction is not usable: %v", err)
+				}
+			})
+		}
+	}
+}
+
+var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
+
+// snapshot enqueues the package-level request "keyed", and begins a transaction whose snapshot sees the new task as pending.
+func snapshot(t *testing.T, h *ClientEnv, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
+	t.Helper()
+	held, err := h.Enqueue(t.Context(), keyed)
+	if err != nil || !held.Created() {
+		t.Fatalf("receipt %+v, %v", held, err)
+	}
+	tx, err := h.DB.Conn(t).BeginTx(t.Context(), pgx.TxOptions{IsoLevel: level})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := tx.Exec(t.Context(), "select count(*) from pgqueue.task"); err != nil {
+		t.Fatal(err)
+	}
+	return held, tx
+}
+
+// I4: Client.freshRead gives up in bounded time if the pool is exhausted or a table lock blocks its query. In the second case here, the
+// query is queued behind an ALTER TABLE that is itself waiting for the caller's transaction.
+func TestFreshReadGivesUp(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	t.Run("pool exhausted", func(t *testing.T) {
+		t.Parallel()
+		h := NewClientEnv(t)
+		small := h.DB.Pool(t, pgtest.MaxConns(1))
+		client, err := pgqueue.NewClient(t.Context(), small, pgqueue.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, tx := snapshot(t, h, pgx.RepeatableRead)
+		h.Exec(t, `update pgqueue.task set priority = 9`)
+		taken, err := small.Acquire(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer taken.Release()
+		mustRace(t, client, tx)
+	})
+	t.Run("queued alter table", func(t *testing.T) {
+		t.Parallel()
+		h := NewClientEnv(t)
+		_, tx := snapshot(t, h, pgx.RepeatableRead)
+		h.Exec(t, `update pgqueue.task set priority = 9`)
+		other := h.DB.Conn(t)
+		altered := make(chan error, 1)
+		go func() {
+			_, err := other.Exec(t.Context(), "alter table pgqueue.task_live add check (priority < 1000)")
+			altered <- err
+		}()
+		pgtest.WaitBlocked(t, h.DB.Conn(t), other.PgConn().PID())
+		mustRace(t, h.Client, tx)
+		if err := tx.Rollback(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := Receive(t, altered, "the end of alter table"); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// mustRace enqueues the package-level request "keyed" in tx, and checks that the call returns ErrRace within WaitTimeout. The callers block
+// the extra read with which Client.freshRead tries to avoid that error, so the enqueue would hang if freshRead had no timeouts of its own.
+func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
+	t.Helper()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := client.EnqueueTx(t.Context(), tx, keyed)
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		var race *pgqueue.Error
+		if !errors.Is(err, pgqueue.ErrRace) || !errors.As(err, &race) || race.Cause != "holder_changed" {
+			t.Errorf("error is %v, want the race", err)
+		}
+	case <-time.After(WaitTimeout):
+		t.Fatal("the fresh read does not give up")
+	}
+}

@@ -1,0 +1,72 @@
+package operate_test
+
+import (
+	"testing"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// TestCommandLine tests the CLI by running the pgqueue binary as a subprocess.
+func TestCommandLine(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	bin := CLIBinary(t)
+	for name, test := range map[string]func(t *testing.T, bin string){
+		"adopt":          cliAdopt,
+		"batch":          cliBatch,
+		"causes":         cliCauses,
+		"commands":       cliCommands,
+		"completion":     cliCompletion,
+		"dev":            cliDev,
+		"doctor":         cliDoctor,
+		"force cancel":   cliForceCancel,
+		"doctor flag":    cliDoctorRetention,
+		"enqueue":        cliEnqueue,
+		"environment":    cliEnvironment,
+		"errors":         cliErrors,
+		"expiry":         cliExpiry,
+		"exit codes":     cliExitCodes,
+		"failure tasks":  cliFailureTasks,
+		"file forms":     cliFileForms,
+		"paste remedies": cliPasteRemedies,
+		"paste values":   cliPasteValues,
+		"groups":         cliGroups,
+		"help":           cliHelp,
+		"interrupts":     cliInterrupts,
+		"keys":           cliKeys,
+		"killed command": cliTimeout,
+		"killed worker":  cliKilledWorker,
+		"life":           cliLifecycle,
+		"listen flags":   cliListenFlags,
+		"migrate":        cliMigrate,
+		"outage":         cliOutage,
+		"prune":          cliPrune,
+		"queues":         cliQueues,
+		"result":         cliResult,
+		"retry graph":    cliRetryGraph,
+		"retry latest":   cliRetrySuperseded,
+		"scopes":         cliScopes,
+		"schedules":      cliSchedules,
+		"sql":            cliSQL,
+		"sql extension":  cliSQLExtension,
+		"ui":             cliUI,
+		"uninstall":      cliUninstall,
+		"sweep":          cliBulkActions,
+		"sweep refusals": cliBulkRejections,
+		"tasks":          cliTasks,
+		"terminal":       cliTerminal,
+		"wrong queue":    cliWrongQueue,
+		"bad payload":    cliBadPayload,
+		"tenant flood":   cliTenantFlood,
+		"signal repairs": cliSignalRepairs,
+		"retry preview":  cliRetryPreview,
+		"export":         cliExport,
+		"watch":          cliWatch,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, bin)
+		})
+	}
+}

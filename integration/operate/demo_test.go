@@ -1,0 +1,69 @@
+package operate_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	osexec "os/exec"
+	"regexp"
+	"testing"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+var demoLine = regexp.MustCompile(`(?m)^demo: offered \d+, created \d+, reused \d+ \(active \d+, window \d+, both \d+\), conflicts \d+, errors 0, retried \d+, reaped \d+, settled \d+: ok\n\z`)
+
+// runDemo runs the command with a minimal environment. HOME is kept, because the PostgreSQL binaries may be cached there.
+func runDemo(t *testing.T, program string, env []string, args ...string) (stdout, stderr string) {
+	t.Helper()
+	cmd := osexec.Command(program, append([]string{"demo"}, args...)...)
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}, env...)
+	var out, errOut bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &errOut
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("demo: %v\n%s%s", err, out.String(), errOut.String())
+	}
+	return out.String(), errOut.String()
+}
+
+// The demo runs as a command, both on a temporary server and on a given database.
+func TestDemoCommand(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	program := CLIBinary(t)
+	t.Run("own server", func(t *testing.T) {
+		t.Parallel()
+		RequireLocalBinaries(t)
+		stdout, _ := runDemo(t, program, nil, "--limit", "600")
+		if !demoLine.MatchString(stdout) {
+			t.Errorf("the last line is missing in\n%s", stdout)
+		}
+	})
+	t.Run("given database", func(t *testing.T) {
+		slow.Long(t) // this subtest replays all of webhooks.ndjson, without --limit
+		t.Parallel()
+		db := pgtest.New(t)
+		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", RepoPath("cmd/pgqueue/demo/webhooks.ndjson"))
+		if !demoLine.MatchString(stderr) {
+			t.Errorf("the last line is missing in\n%s", stderr)
+		}
+		var s struct {
+			Offered, Created, Reused, Conflicts, Errors, Settled, Reaped, Retried int
+			OK                                                                    bool
+		}
+		if err := json.Unmarshal([]byte(stdout), &s); err != nil {
+			t.Fatalf("%v in\n%s", err, stdout)
+		}
+		if !s.OK || s.Offered != s.Created+s.Reused+s.Conflicts+s.Errors || s.Settled != s.Created || s.Conflicts == 0 || s.Retried == 0 || s.Reaped == 0 {
+			t.Errorf("the summary does not add up: %+v", s)
+		}
+		// Verify the demo's summary against the database.
+		conn := db.Conn(t)
+		if got := Value[int](t, conn, "select count(*) from pgqueue.task where namespace like 'demo-%' and status = 'SUCCESSFUL'"); got != s.Created {
+			t.Errorf("the database has %d successful tasks, the demo created %d", got, s.Created)
+		}
+		CheckInvariants(t, conn)
+	})
+}
