@@ -166,7 +166,7 @@ func TestL19_WorkerWakesWhenDue(t *testing.T) {
 		return nil
 	})
 	StartWorker(t, w)
-	h.AwaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+	h.AwaitRow(t, "select from pgqueue.queue where waiters is not null")
 	h.Exec(t, "select pgqueue.enqueue('job', '{}', delay => '200 ms', backoff => '200 ms')")
 	h.AwaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
 }

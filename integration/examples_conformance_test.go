@@ -117,7 +117,7 @@ func (c *conformanceEnv) launch(t *testing.T) {
 			t.Logf("worker output:\n%s%s", &p.Stdout, &p.Stderr)
 		}
 	})
-	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiting_until > now()")
+	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiters is not null")
 }
 
 // add enqueues a task. The other helpers identify the task by its payload.
@@ -392,9 +392,9 @@ func (c *conformanceEnv) health(t *testing.T) {
 	c.launch(t)
 	healthy := pgqueue.Health{Healthy: true, Running: true, LeaseValid: true}
 	c.reports(t, healthy)
-	Exec(t, c.pool, "revoke execute on function pgqueue.claim from "+Quoted(c.role))
+	Exec(t, c.pool, "revoke execute on function pgqueue.poll from "+Quoted(c.role))
 	c.reports(t, pgqueue.Health{Problem: "the worker cannot claim tasks (SQLSTATE 42501)", Running: true, LeaseValid: true})
-	Exec(t, c.pool, "grant execute on function pgqueue.claim to "+Quoted(c.role))
+	Exec(t, c.pool, "grant execute on function pgqueue.poll to "+Quoted(c.role))
 	c.reports(t, healthy)
 }
 

@@ -314,7 +314,7 @@ func invoiceOf(order int) Request {
 // time out.
 func (s exampleEnv) worker(t *testing.T, l language) *Process {
 	t.Helper()
-	poll, waiting := "600", "pgqueue.queue where name = 'billing' and waiting_until > now() + interval '10 minutes'"
+	poll, waiting := "600", "pgqueue.queue where name = 'billing' and greatest(waiting_until, (waiters[1]).until) > now() + interval '10 minutes'"
 	if l.polls {
 		poll, waiting = "1", "pgqueue.lease"
 	}

@@ -26,6 +26,7 @@ var rolesMatrix = map[string]string{
 	"namespace_node": "PWRA", "get_result": "PWRA", "list_settled": "PWRA", "open_group": "P--A", "seal_group": "P--A", "group_results": "PWRA",
 
 	"open_lease": "-W-A", "renew_lease": "-W-A", "close_lease": "-W-A", "claim": "-W-A", "list_unhandled": "-W-A", "next_due": "-W-A", "complete": "-W-A", "complete_many": "-W-A",
+	"poll": "-W-A", "run_job": "-W-A",
 	"fail": "-W-A", "fail_many": "-W-A", "snooze": "-W-A", "snooze_many": "-W-A", "set_progress": "-W-A", "guard": "-W-A", "close_scope": "-W-A", "wake_step": "-W-A", "run_schedules": "-W-A",
 	"hand_back": "-W-A", "guard_many": "-W-A", "list_locked": "-W-A", "drain_step": "-W-A", "list_abandoned_sessions": "-W-A",
 	"archive_step": "-W-A", "recount_tasks": "---A",

@@ -23,7 +23,7 @@ func TestPace(t *testing.T) {
 				wake.notify()
 			}
 			woken = false
-			p.next(t.Context(), begun, tasks)
+			p.next(t.Context(), tasks)
 			return time.Since(begun) - time.Millisecond, waitFor
 		}
 		expect := func(what string, tasks int, minPause, maxPause, wantWaitFor time.Duration) {
@@ -33,9 +33,7 @@ func TestPace(t *testing.T) {
 			}
 		}
 		const registered, poll = 6 * time.Second, 2 * time.Second
-		expect("first claim registers for notifications", 0, 0, 0, registered)
-		expect("second empty claim", 0, poll*9/10, poll*11/10, registered)
-		expect("already registered", 0, poll*9/10, poll*11/10, registered)
+		expect("empty claim", 0, poll*9/10, poll*11/10, registered)
 		woken = true
 		expect("notified during the claim", 0, 0, 0, registered)
 		expect("single task", 1, poll*9/10, poll*11/10, registered)
@@ -48,7 +46,6 @@ func TestPace(t *testing.T) {
 		}
 		expect("gap in the stream", 0, streamPollInterval, streamPollInterval, 0)
 		expect("stream ends", 0, 0, 0, 0)
-		expect("registers again", 0, 0, 0, registered)
 		for pause := streamPollInterval; pause < poll; pause *= 2 {
 			expect("exponential backoff", 0, pause*9/10, pause*11/10, registered)
 		}
@@ -78,14 +75,14 @@ func TestPacePollsAfterFutileWakes(t *testing.T) {
 					p.wake.reset()
 					time.Sleep(c.claim)
 					notifyTimer := time.AfterFunc(c.idle, p.wake.notify)
-					p.next(t.Context(), time.Now(), c.tasks[i%len(c.tasks)])
+					p.next(t.Context(), c.tasks[i%len(c.tasks)])
 					notifyTimer.Stop()
 				}
 				if p.polling() != c.polls || (*p.waitFor() == 0) != c.polls {
 					t.Fatalf("polling is %t with wait_for %s, want %t", p.polling(), *p.waitFor(), c.polls)
 				}
 				time.Sleep(pollingPeriod)
-				if p.next(t.Context(), time.Now(), 0); p.polling() || *p.waitFor() == 0 {
+				if p.next(t.Context(), 0); p.polling() || *p.waitFor() == 0 {
 					t.Error("notifications stay off")
 				}
 			})

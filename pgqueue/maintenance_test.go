@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,7 +14,7 @@ import (
 func TestT3_WorkerFollowsThePause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &Worker{}
+		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
 		all := w.maintenanceJobs()
 		schedules := all[slices.IndexFunc(all, func(c maintenanceJob) bool { return c.name == "schedules" })]
 		ctx, stop := context.WithCancel(t.Context())
@@ -21,17 +22,58 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 		want := []time.Duration{time.Second, 300 * time.Millisecond, 0, time.Second}
 		var pauses []time.Duration
 		last := time.Now()
-		schedules.do = func(context.Context) (time.Duration, error) {
+		schedules.do = func(context.Context) (*time.Duration, error) {
 			pauses, last = append(pauses, time.Since(last)), time.Now()
 			if len(pauses) > len(want) {
 				stop()
-				return 0, nil
+				return nil, nil
 			}
-			return want[len(pauses)-1], nil
+			return &want[len(pauses)-1], nil
 		}
 		w.runPeriodically(ctx, schedules)
 		if pauses[0] > time.Second || !slices.Equal(pauses[1:], want) {
 			t.Errorf("paused %v, want at most a second and then %v", pauses, want)
+		}
+	})
+}
+
+// M8: a worker that stands by makes no call until a job is overdue, or until it has not learned for a while whether one is.
+func TestM8_WorkerStandsBy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		calls := make(chan string, 100)
+		for _, job := range w.maintenanceJobs() {
+			job.do = func(context.Context) (*time.Duration, error) {
+				calls <- job.name
+				w.jobs.report(nil)
+				return nil, nil
+			}
+			go w.runPeriodically(ctx, job)
+		}
+		// after lets time pass in steps of 2 seconds, with a poll that reports the jobs before each, and returns the calls meanwhile.
+		after := func(polls int, overdue ...string) (names []string) {
+			for range polls {
+				w.jobs.report(overdue)
+				time.Sleep(2 * time.Second)
+			}
+			for synctest.Wait(); len(calls) > 0; {
+				names = append(names, <-calls)
+			}
+			return names
+		}
+		after(5) // each job's first try
+		if got := after(30); got != nil {
+			t.Errorf("called %q while nothing was overdue", got)
+		}
+		if got := after(1, "prune"); !slices.Equal(got, []string{"prune"}) {
+			t.Errorf("called %q when prune was overdue", got)
+		}
+		time.Sleep(maxUnwatched - 2*time.Second)
+		if got := after(0); !slices.Equal(got, []string{"watch"}) {
+			t.Errorf("called %q when the polls had stopped", got)
 		}
 	})
 }

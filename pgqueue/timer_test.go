@@ -1,36 +1,33 @@
 package pgqueue
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// L19: dueTimer.wait returns when the next task is due. It does not query the due time again until that time passes or the worker is woken.
+// L19: the worker claims when the database has asked it to, and remembers that time across claims that do not repeat it.
 func TestL19_DueTimer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const poll = 2 * time.Second
-		wake, due, queries := newSignal(), time.Now().Add(poll+200*time.Millisecond), 0
-		timer := dueTimer{query: func(context.Context, time.Duration) time.Duration { queries++; return time.Until(due) }}
-		expect := func(what string, pause time.Duration, wantQueries int) {
+		p := claimPacer{wake: newSignal(), poll: time.Hour, pause: time.Hour}
+		// expect simulates an empty claim that asks for the next after the given delay, or not at all if that is 0.
+		expect := func(what string, delay, minPause, maxPause time.Duration, routine bool) {
 			t.Helper()
-			begun := time.Now()
-			timer.wait(t.Context(), wake, begun, poll)
-			if got := time.Since(begun); got != pause || queries != wantQueries {
-				t.Errorf("%s: paused %s after %d queries, want %s and %d", what, got, queries, pause, wantQueries)
+			start, nextPoll := time.Now(), time.Time{}
+			if delay > 0 {
+				nextPoll = start.Add(delay)
+			}
+			p.record(start, nextPoll)
+			p.next(t.Context(), 0)
+			if pause := time.Since(start); pause < minPause || pause > maxPause || p.routine != routine {
+				t.Errorf("%s: paused %s, routine is %t; want %s to %s and %t", what, pause, p.routine, minPause, maxPause, routine)
 			}
 		}
-		expect("due after the next poll", poll, 1)
-		expect("due", 200*time.Millisecond, 1)
-		due = due.Add(time.Hour)
-		for range 10 {
-			expect("idle", poll, 2)
-		}
-		due = time.Now().Add(time.Second)
-		wake.notify()
-		expect("notified", 0, 2)
-		expect("the new task", time.Second, 3)
+		expect("a task is due", time.Second, time.Second, time.Second, true)
+		expect("no task is left", 0, 54*time.Minute, 66*time.Minute, true)
+		time.AfterFunc(time.Second, p.wake.notify)
+		expect("notified first", time.Minute, time.Second, time.Second, false)
+		expect("the earlier time is kept", 2*time.Minute, 59*time.Second, 59*time.Second, true)
 	})
 }

@@ -91,11 +91,11 @@ func TestDeleteNamespaceOfWorker(t *testing.T) {
 	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	StartWorker(t, w)
 	var queue string
-	h.AwaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
+	h.AwaitRow(t, "select name::text from pgqueue.queue where waiters is not null", &queue)
 	conn := h.DB.Conn(t, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout))
 	if _, err := gen.DeleteNamespace(t.Context(), conn, gen.DeleteNamespaceParams{Force: Ptr(true), Namespace: Ptr("default")}); err != nil {
 		t.Fatal(err)
 	}
-	h.AwaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
+	h.AwaitRow(t, "select name::text from pgqueue.queue where waiters is not null", &queue)
 	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
 }

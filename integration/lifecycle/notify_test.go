@@ -176,9 +176,9 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 			w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 			StartWorker(t, w)
-			h.AwaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+			h.AwaitWaiting(t)
 			conn := h.Conn(t)
-			for deadline := time.Now().Add(time.Minute); Value[bool](t, conn, "select waiting_until is not null from pgqueue.queue"); {
+			for deadline := time.Now().Add(time.Minute); Value[bool](t, conn, "select (waiters[1]).polling is false from pgqueue.queue"); {
 				if time.Now().After(deadline) {
 					t.Fatal("notifications stay on")
 				}
@@ -186,7 +186,7 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 			}
 			h.Exec(t, "select pgqueue.enqueue('job', '{}')")
 			h.AwaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
-			h.AwaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+			h.AwaitWaiting(t)
 		})
 	}
 }

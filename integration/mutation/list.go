@@ -111,7 +111,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "worker that claims what it can't run",
-		Edits: []Edit{{"_claim_queue", "t.name = any (p_task_names) and ", ""}},
+		Edits: []Edit{{"_has_due_task", "t.name = any (p_task_names) and ", ""}},
 		Tests: "TestL13_ClaimSkipsOtherTypes",
 	},
 	{

@@ -101,7 +101,7 @@ func TestMaintain_Jobs(t *testing.T) {
 		t.Errorf("it opened %d leases", n)
 	}
 
-	Exec(t, e.Pool, "revoke execute on function pgqueue.run_schedules from "+Quoted(role))
+	Exec(t, e.Pool, "revoke execute on function pgqueue.run_job from "+Quoted(role))
 	m.awaitHealth(t, http.StatusServiceUnavailable, "schedules (SQLSTATE 42501)")
 	Exec(t, e.Pool, "select pgqueue.renew_grants()")
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)

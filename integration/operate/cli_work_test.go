@@ -301,7 +301,7 @@ func cliListenFlags(t *testing.T, bin string) {
 		t.Errorf("an invalid URL gives exit code %d", code)
 	}
 	s.Run(t, "", "work", "--exec", "true", "--drain", "--no-listen")
-	if Value[bool](t, connect(t, s), "select count(*) > 0 from pgqueue.queue where idle_until is not null") {
+	if Value[bool](t, connect(t, s), "select count(*) > 0 from pgqueue.queue where waiters is not null") {
 		t.Error("a worker with --no-listen asked for notifications")
 	}
 	worker := s.Start(t, "", "work", "--exec", "true", "--listen-url", pgtest.Empty(t).URL())

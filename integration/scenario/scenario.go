@@ -94,6 +94,7 @@ var arguments = map[string][]string{
 	"prune_step":    {``},
 	"prune":         {`'0', '0'`},
 	"wake_step":     {``},
+	"run_job":       {`'{lease}', 'reap'`, `'{lease}', 'schedules'`, `'{lease}', 'wake'`, `'{lease}', 'archive'`, `'{lease}', 'prune'`, `'{lease}', 'watch'`},
 	"maintain":      {`'0', '0'`},
 	"recount_tasks": {``},
 	"run_schedules": {``},
@@ -185,6 +186,7 @@ var arguments = map[string][]string{
 	"explain_scope":  {`'theirs'`, `'rated'`},
 	"list_scopes":    {`5`},
 
+	"poll":                    {`'{lease}', 5, '6 s', runner => '{lease}'`, `'{lease}', 0, '6 s'`},
 	"next_due":                {`'{lease}'`},
 	"list_unhandled":          {`'{lease}'`},
 	"list_workers":            {``},

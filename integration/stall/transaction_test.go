@@ -211,6 +211,9 @@ func (c *openCase) checkNewWork(t *testing.T) {
 	t.Helper()
 	c.want(t, "idle claim", `select count(*) = 0
 		from pgqueue.claim(pgqueue.open_lease('idle', task_names => '{none}', namespace => '{ns}'), '{idle,unknown,paused}', 1, '1 day', '{ns}')`)
+	c.want(t, "idle poll", `select count(id) = 0
+		from pgqueue.poll(pgqueue.open_lease('idle', queues => '{idle,unknown,paused,shared}', task_names => '{none}', namespace => '{ns}'),
+			1, '1 day', namespace => '{ns}')`)
 	c.want(t, "enqueue", `select count(*) = 4 from pgqueue.enqueue_many('[
 		{"task_name": "other", "queue": "shared"},
 		{"task_name": "other", "queue": "shared", "active_key": "k", "window_key": "k", "window_length": "1 hour"},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -82,14 +83,14 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	}
 }
 
-// claimSessions is a tracer that records which sessions run claims, and which run a worker's other calls.
+// claimSessions is a tracer that records which sessions run claims, and which run maintenance.
 type claimSessions struct{ claims, others sync.Map }
 
 func (s *claimSessions) TraceQueryStart(ctx context.Context, conn *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
 	switch {
-	case strings.Contains(query.SQL, "pgqueue.claim("):
+	case strings.Contains(query.SQL, "pgqueue.poll("):
 		s.claims.Store(conn, true)
-	case strings.Contains(query.SQL, "_lease("), strings.Contains(query.SQL, "_step("), strings.Contains(query.SQL, "pgqueue.complete_many("):
+	case strings.Contains(query.SQL, "pgqueue.run_job(") && !slices.Contains(query.Args, any("watch")):
 		s.others.Store(conn, query.SQL)
 	}
 	return ctx
@@ -97,7 +98,7 @@ func (s *claimSessions) TraceQueryStart(ctx context.Context, conn *pgx.Conn, que
 
 func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// A worker must not run other queries in the database sessions that run its claims. A session's first claim is slow because PostgreSQL must
+// A worker must not run maintenance in the database sessions that run its claims. A session's first claim is slow because PostgreSQL must
 // compile the functions and plan their queries, so a session that has cached those plans has to stay available for claims.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
@@ -114,6 +115,7 @@ func TestClaimsKeepTheirSession(t *testing.T) {
 	for n := range 3 {
 		h.AwaitStatus(t, h.EnqueueJob(t, n), pgqueue.Successful)
 	}
+	h.AwaitRow(t, "select from pgqueue.chore where name = 'runner of wake'")
 	traced := false
 	for conn := range sessions.claims.Range {
 		traced = true

@@ -62,7 +62,7 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	}
 }
 
-// If reap_lost is sent on a dead connection, the worker soon retries it and reclaims the tasks of another worker's expired lease.
+// If the job reap, the only one with the argument "every", is sent on a dead connection, the worker soon retries it and reclaims the tasks of another worker's expired lease.
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -70,7 +70,7 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	id := h.EnqueueJob(t, 1)
 	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
 	h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	lossy := h.WithLossyNetwork(t, &LossyNetwork{KillOn: "pgqueue.reap_lost"})
+	lossy := h.WithLossyNetwork(t, &LossyNetwork{KillOn: "every =>"})
 	worker := lossy.NewWorker()
 	pgqueue.Handle(worker, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	StartWorker(t, worker)

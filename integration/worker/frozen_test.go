@@ -120,8 +120,8 @@ func TestL29_FrozenCallHoldsNoLocks(t *testing.T) {
 		level string
 		bytes int
 	}{
-		{"claim", 0, ReadCommitted, 1_000_000}, // the result exceeds the socket buffers
-		{"claim", 1, ReadCommitted, 1},
+		{"poll", 0, ReadCommitted, 1_000_000}, // the result exceeds the socket buffers
+		{"poll", 1, ReadCommitted, 1},
 		{"complete_many", 1, "serializable", 1},
 		{"set_progress", 1, ReadCommitted, 1},
 		{"save_step", 1, "repeatable read", 1},

@@ -23,7 +23,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(t *testing.T, h *ClientEnv, role string, log *SyncBuffer) (repair func()){
 		"error": func(t *testing.T, h *ClientEnv, role string, _ *SyncBuffer) func() {
-			h.Exec(t, "revoke execute on function pgqueue.claim from "+Quoted(role))
+			h.Exec(t, "revoke execute on function pgqueue.poll from "+Quoted(role))
 			return func() { h.Exec(t, "select pgqueue.grant_worker($1::text)", role) }
 		},
 		"lock": func(t *testing.T, h *ClientEnv, _ string, _ *SyncBuffer) func() {
@@ -39,7 +39,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 			admin := h.Conn(t)
 			Eventually(t, func() bool {
 				Exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
-					where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
+					where datname = current_database() and query like '%pgqueue.' || 'poll(%'`)
 				return strings.Contains(log.String(), "SQLSTATE 53300") && strings.Contains(log.String(), "it cannot claim tasks")
 			}, log.String)
 			return func() { h.Exec(t, "alter role "+Quoted(role)+" connection limit -1") }
@@ -130,7 +130,7 @@ func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
 	db := h.Conn(t)
 	Eventually(t, func() bool {
 		Exec(t, db, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
-			where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
+			where datname = current_database() and query like '%pgqueue.' || 'poll(%'`)
 		return Value[int](t, db, "select count(*) from pgqueue.lease where expires_at is not null") > 1
 	}, func() string { return "the worker keeps its lease" })
 	h.AwaitStatus(t, h.EnqueueJob(t, 2), pgqueue.Running)

@@ -40,7 +40,7 @@ func TestManyNamespaces(t *testing.T) {
 	// Wait until every worker is idle and waiting for a notification. The workers poll only once an hour, so each task below runs only if
 	// its enqueue notifies the worker.
 	var waiting int
-	h.AwaitRow(t, fmt.Sprintf("select count(*) from pgqueue.queue where waiting_until > now() having count(*) = %d", namespaces), &waiting)
+	h.AwaitRow(t, fmt.Sprintf("select count(*) from pgqueue.queue where waiters is not null having count(*) = %d", namespaces), &waiting)
 	for i, client := range clients {
 		if _, err := PlainJob.Enqueue(t.Context(), client, Job{N: i}); err != nil {
 			t.Fatal(err)

@@ -170,7 +170,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 	run("lock table pgqueue.queue in access exclusive mode")
 	var pid uint32
 	h.AwaitRow(t, `select pid from pg_catalog.pg_stat_activity
-		where datname = current_database() and wait_event_type = 'Lock' and query like '%pgqueue.claim(%'`, &pid)
+		where datname = current_database() and wait_event_type = 'Lock' and query like '%pgqueue.poll(%'`, &pid)
 	// Enqueue in this transaction, because an enqueue from another session would block on the locked table.
 	receipt, err := PlainJob.EnqueueTx(t.Context(), h.Client, tx, Job{N: 2}, pgqueue.WithQueue("other"))
 	if err != nil {

@@ -47,7 +47,7 @@ begin
 	elsif run_job.job = 'wake' then
 		v_next := pgqueue.wake_step(v_namespace);
 	elsif run_job.job = 'watch' then
-		v_next := least(greatest(v_jobs.deadline - v_now + interval '10 ms', interval '0.25 seconds'), interval '1.5 seconds');
+		v_next := least(greatest(v_jobs.deadline - v_now + interval '10 ms', interval '0.25 seconds'), interval '2 seconds');
 	elsif run_job.job = 'archive' then
 		v_next := case when pgqueue.archive_step(v_namespace) then interval '0' else interval '2 seconds' end;
 	elsif run_job.job = 'prune' then

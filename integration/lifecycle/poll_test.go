@@ -1,0 +1,329 @@
+package lifecycle_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+)
+
+// fleet simulates workers that call poll, with a wait_for of 6 seconds. The database's clock is stopped.
+type fleet struct {
+	*Env
+	t        *testing.T
+	clock    Clock
+	listener *pgx.Conn
+	leases   map[string]uuid.UUID
+}
+
+// newFleet returns a fleet with an idle worker of the default queue for each name. The last one has the turn.
+func newFleet(t *testing.T, names ...string) *fleet {
+	t.Helper()
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	f := &fleet{Env: e, t: t, clock: clock, listener: e.Session(t, ReadCommitted), leases: map[string]uuid.UUID{}}
+	Exec(t, f.listener, `listen "pgqueue:`+e.NS+`"`)
+	for _, name := range names {
+		f.join(name, gen.OpenLeaseParams{})
+	}
+	return f
+}
+
+func (f *fleet) join(name string, p gen.OpenLeaseParams) {
+	f.t.Helper()
+	p.Worker, p.Length, p.Namespace = name, Ptr(24*time.Hour), &f.NS
+	lease, err := gen.OpenLease(f.t.Context(), f.Pool, p)
+	NoError(f.t, err)
+	f.leases[name] = lease
+	Exec(f.t, f.listener, `listen "pgqueue:`+lease.String()+`"`)
+	f.poll(name, 10, 0)
+	f.clock.Forward(f.t, time.Second)
+}
+
+// poll polls for a worker with this many free slots, checks the number of tasks that it gets, and returns the last row.
+func (f *fleet) poll(name string, slots, want int, options ...func(*gen.PollParams)) gen.PollResult {
+	f.t.Helper()
+	p := gen.PollParams{LeaseID: f.leases[name], MaxTasks: &slots, WaitFor: Ptr(6 * time.Second), Namespace: &f.NS}
+	for _, option := range options {
+		option(&p)
+	}
+	rows, err := gen.Poll(f.t.Context(), f.Pool, p)
+	if err != nil || len(rows) != want+1 || rows[want].ID != nil {
+		f.t.Fatalf("%s polled %s, %v; want %d tasks and a last row", name, Show(rows), err, want)
+	}
+	return rows[want]
+}
+
+func routine(p *gen.PollParams)   { p.Routine = Ptr(true) }
+func streaming(p *gen.PollParams) { p.WaitFor = Ptr(time.Duration(0)) }
+func stopping(p *gen.PollParams)  { p.WaitFor = nil }
+
+// add enqueues a task, with further named arguments if given, after a tenth of a second.
+func (f *fleet) add(arguments ...string) {
+	f.t.Helper()
+	f.clock.Forward(f.t, 100*time.Millisecond)
+	Exec(f.t, f.Pool, "select pgqueue.enqueue("+strings.Join(append([]string{"'a'", "namespace => $1"}, arguments...), ", ")+")", f.NS)
+}
+
+// woken returns the names of the workers that were woken since the last call, sorted. "all of Q" stands for all workers of the queue Q.
+func (f *fleet) woken() string {
+	f.t.Helper()
+	end := uuid.NewString()
+	Exec(f.t, f.Pool, "select pg_notify($1::text, $2::text)", "pgqueue:"+f.NS, end)
+	var names []string
+	for {
+		n, err := f.listener.WaitForNotification(f.t.Context())
+		NoError(f.t, err)
+		if n.Payload == end {
+			slices.Sort(names)
+			return strings.Join(names, ", ")
+		}
+		name := "all of " + n.Payload
+		for worker, lease := range f.leases {
+			if n.Channel == "pgqueue:"+lease.String() {
+				name = worker
+			}
+		}
+		names = append(names, name)
+	}
+}
+
+func (f *fleet) wantWoken(when, want string) {
+	f.t.Helper()
+	if got := f.woken(); got != want {
+		f.t.Fatalf("%s: woke %q, want %q", when, got, want)
+	}
+}
+
+func (f *fleet) wantNextPoll(when string, last gen.PollResult, want *time.Duration) {
+	f.t.Helper()
+	if Show(last.NextPoll) != Show(want) {
+		f.t.Errorf("%s: next_poll is %s, want %s", when, Show(last.NextPoll), Show(want))
+	}
+}
+
+// writes reports whether a statement takes a transaction ID.
+func (f *fleet) writes(sql string, args ...any) bool {
+	f.t.Helper()
+	conn := f.OpenTransaction(f.t, ReadCommitted)
+	defer Exec(f.t, conn, "commit")
+	Exec(f.t, conn, sql, args...)
+	return Value[bool](f.t, conn, "select pg_current_xact_id_if_assigned() is not null")
+}
+
+func TestL34_EmptyClaimWritesNothing(t *testing.T) {
+	NotOnCitus(t, "its transaction IDs are those of other nodes")
+	t.Parallel()
+	f := newFleet(t)
+	f.join("w", gen.OpenLeaseParams{Queues: []string{"default", "paused", "*"}, TaskNames: []string{"a"}})
+	Exec(t, f.Pool, "select pgqueue.pause_queue('paused', $1)", f.NS)
+	for _, items := range []string{
+		`[]`, `[{"task_name": "a", "delay": "1 hour"}]`, `[{"task_name": "a", "delay": "1 hour", "fairness_key": "k"}]`, `[{"task_name": "b"}]`,
+		`[{"task_name": "b", "fairness_key": "k", "priority": 1}]`, `[{"task_name": "a", "queue": "paused"}]`,
+		`[{"task_name": "a", "expires_after": "1 ms", "priority": 2}]`,
+	} {
+		f.EnqueueItems(t, items)
+		f.clock.Forward(t, time.Second)
+		for _, call := range []string{"claim($1, namespace => $2)", "poll($1, 10, '6 s', runner => $1, namespace => $2)"} {
+			if f.writes("select count(*) from pgqueue."+call, f.leases["w"], f.NS) {
+				t.Errorf("%s has written beside %s", call, items)
+			}
+		}
+	}
+	for _, arguments := range [][]string{nil, {"fairness_key => 'z'"}, {"fairness_key => 'k'", "delay => '1 s'"}} {
+		f.add(arguments...)
+		f.clock.Forward(t, time.Second)
+		f.poll("w", 10, 1) // the task is behind others that the worker cannot take
+	}
+	f.Expire(t, f.leases["w"])
+	_, err := gen.Poll(t.Context(), f.Pool, gen.PollParams{LeaseID: f.leases["w"], Namespace: &f.NS})
+	WantError(t, err, "PQ009")
+}
+
+func TestL35_PeersTakeTurns(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	for _, name := range []string{"c", "b", "a", "c"} {
+		f.add()
+		f.wantWoken("a task", name)
+		f.poll(name, 10, 1)
+	}
+	f.wantWoken("the last claim", "")
+
+	f.add()
+	f.wantWoken("a task for a worker that has died", "b")
+	f.poll("a", 10, 1, routine)
+	f.add()
+	f.wantWoken("the task after that", "a")
+	f.poll("a", 10, 1)
+	f.Expire(t, f.leases["b"])
+	for _, name := range []string{"c", "a"} {
+		f.add()
+		f.wantWoken("a task beside an expired lease", name)
+		f.poll(name, 10, 1)
+	}
+}
+
+func TestL35_FullWorkerPassesItsTurn(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	f.add()
+	f.poll("c", 1, 1)
+	f.wantWoken("a task that fills the worker", "c")
+	f.add()
+	f.wantWoken("the next task", "b")
+	f.poll("c", 0, 0)
+	f.wantWoken("a worker that was woken too late", "b")
+	f.add()
+	f.wantWoken("a second task", "b")
+	f.poll("b", 1, 1)
+	f.wantWoken("more tasks than slots", "all of default")
+	f.poll("a", 1, 1)
+	f.add()
+	f.wantWoken("all are busy", "")
+	f.wantNextPoll("the first to be idle again", f.poll("b", 2, 1), Ptr(time.Duration(0)))
+	f.add()
+	f.wantWoken("one is idle again", "b")
+}
+
+func TestL35_StoppingWorkerPassesItsTurn(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	f.poll("c", 0, 0, stopping)
+	f.add()
+	f.wantWoken("a task after one worker has stopped", "b")
+	Exec(t, f.Pool, "select pgqueue.close_lease($1, namespace => $2)", f.leases["b"], f.NS)
+	f.wantWoken("a lease is closed with a task due", "all of default")
+	Exec(t, f.Pool, "select pgqueue.close_lease($1, namespace => $2)", f.leases["a"], f.NS)
+	f.add()
+	f.wantWoken("no worker is left", "")
+}
+
+func TestL35_OtherWorkersAreWokenToo(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	f.join("typed", gen.OpenLeaseParams{TaskNames: []string{"x", "y"}})
+	f.join("peer", gen.OpenLeaseParams{TaskNames: []string{"y", "x"}})
+	f.join("everywhere", gen.OpenLeaseParams{Queues: []string{"*"}})
+	f.add()
+	f.wantWoken("a task", "b, everywhere, peer")
+	f.poll("a", 10, 1, streaming)
+	f.add()
+	f.wantWoken("one worker polls", "everywhere, peer")
+	f.wantNextPoll("it stops polling", f.poll("a", 10, 1), Ptr(time.Duration(0)))
+	Exec(t, f.Pool, "select pgqueue.claim(pgqueue.open_lease('released', namespace => $1), wait_for => '6 s', namespace => $1)", f.NS)
+	f.add()
+	f.wantWoken("a worker waits through claim", "all of default, everywhere")
+}
+
+// L19: one worker keeps the timer of a delayed task, and another does as soon as that worker has passed its turn.
+func TestL19_L35_OneWorkerKeepsTheTimer(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	f.add("delay => '7 s'")
+	f.wantWoken("a task that polls will find in time", "")
+	f.wantNextPoll("the waiter", f.poll("b", 10, 0, routine), Ptr(7*time.Second))
+	f.wantNextPoll("its peer", f.poll("a", 10, 0, routine), nil)
+	f.wantNextPoll("its peer, when woken", f.poll("a", 10, 0), Ptr(7*time.Second))
+	f.add("delay => '5 s'")
+	f.wantWoken("a task that is due soon", "b")
+	f.add()
+	f.wantWoken("a due task", "b")
+	f.poll("b", 10, 1)
+	f.wantWoken("the turn is passed", "a")
+	f.wantNextPoll("the new waiter", f.poll("a", 10, 0, routine), Ptr(4900*time.Millisecond))
+}
+
+func TestL35_LockedQueueIsSkipped(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	f.add()
+	f.wantWoken("a task", "b")
+	other := f.OpenTransaction(t, ReadCommitted)
+	Exec(t, other, "select from pgqueue.queue where namespace = $1 for update", f.NS)
+	if last := f.poll("b", 1, 1); last.NextPoll == nil {
+		t.Error("the worker is not asked to poll again")
+	}
+	Exec(t, other, "commit")
+	f.add()
+	f.wantWoken("the full worker still has the turn", "b")
+	f.poll("b", 0, 0)
+	f.wantWoken("it passes the task on", "all of default")
+}
+
+func TestL35_WaiterLastsWhileAPeerPolls(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	for range 3 {
+		f.clock.Forward(t, 40*time.Second)
+		f.poll("a", 10, 0, routine)
+	}
+	f.add()
+	f.wantWoken("a task after two minutes", "b")
+	f.clock.Forward(t, time.Minute)
+	f.add()
+	f.wantWoken("a task after the polls have stopped", "")
+}
+
+func TestL36_ManyQueues(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	queues := make([]string, OrOnCitus(200, 20))
+	for i := range queues {
+		queues[i] = fmt.Sprint("q", len(queues)-i)
+	}
+	f.join("a", gen.OpenLeaseParams{Queues: queues})
+	f.join("b", gen.OpenLeaseParams{Queues: queues})
+	f.add("queue => 'q3'", "delay => '1 hour'")
+	f.add("queue => 'unlisted'")
+	f.wantNextPoll("a delayed task", f.poll("b", 10, 0, routine), Ptr(time.Hour-100*time.Millisecond))
+	if OrOnCitus(true, false) {
+		const poll = "select count(*) from pgqueue.poll($1, 10, '6 s', namespace => $2)"
+		conn := f.Session(t, ReadCommitted)
+		if read := EntriesRead(t, conn, "queue_pkey task_claim_idx", func() { Exec(t, conn, poll, f.leases["b"], f.NS) }); read > 20 {
+			t.Errorf("an idle poll has read %d index entries", read)
+		}
+		if f.writes(poll, f.leases["b"], f.NS) {
+			t.Error("an idle poll has written")
+		}
+	}
+
+	for _, queue := range []string{"q1", "q10", "q2"} {
+		f.add("queue => '" + queue + "'")
+		f.wantWoken("a task in "+queue, "b")
+	}
+	var order []string
+	for _, task := range f.ClaimMany(t, f.Pool, f.leases["b"], 10) {
+		order = append(order, task.Queue)
+	}
+	if want := []string{"q10", "q2", "q1"}; !slices.Equal(order, want) {
+		t.Errorf("claimed from %q, want %q", order, want)
+	}
+
+	f.add("queue => 'q5'")
+	f.poll("b", 1, 1)
+	f.add("queue => 'q5'")
+	f.add("queue => 'q6'")
+	f.wantWoken("a full worker keeps its turn in empty queues", "a, b, b")
+	f.poll("b", 0, 0)
+	f.wantWoken("it passes their tasks on", "a, all of q6")
+}
+
+func TestPollRejectsBadArguments(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a")
+	for arguments, message := range map[string]string{
+		"max_tasks => -1": "max_tasks is -1", "max_tasks => 10001": "max_tasks is 10001", "wait_for => '-1 s'": "wait_for is",
+		"max_tasks => 0, prefetch => 1": "prefetch is 1", "prefetch_bytes => -1": "prefetch_bytes is -1",
+	} {
+		_, err := f.Pool.Exec(t.Context(), "select pgqueue.poll($1, namespace => $2, "+arguments+")", f.leases["a"], f.NS)
+		WantInOutput(t, WantError(t, err, "22023").Message, message)
+	}
+}
