@@ -48,4 +48,10 @@ from worker w,
 		select array_agg(t.id), array_agg(t.lease_number) from pgqueue.claim(w.lease_id, max_tasks => s.size, namespace => 'work') t where s.n > 0
 	) c (ids, lease_numbers);
 
+-- Two workers wait for tasks, each in a namespace of its own. The first gets none, and the second one at a time.
+create table idle_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'idle') as lease_id;
+create table quiet_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'quiet') as lease_id;
+select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'idle') from idle_worker;
+select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'quiet') from quiet_worker;
+
 vacuum analyze;

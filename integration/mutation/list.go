@@ -111,8 +111,48 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "worker that claims what it can't run",
-		Edits: []Edit{{"_has_due_task", "t.name = any (p_task_names) and ", ""}},
+		Edits: []Edit{{"_claim_queue", "p_now and (t.name = any (p_task_names) and ", "p_now and ("}},
 		Tests: "TestL13_ClaimSkipsOtherTypes",
+	},
+	{
+		Name:  "empty claim that locks its lease",
+		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) then", "if false then"}},
+		Tests: "TestL34_",
+	},
+	{
+		Name:  "waiter that never passes its turn",
+		Edits: []Edit{{"_waiter_change", "when v_mine then 'pass' else 'take' end", "when not v_mine then 'take' end"}},
+		Tests: "TestL35_PeersTakeTurns",
+	},
+	{
+		Name:  "burst that wakes nobody else",
+		Edits: []Edit{{"_wake_peers", "return p_queues;", "return null;"}},
+		Tests: "TestL35_FullWorkerPassesItsTurn",
+	},
+	{
+		Name:  "late notification that is not passed on",
+		Edits: []Edit{{"_update_waiters", "c.max_tasks = 0 and v_change is null", "false"}},
+		Tests: "TestL35_FullWorkerPassesItsTurn",
+	},
+	{
+		Name:  "timer that is not handed over",
+		Edits: []Edit{{"_wake_peers", "c.now, v_first)", "c.now, null)"}},
+		Tests: "TestL19_L35_",
+	},
+	{
+		Name:  "waiter that runs out",
+		Edits: []Edit{{"_waiter_change", "then 'extend' end", "then null end"}},
+		Tests: "TestL35_WaiterLasts",
+	},
+	{
+		Name:  "poll that visits every queue",
+		Edits: []Edit{{"_update_waiters", "v_queues := pgqueue._queues_to_check(c, v_me, p_state);", "null;"}},
+		Tests: "TestL36_",
+	},
+	{
+		Name:  "job that is never taken over",
+		Edits: []Edit{{"_overdue_jobs", "v_job.in_time is not true", "v_job.in_time is null"}},
+		Tests: "TestM8_OneRunnerPerJob",
 	},
 	{
 		Name:  "position that forgets transactions in progress",
