@@ -52,6 +52,7 @@ from worker w,
 create table idle_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'idle') as lease_id;
 create table quiet_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'quiet') as lease_id;
 select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'idle') from idle_worker;
+insert into pgqueue.chore (namespace, name, due_at, position) values ('idle', 'runner of watch', '2030-01-01 00:10:01Z', '{}');
 select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'quiet') from quiet_worker;
 
 vacuum analyze;

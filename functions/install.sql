@@ -81,6 +81,7 @@
 {{ template "base/job/_run_batch.sql" . }}
 {{ template "base/job/_defer_cleanup.sql" . }}
 {{ template "base/job/_overdue_jobs.sql" . }}
+{{ template "base/job/_watched_jobs.sql" . }}
 
 -- core/wait
 {{ template "core/wait/_step_wait.sql" . }}
@@ -253,6 +254,8 @@
 {{ template "core/poll/_waiter_change.sql" . }}
 {{ template "core/poll/_wake_peers.sql" . }}
 {{ template "core/poll/poll.sql" . }}
+{{ template "core/poll/_changing_queues.sql" . }}
+{{ template "core/poll/_waiter_of.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}
@@ -620,6 +623,8 @@
 {{ template "operate/maintenance/_take_logged_counts.sql" . }}
 {{ template "operate/maintenance/_findings.sql" . }}
 {{ template "operate/maintenance/run_job.sql" . }}
+{{ template "operate/maintenance/_blocked_pending.sql" . }}
+{{ template "operate/maintenance/_wake_pending.sql" . }}
 
 -- operate/scaling
 {{ template "operate/scaling/_unpaused_queues.sql" . }}

@@ -38,10 +38,10 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	if !held.listening() {
 		p.WaitFor = nil
 	}
-	if value(p.Routine) {
-		p.Runner = &w.jobs.runner
-	} else {
+	if !value(p.Routine) {
 		ctx = conn.Urgent(ctx)
+	} else if w.jobs.sinceReport() > staleReport {
+		p.Runner = &w.jobs.runner
 	}
 	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())
 	defer cancel()

@@ -9,9 +9,13 @@ import (
 	"github.com/google/uuid"
 )
 
-// maxUnwatched is how long a worker may go without learning which maintenance jobs are overdue. It is longer than the default poll
-// interval, so that an idle worker needs no call for that.
-const maxUnwatched = 2500 * time.Millisecond
+const (
+	// A routine claim also asks which maintenance jobs are overdue, if the last report is older than staleReport.
+	staleReport = time.Second
+	// maxUnwatched is how long a worker may go without a report before it makes a call for one. It is longer than the default poll
+	// interval, so that an idle worker needs no such call.
+	maxUnwatched = 2500 * time.Millisecond
+)
 
 // jobBoard passes the database's reports of overdue maintenance jobs to the goroutines that stand by for them.
 type jobBoard struct {
@@ -35,6 +39,8 @@ func (b *jobBoard) report(jobs []string) {
 	}
 }
 
+func (b *jobBoard) sinceReport() time.Duration { return time.Since(value(b.reportedAt.Load())) }
+
 // ran forgets the reports of a job that the worker has just tried to run.
 func (b *jobBoard) ran(job string) { b.signal(job).reset() }
 
@@ -51,7 +57,7 @@ func (b *jobBoard) await(job string) func(ctx context.Context) {
 // awaitWatch waits until the job "watch" is overdue, there has been no report for maxUnwatched, or ctx ends.
 func (b *jobBoard) awaitWatch(ctx context.Context) {
 	for ctx.Err() == nil {
-		left := maxUnwatched - time.Since(value(b.reportedAt.Load()))
+		left := maxUnwatched - b.sinceReport()
 		if left <= 0 || b.signal("watch").wait(ctx, left) {
 			return
 		}

@@ -58,6 +58,7 @@ func TestM8_OneRunnerPerJob(t *testing.T) {
 	if got := f.runJob("b", "watch", true).Overdue; !slices.Equal(got, []string{"schedules", "wake"}) || next > 1600*time.Millisecond {
 		t.Fatalf("after %s, the watcher finds %q overdue", next, got)
 	}
+	f.wantOverdue("c", "schedules wake")
 	f.runJob("c", "wake", true)
 	f.runJob("b", "schedules", true)
 	if f.Tasks(t) != 1 {

@@ -121,7 +121,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiter that never passes its turn",
-		Edits: []Edit{{"_waiter_change", "when v_mine then 'pass' else 'take' end", "when not v_mine then 'take' end"}},
+		Edits: []Edit{{"_waiter_change", "then 'pass' else 'take' end", "then null else 'take' end"}},
 		Tests: "TestL35_PeersTakeTurns",
 	},
 	{
@@ -141,17 +141,17 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiter that runs out",
-		Edits: []Edit{{"_waiter_change", "then 'extend' end", "then null end"}},
+		Edits: []Edit{{"_waiter_change", "then 'extend'", "then null"}},
 		Tests: "TestL35_WaiterLasts",
 	},
 	{
 		Name:  "poll that visits every queue",
-		Edits: []Edit{{"_update_waiters", "v_queues := pgqueue._queues_to_check(c, v_me, p_state);", "null;"}},
+		Edits: []Edit{{"_update_waiters", "pgqueue._queues_to_check(c, v_me, p_state)", "c.queues"}},
 		Tests: "TestL36_",
 	},
 	{
 		Name:  "job that is never taken over",
-		Edits: []Edit{{"_overdue_jobs", "v_job.in_time is not true", "v_job.in_time is null"}},
+		Edits: []Edit{{"_overdue_jobs", "j.in_time is not true", "j.in_time is null"}},
 		Tests: "TestM8_OneRunnerPerJob",
 	},
 	{

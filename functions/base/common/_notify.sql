@@ -10,11 +10,15 @@ returns void
 language plpgsql
 volatile
 as $$
+declare
+	v_lease text;
 begin
 	if current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') then
 		return;
 	elsif starts_with(p_target, {{ template "lease mark" }}) then
-		perform pg_notify('pgqueue:' || l, '') from unnest(string_to_array(substr(p_target, 2), {{ template "lease mark" }})) l;
+		foreach v_lease in array string_to_array(substr(p_target, 2), {{ template "lease mark" }}) loop
+			perform pg_notify('pgqueue:' || v_lease, '');
+		end loop;
 	else
 		perform pg_notify('pgqueue:' || p_namespace, p_target);
 	end if;

@@ -13,6 +13,7 @@ as $$
 declare
 	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), p_max, p_max, 0, p_prefetch, p_prefetch_bytes,
 		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)::pgqueue._claiming;
+	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];
 	v_queue text;
@@ -30,8 +31,9 @@ begin
 
 	-- 1. Read the lease. _claim_queue locks it once there is a task to claim.
 	select coalesce(p_queues, l.queues, '{default}'), l.task_names, l.batch_names, l.suspects, l.peer_key, l.poll_state,
-		exists (select from pgqueue.pause p where p.namespace = p_namespace)
-	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.has_pauses
+		exists (select from pgqueue.pause p where p.namespace = p_namespace),
+		(select true from pgqueue.claim_position p where p.namespace = p_namespace order by p.key desc, p.version desc limit 1)
+	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.has_pauses, v_has_positions
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.id between p_lease_id and p_lease_id and l.expires_at > c.now
 	-- Renewals can leave index entries for dead versions of the lease's row. Entries with equal keys are sorted by ctid, and the newest
@@ -45,8 +47,10 @@ begin
 	end if;
 
 	-- 2. Find out which parts of the index to read (see "Positions" in README.md).
-	v_position := pgqueue._load_position(p_namespace, c.queues, c.task_names, c.now);
-	c.ranges := v_position.ranges;
+	if v_has_positions then
+		v_position := pgqueue._load_position(p_namespace, c.queues, c.task_names, c.now);
+		c.ranges := v_position.ranges;
+	end if;
 	v_reads := coalesce(c.reads, pgqueue._claim_reads(p_namespace));
 
 	-- 3. Claim from the named queues in order, and then, if the list includes '*', from all queues in rotation.
@@ -88,7 +92,8 @@ begin
 		-- period. So saving also pays off if the period is longer than 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_wasted > 50 + coalesce(cardinality(c.ranges), 0)
 			or v_position.searched_from < c.now - interval '0.25 ms' * (160 + coalesce(cardinality(c.ranges), 0)) then
-			perform pgqueue._save_position(p_namespace, c.queues, c.task_names, c.now, v_position, v_wasted);
+			perform pgqueue._save_position(p_namespace, c.queues, c.task_names, c.now, case when v_has_positions then v_position
+				else pgqueue._load_position(p_namespace, c.queues, c.task_names, c.now) end, v_wasted);
 		end if;
 	end if;
 	return c;

@@ -23,13 +23,18 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	c pgqueue._claiming;
+	v_task pgqueue.claimed_task;
 begin
 	if claim.max_tasks not between 1 and 10000 then
 		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', claim.max_tasks);
 	end if;
 	c := pgqueue._claim(v_namespace, claim.lease_id, claim.queues, false, coalesce(claim.max_tasks, 1), claim.prefetch,
 		claim.prefetch_bytes, claim.batch_of, claim.batch_wait);
-	if c.served is not null then
+	if cardinality(c.tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
+		foreach v_task in array c.tasks loop
+			return next v_task;
+		end loop;
+	elsif c.tasks is not null then
 		return query select t.* from unnest(c.tasks) t;
 	end if;
 

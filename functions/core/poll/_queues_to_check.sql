@@ -7,24 +7,20 @@ volatile
 as $$
 declare
 	c alias for p_claim;
-	v_sample constant text := c.queues[1 + floor(random() * cardinality(c.queues))::integer];
-	v_waiters pgqueue._waiter[];
-	w pgqueue._waiter;
+	v_changing text[];
+	v_with_tasks text[];
 begin
 	if p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled')) then
-		return c.queues;
+		v_changing := pgqueue._changing_queues(c, c.queues, p_me, p_state);
 	elsif p_state = 'waiting' then
 		-- The waiters of all queues run out at about the same time, so one queue shows whether to extend them.
-		select q.waiters into v_waiters from pgqueue.queue q where q.namespace = c.namespace and q.name between v_sample and v_sample
-		order by q.name desc limit 1;
-		select o.* into w from unnest(v_waiters) o where o.peer_key = p_me.peer_key;
-		if pgqueue._waiter_change(w, p_me, p_state, false, false) is not null then
-			return c.queues;
+		if pgqueue._changing_queues(c, array[c.queues[1 + floor(random() * cardinality(c.queues))::integer]], p_me, p_state) <> '{}' then
+			v_changing := pgqueue._changing_queues(c, c.queues, p_me, p_state);
 		end if;
 	elsif c.served is not null and (p_state = 'polling' or p_state = c.poll_state and c.remaining <= coalesce(c.prefetch, 0)) then
 		return c.served;
 	end if;
-	-- A worker that becomes busy stays the waiter of its empty queues, and passes each on when a task there wakes it.
-	return array(select unnest(c.served) union select unnest(pgqueue._queues_with_tasks(c.namespace, c.queues, c.ranges)) order by 1);
+	v_with_tasks := pgqueue._queues_with_tasks(c.namespace, c.queues, c.ranges);
+	return array(select distinct q from unnest(v_changing || c.served || v_with_tasks) q order by 1);
 end
 $$;

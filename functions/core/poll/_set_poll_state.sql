@@ -14,6 +14,7 @@ begin
 		limit 1
 		for no key update skip locked
 	)
-	update pgqueue.lease l set peer_key = p_peer_key, poll_state = p_state from free f where l.namespace = p_namespace and l.ctid = f.row_id;
+	update pgqueue.lease l set peer_key = p_peer_key, poll_state = p_state from free f
+	where l.namespace = p_namespace and l.ctid = f.row_id;
 end
 $$;

@@ -14,10 +14,12 @@ as $$
 declare
 	c alias for p_claim;
 	-- A waiter lasts for longer in a long list of queues, because extending it writes each of them.
-	v_me pgqueue._waiter := row(c.peer_key, c.lease_id, p_state = 'polling', c.now, pgqueue._add_delay(c.now,
-		greatest(2 * p_wait_for, interval '1 second' * greatest(60, cardinality(c.queues)))), p_wait_for)::pgqueue._waiter;
-	v_queues text[] := c.queues;
-	v_queue record;
+	v_me pgqueue._waiter := row(c.peer_key, c.lease_id, p_state = 'polling', c.now,
+		c.now + make_interval(secs => greatest(60, cardinality(c.queues), 2 * date_part('epoch', p_wait_for))),
+		p_wait_for)::pgqueue._waiter;
+	v_queue text;
+	v_waiters pgqueue._waiter[];
+	v_has_tasks boolean;
 	w pgqueue._waiter;
 	v_change text;
 	v_new pgqueue._waiter;
@@ -28,22 +30,16 @@ begin
 	if c.peer_key is null then
 		v_me.peer_key := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
 	end if;
-	if cardinality(v_queues) > {{ template "few queues" }} then
-		v_queues := pgqueue._queues_to_check(c, v_me, p_state);
-	end if;
-	for v_queue in
-		select n.name, (select o from unnest(q.waiters) o where o.peer_key = v_me.peer_key) as waiter,
-			n.name = '*' or c.ranges is not null or (
-				select true from pgqueue.task_live t where t.namespace = c.namespace and t.queue = n.name and t.claimable limit 1
-			) as has_tasks
-		from unnest(v_queues) n (name)
-		left join lateral (
-			select o.waiters from pgqueue.queue o where o.namespace = c.namespace and o.name between n.name and n.name
-			order by o.name desc limit 1
-		) q on true
-	loop
-		w := v_queue.waiter;
-		v_change := pgqueue._waiter_change(w, v_me, p_state, v_queue.name = any (c.served), c.poll_state is null);
+	foreach v_queue in array case when cardinality(c.queues) > {{ template "few queues" }}
+			then pgqueue._queues_to_check(c, v_me, p_state) else c.queues end loop
+		select (
+				select q.waiters from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
+				order by q.name desc limit 1
+			), v_queue = '*' or c.ranges is not null or (
+				select true from pgqueue.task_live t where t.namespace = c.namespace and t.queue = v_queue and t.claimable limit 1)
+		into v_waiters, v_has_tasks;
+		w := pgqueue._waiter_of(v_waiters, v_me.peer_key);
+		v_change := pgqueue._waiter_change(w, v_me, p_state, v_queue = any (c.served), c.poll_state is null);
 		if v_change is not null then
 			v_new := v_me;
 			if v_change = 'extend' then
@@ -60,22 +56,22 @@ begin
 			end if;
 			if v_new.lease_id is null and p_state = 'waiting' then
 				null; -- no peer is idle, so this worker keeps its turn
-			elsif not pgqueue._set_waiter(c.namespace, v_queue.name, w, v_new, c.now) then
+			elsif not pgqueue._set_waiter(c.namespace, v_queue, w, v_new, c.now) then
 				v_settled := false;
 			else
-				if v_change = 'pass' and v_new.lease_id is not null and v_queue.has_tasks then
-					v_passed := v_passed || v_queue.name;
+				if v_change = 'pass' and v_new.lease_id is not null and v_has_tasks then
+					v_passed := v_passed || v_queue;
 				elsif v_change = 'take' and not v_me.polling and (w.polling or w.until <= c.now or c.poll_state is null) is not false then
 					next_poll := interval '0'; -- for the tasks that were enqueued without waking anyone since this claim
 				end if;
 				w := v_new;
 			end if;
 		end if;
-		if v_queue.has_tasks then
+		if v_has_tasks then
 			if c.max_tasks = 0 and v_change is null then -- this worker was woken for a task just before it lost its turn
 				notify := notify || array_remove(array[pgqueue._waiters_to_wake(array[w], c.now, c.now)], null);
 			elsif p_state <> 'polling' and (p_routine and p_state = 'waiting' and w.lease_id <> c.lease_id) is not true then
-				timed := timed || v_queue.name;
+				timed := timed || v_queue;
 			end if;
 		end if;
 	end loop;

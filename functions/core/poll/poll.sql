@@ -63,7 +63,7 @@ begin
 		v_last.next_poll := greatest(least(v_last.next_poll, interval '24 hours') - (pgqueue._now() - c.now), interval '0');
 	end if;
 	if poll.runner is not null then
-		v_last.overdue := (pgqueue._overdue_jobs(v_namespace, poll.runner, c.now)).jobs;
+		v_last.overdue := pgqueue._watched_jobs(v_namespace, poll.runner, c.now);
 	end if;
 	return next v_last;
 end

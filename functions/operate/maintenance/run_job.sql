@@ -23,7 +23,7 @@ declare
 	v_reaped pgqueue.reaped := (0::bigint, 0::bigint, 0::bigint);
 	v_next interval;
 begin
-	if (run_job.job = any ('{schedules,wake,watch,reap,archive,prune}') and run_job.runner is not null) is not true then
+	if (run_job.job = any ({{ template "jobs" }}) and run_job.runner is not null) is not true then
 		raise exception using errcode = '22023', message = case when run_job.runner is null then 'runner must not be null'
 			else format('job is %L, it must be reap, schedules, wake, archive, prune or watch', run_job.job) end;
 	elsif run_job.every <= interval '0' or run_job.every is not null and run_job.job <> 'reap' then
@@ -45,9 +45,13 @@ begin
 	if run_job.job = 'schedules' then
 		v_next := pgqueue.run_schedules(namespace => v_namespace);
 	elsif run_job.job = 'wake' then
-		v_next := pgqueue.wake_step(v_namespace);
+		-- An idle namespace needs a step only now and then, which shows diagnose that the job is running.
+		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'wake' and c.due_at > v_now - interval '30 seconds';
+		v_next := case when not found or pgqueue._wake_pending(v_namespace, v_now) then pgqueue.wake_step(v_namespace)
+			else interval '1 second' end;
 	elsif run_job.job = 'watch' then
 		v_next := least(greatest(v_jobs.deadline - v_now + interval '10 ms', interval '0.25 seconds'), interval '2 seconds');
+		v_chore.position := array_remove(v_jobs.jobs, 'watch')::text; -- for _watched_jobs
 	elsif run_job.job = 'archive' then
 		v_next := case when pgqueue.archive_step(v_namespace) then interval '0' else interval '2 seconds' end;
 	elsif run_job.job = 'prune' then

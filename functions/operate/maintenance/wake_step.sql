@@ -18,18 +18,7 @@ declare
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step pgqueue._sweep;
 	v_next interval;
-	-- Whether any READY task may be blocked, which is the idle test of _sweep_followers and _sweep_resource_keys. The query below normally
-	-- finds that out. But while an old snapshot prevents vacuuming, which is what _cleanup_deferred reports, the query would read many dead
-	-- index entries. In that case, skip it and assume true.
-	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
-	if not v_waiting then
-		perform from pgqueue.task_live t
-		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
-		order by t.waits_for
-		limit 1;
-		v_waiting := found;
-	end if;
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is null then
@@ -39,9 +28,7 @@ begin
 		if not found then
 			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);
 		end if;
-	elsif not (v_waiting or pgqueue._expiry_pending(v_namespace, v_now) or pgqueue._groups_pending(v_namespace)
-			or pgqueue._steps_pending(v_namespace) or pgqueue._sequences_pending(v_namespace, v_now)
-			or pgqueue._pauses_pending(v_namespace)) then
+	elsif not pgqueue._wake_pending(v_namespace, v_now) then
 		-- There is nothing to do. Return before _wake_step locks this job's row in the table chore, so that the function "maintain", which
 		-- visits every namespace, writes nothing in an idle namespace.
 		return interval '1 second';
@@ -55,7 +42,7 @@ begin
 		-- _wake_step did nothing, because another session is running it or has just run it. If there is a blocked task, or a suspended task
 		-- with a row in step_check, the next run may have a task to wake. In that case, return the time until that run is due, but at least
 		-- 0.1 seconds. Otherwise return 1 second.
-		if v_waiting or pgqueue._suspended_task_has_check(v_namespace) then
+		if pgqueue._blocked_pending(v_namespace) or pgqueue._suspended_task_has_check(v_namespace) then
 			select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 			from pgqueue.chore c
 			where c.namespace = v_namespace and c.name = 'wake';
