@@ -133,7 +133,7 @@ linters:
     presets: []
     rules:
       # Tests throw errors of clean-up away.
-      - path: _test\.go$
+      - path: (_test\.go$|^integration/internal/fixture/)
         linters:
           - errcheck
         text: Error return value of .*\.(Close|Rollback|Release)` is not checked

@@ -110,7 +110,7 @@ func (l *propertyEnv) enqueue(rt *rapid.T) {
 	if err != nil {
 		rt.Fatal(err)
 	}
-	want := l.Model.Enqueue(r, modelWindow1)
+	want := l.Enqueue(r, modelWindow1)
 	switch {
 	case want.Code != "":
 		if got.ErrorCode == nil || *got.ErrorCode != want.Code || *got.ConflictingTaskID != want.Conflict ||
