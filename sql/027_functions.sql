@@ -31,7 +31,7 @@ create type pgqueue._claiming as (
 	batch_due timestamptz,
 	suspects uuid[],
 	suspect_floor integer,
-	has_pauses boolean,
+	screened boolean,
 	ranges pgqueue._claim_range[],
 	reads bigint,
 	unblocked boolean,

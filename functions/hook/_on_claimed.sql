@@ -1,5 +1,7 @@
+{{- /* Whether the namespace p_namespace has a rule that applies to any task. _claim reads this into c.screened. */ -}}
+{{- define "claims are screened" }}exists (select from pgqueue.pause p where p.namespace = p_namespace){{ end -}}
 {{- /* The argument is the name of the result of _claim_queue. c is the claim. */ -}}
-{{- define "guard of _on_claimed" }}{{ . }}.promoted or c.has_pauses or {{ . }}.suspects or {{ . }}.limited{{ end -}}
+{{- define "guard of _on_claimed" }}{{ . }}.promoted or c.screened or {{ . }}.suspects or {{ . }}.limited{{ end -}}
 
 -- Called when a claim has started tasks of p_queue, which are in the claim's field "tasks". A subscriber that refuses some of them unclaims
 -- them (see _unclaim_some) and removes them from that field. The other arguments are the flags of _claim_queue's result.
@@ -17,7 +19,7 @@ begin
 	if p_promoted then -- fairness: tasks have moved from the timer lane to their keys' lanes
 		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, p_queue, c.now, c.now) q);
 	end if;
-	if c.has_pauses and cardinality(c.tasks) > 0 then
+	if c.screened and cardinality(c.tasks) > 0 then
 		select h.tasks, h.woken into c.tasks, v_woken from pgqueue._unclaim_paused(c.namespace, c.tasks) h;
 		c.notify := c.notify || v_woken;
 		c.unblocked := v_woken is not null;

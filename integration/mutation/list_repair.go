@@ -19,7 +19,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "claims ignore pauses",
-		Edits: []Edit{{"_on_claimed", "if c.has_pauses and cardinality(c.tasks) > 0 then", "if false then"}},
+		Edits: []Edit{{"_on_claimed", "if c.screened and cardinality(c.tasks) > 0 then", "if false then"}},
 		Tests: "TestQ15_",
 	},
 	{

@@ -31,9 +31,9 @@ begin
 
 	-- 1. Read the lease. _claim_queue locks it once there is a task to claim.
 	select coalesce(p_queues, l.queues, '{default}'), l.task_names, l.batch_names, l.suspects, l.peer_key, l.poll_state,
-		exists (select from pgqueue.pause p where p.namespace = p_namespace),
+		{{ template "claims are screened" }},
 		(select true from pgqueue.claim_position p where p.namespace = p_namespace order by p.key desc, p.version desc limit 1)
-	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.has_pauses, v_has_positions
+	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.screened, v_has_positions
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.id between p_lease_id and p_lease_id and l.expires_at > c.now
 	-- Renewals can leave index entries for dead versions of the lease's row. Entries with equal keys are sorted by ctid, and the newest

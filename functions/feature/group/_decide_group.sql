@@ -27,6 +27,7 @@ declare
 	v_member text;
 	v_progress record;
 	v_end record;
+	v_ended pgqueue._ended_task;
 	-- If at most this many members are pending, the function locks the task that waits for the group, and then checks the members again.
 	-- Without the lock, two transactions that end the last two members concurrently would each see the other's member as pending, and
 	-- neither would unblock the task. With it, the second transaction waits for the first and sees its change. Only OUTCOME calls end
@@ -82,14 +83,14 @@ begin
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
 		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
-		-- The discarded task may be a member of other groups. Pass null for e.grouped, so that _on_ended does not call _advance_groups for
+		-- The discarded task may be a member of other groups. Clear its field grouped, so that _on_ended does not call _advance_groups for
 		-- those groups. The loop in the calling _advance_groups updates them instead, so a long chain of dependencies causes no deep
 		-- recursion.
-		woken := array(
-			select q
-			from unnest(v_end.ended) e
-			cross join lateral pgqueue._on_ended(p_namespace,
-				array[row(e.task_id, e.lock_key, e.resource_keys, null, e.sequence_status)::pgqueue._ended_task]) q);
+		v_ended := (v_end.ended)[1][1];
+		if v_ended.task_id is not null then
+			v_ended.grouped := null;
+			woken := array(select q from pgqueue._on_ended(p_namespace, array[v_ended]) q);
+		end if;
 		changed := true;
 	end if;
 	verdict := 'DONE';
