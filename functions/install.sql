@@ -5,6 +5,7 @@
 
 -- base/common
 {{ template "base/common/_now.sql" . }}
+{{ template "base/common/_add_in_utc.sql" . }}
 {{ template "base/common/_add_delay.sql" . }}
 {{ template "base/common/_lane.sql" . }}
 {{ template "base/common/_normalize_interval.sql" . }}
@@ -27,6 +28,7 @@
 {{ template "base/common/_namespaces.sql" . }}
 {{ template "base/common/_error_receipt.sql" . }}
 {{ template "base/common/_raise.sql" . }}
+{{ template "base/common/_valid_key.sql" . }}
 {{ template "base/common/_key_error.sql" . }}
 {{ template "base/common/_excerpt.sql" . }}
 {{ template "base/common/_waiters_to_wake.sql" . }}
@@ -130,6 +132,8 @@
 {{ template "core/key/_transfer_key.sql" . }}
 {{ template "core/key/_take_expired_key.sql" . }}
 {{ template "core/key/_update_key_rows.sql" . }}
+{{ template "core/key/_renew_id.sql" . }}
+{{ template "core/key/_holder_of_task.sql" . }}
 {{ template "core/key/_reacquire_key.sql" . }}
 {{ template "core/key/unique_key.sql" . }}
 {{ template "core/key/fingerprint.sql" . }}

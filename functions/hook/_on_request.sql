@@ -9,22 +9,29 @@ declare
 	r alias for p_request;
 	y alias for p_type;
 begin
-	if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
-		r := pgqueue._resolve_sequence(r, y);
+	if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key, r.window_key_only, r.expires_at, r.expires_after,
+			y.expires_after) > 0 then
+		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
+			r := pgqueue._resolve_sequence(r, y);
+		end if;
+		-- Two rare options of the core.
+		if r.window_key_only and r.window_key is null and y.window_required is not true then
+			r.refusal := coalesce(r.refusal,
+				pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
+		elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
+			r := pgqueue._resolve_expiry(r, y.expires_after);
+		end if;
+		if (r.refusal).error_code is not null then
+			return r;
+		end if;
 	end if;
-	-- Two rare options of the core.
-	if r.window_key_only and r.window_key is null and y.window_required is not true then
-		r.refusal := coalesce(r.refusal, pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
-	elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
-		r := pgqueue._resolve_expiry(r, y.expires_after);
-	end if;
-	if (r.refusal).error_code is not null then
-		return r;
-	elsif num_nonnulls(y.fairness_key, y.resource_keys) > 0 then
+	if y.fairness_key is not null or y.resource_keys is not null then
 		r := pgqueue._apply_templates(r, y);
 	end if;
 	if r.fairness_key is not null then
-		r.refusal := coalesce(pgqueue._key_error('fairness_key', r.fairness_key), r.refusal);
+		if not pgqueue._valid_key(r.fairness_key) then
+			r.refusal := pgqueue._key_error('fairness_key', r.fairness_key);
+		end if;
 	end if;
 	if r.resource_keys is not null then
 		if not pgqueue._valid_resource_keys(r.resource_keys) then

@@ -1,3 +1,7 @@
+{{- /* Whether v_receipt is for a new task. Comparing its disposition would cost a session's first enqueue a million instructions, with
+which PostgreSQL resolves the operator = for an enum. */ -}}
+{{- define "task created" }}v_receipt.duplicate_match is null and v_receipt.error_code is null{{ end -}}
+
 -- Enqueues one request and returns its receipt. It validates the request (see _resolve), takes its window key and its active key, locks its
 -- sequence, and inserts the task. If either key shows that the request duplicates an existing task, the receipt is for that task instead. A
 -- rejection is returned in the receipt, not raised.
@@ -30,6 +34,7 @@ declare
 	v_requeued_at timestamptz;
 	v_id uuid;
 	v_lane text;
+	v_claimable boolean;
 	v_waits_for text;
 	v_also_waits_for text[];
 begin
@@ -59,9 +64,10 @@ begin
 
 	-- 2. Take the active key, or return its holder. The loop repeats if another transaction changes the key meanwhile.
 	while r.lock_key is not null loop
-		-- Most keys are new, so check that the key has a row before running the larger query for its holder.
+		-- Most keys are new, so check that the key has a row before running the larger query for its holder. "using >" means "desc",
+		-- but saves a session's first enqueue a search of the catalog for the type's sort operators.
 		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
-		order by l.key desc limit 1;
+		order by l.key using > limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
 			if v_holder.pending and not p_fixed_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
@@ -94,24 +100,24 @@ begin
 	-- 3. Read the clock again for the task's creation time, because this call may have waited for a key. With a time from before the wait,
 	-- the new task could appear to have been created while the key's previous holder was still pending.
 	--
-	-- A task ID contains the creation time in milliseconds. So generate the ID now if there is none yet, or if v_id is at least a
-	-- millisecond old. A preassigned r.task_id is always kept. If v_id_time is set, this call has already stored v_id in the rows of its
-	-- keys, so update those rows with the new ID and time.
+	-- Generate the ID if there is none yet, or again if it is older than the creation time that it must contain.
 	v_now := pgqueue._now();
-	if (v_now - v_id_time < interval '1 millisecond') is not true then
-		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
-		if v_id_time is not null then
-			perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
+	if (v_now - v_id_time < {{ template "precision of IDs" }}) is not true then
+		if v_id_time is null then
+			v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
+		else
+			v_id := pgqueue._renew_id(p_namespace, r, v_now);
 		end if;
 	end if;
 
 	-- 4. Work out when the task may start and what it waits for, and insert it.
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
 		if num_nonnulls(r.sequence_key, r.awaits, v_follows) > 0 then
-			select i.id, i.created_at, i.waits[1], nullif(i.waits[2:], '{}') into v_id, v_now, v_waits_for, v_also_waits_for
+			select i.id, i.created_at, pgqueue._claimable('READY', i.waits[1]), i.waits[1], nullif(i.waits[2:], '{}')
+			into v_id, v_now, v_claimable, v_waits_for, v_also_waits_for
 			from pgqueue._on_inserting(p_namespace, r, v_follows, v_id, v_now) i;
 		end if;
-		r.run_after := coalesce(r.run_after, pgqueue._add_delay(coalesce(r.batch_time, v_now), r.delay));
+		r.run_after := coalesce(r.run_after, pgqueue._add_in_utc(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
@@ -128,10 +134,10 @@ begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
 		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane,
 		sequence_key, requeued_at, expires_at)
-	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
+	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', v_claimable is not false,
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
-		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key, v_requeued_at, r.expires_at);
+		r.fairness_key, coalesce(v_lane, {{ template "unkeyed lane" }}), r.sequence_key, v_requeued_at, r.expires_at);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
 		coalesce(r.run_after, v_now), 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

@@ -12,7 +12,7 @@ declare
 	v_receipt pgqueue.receipt := pgqueue._enqueue(v_namespace, pgqueue._new_request(
 		{{ template "request arguments" }}), wait);
 begin
-	if v_receipt.disposition = 'CREATED' then
+	if {{ template "task created" }} then
 		perform pgqueue._notify(v_namespace, q)
 		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif v_receipt.error_code is not null then

@@ -15,14 +15,7 @@ stable
 as $$
 select k.ordinal::integer, l.task_id, h.pending is true,
 	case when l.beside is not null and w.task_id is not null and h.pending is not true then (
-		select b.id
-		from unnest(l.beside) with ordinality b (id, ordinal)
-		cross join lateral (
-			select o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
-		) s
-		where s.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(s.expires_at, p_now)
-		order by b.ordinal
-		limit 1) end,
+		{{ template "first pending task of key" "l.beside" }}) end,
 	row(k.ordinal, l.task_id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
 		null, null, null, null, null)::pgqueue.receipt,
 	case when k.window_hash is not null and h.pending then pgqueue._policy_hash(h.max_attempts, h.policy) end,

@@ -1,3 +1,20 @@
+{{- /* The tasks b that may hold or inherit an active key: those in the array of IDs given as the argument that are pending. The array's
+order, b.ordinal, is their rank. Both templates need the variable p_namespace. */ -}}
+{{- define "pending tasks of key" -}}
+unnest({{ . }}) with ordinality b (id, ordinal)
+			cross join lateral (
+				select o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
+			) s
+			where s.status in ('READY', 'RUNNING')
+{{- end }}
+
+{{- /* A query for the first of those tasks that has not expired at p_now. */ -}}
+{{- define "first pending task of key" -}}
+select b.id from {{ template "pending tasks of key" . }} and not pgqueue._past_expiry(s.expires_at, p_now)
+			order by b.ordinal
+			limit 1
+{{- end -}}
+
 -- Transfers an active key from a holder that is settled or deleted. Other tasks with this key may still be pending, such as a running task
 -- that lost the key to a newer one (see _supersede). unique_lock.beside lists those tasks, and the first one that is pending inherits the
 -- key. If there is none, p_task_id gets the key. If there is none and p_task_id is null, the holder stays the same.
@@ -32,11 +49,7 @@ begin
 	where t.namespace = p_namespace and t.id = p_holder_id
 	for no key update;
 	if v_beside is not null then
-		v_beside := array(
-			select t.id
-			from unnest(v_beside) with ordinality b (id, ordinal)
-			join pgqueue.task_live t on t.namespace = p_namespace and t.id = b.id and t.status in ('READY', 'RUNNING')
-			order by b.ordinal);
+		v_beside := array(select b.id from {{ template "pending tasks of key" "v_beside" }} order by b.ordinal);
 	end if;
 	update pgqueue.unique_lock l
 	set task_id = coalesce(v_beside[1], p_task_id, l.task_id), beside = nullif(v_beside[2:], '{}')

@@ -4,8 +4,7 @@
 --
 -- It is called in two situations:
 -- - The request's window key is new, but an existing task holds its active key. The window's row must then point to that task.
--- - A millisecond or more has passed since an enqueue wrote the rows, for example because it waited for a lock. A task's ID contains its
---   creation time in milliseconds, so the enqueue has read the clock and generated the ID again, and the rows need the new values.
+-- - The task's ID has been renewed since an enqueue wrote the rows (see _renew_id).
 create or replace function pgqueue._update_key_rows(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

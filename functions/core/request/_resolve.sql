@@ -1,6 +1,6 @@
-{{- /* The body of _resolve, which updates the request r using its task type y. _enqueue includes this template too, because calling
-_resolve would copy both records. The template's argument is the label of an enclosing block. For a valid request without a window key,
-the code may exit that block, which lets _enqueue skip its checks for an error and for a window.
+{{- /* The body of _resolve, which updates the request r using its task type y. _enqueue and _resolve_all include this template
+too, because calling _resolve would copy both records. The template's argument is the label of an enclosing block. For a valid request
+without a window key, the code may exit that block, which lets _enqueue skip its checks for an error and for a window.
 
 PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
 is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts. */ -}}
@@ -38,15 +38,14 @@ begin
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
 		end if;
 	end if;
-	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.window_key, r.window_length, r.refusal,
+	if num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
+		v_valid := v_valid and (r.run_after is null or r.delay is null) and (r.delay between interval '0' and interval '1000 years'
+			and r.run_after <@ tstzrange '[0001-01-01 UTC,10000-01-01 UTC)'
+			and r.scheduled_at <@ tstzrange '[0001-01-01 UTC,10000-01-01 UTC)') is not false;
+	end if;
+	if num_nonnulls(r.on_duplicate, r.delay_at_most, r.window_key, r.window_length, r.refusal,
 			y.on_duplicate, y.window_length, y.active_selector) > 0 then
-		if (r.refusal).error_code is not null then
-			exit resolving;
-		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
-			v_valid := v_valid and (r.run_after is null or r.delay is null) and (r.delay between interval '0' and interval '1000 years'
-				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at)
-					< '10000-01-01 UTC') is not false;
-		end if;
+		exit resolving when (r.refusal).error_code is not null;
 		if num_nonnulls(r.on_duplicate, r.delay_at_most, y.on_duplicate) > 0 then
 			v_given_on_duplicate := r.on_duplicate;
 			r.on_duplicate := coalesce(nullif(v_given_on_duplicate, 'BY_PAYLOAD'), y.on_duplicate);

@@ -13,10 +13,9 @@ begin
 	perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
 	id := p_id;
 	created_at := p_now;
-	if pgqueue._now() - p_now >= interval '1 millisecond' then -- the precision of the time in an ID
+	if pgqueue._now() - p_now >= {{ template "precision of IDs" }} then
 		created_at := pgqueue._now();
-		id := coalesce(r.task_id, pgqueue._new_id(created_at));
-		perform pgqueue._update_key_rows(p_namespace, r, id, created_at);
+		id := pgqueue._renew_id(p_namespace, r, created_at);
 	end if;
 	reason := (pgqueue._append_to_sequences(p_namespace, array[r.sequence_key], array[id]))[1];
 end

@@ -53,21 +53,9 @@ begin
 	perform pgqueue._audit(v_namespace, 'retry', jsonb_build_object('ignore_members', retry.ignore_members, 'start_over', retry.start_over,
 		'ignore_failure_task', retry.ignore_failure_task, 'ignore_expiry', retry.ignore_expiry), array[retry.task_id]);
 	if not v_retried.holds_key then
-		-- The key's row is locked but its holder is not, and may have ended during this call. So read the holder again, last of all. It is
-		-- the first pending task that the row lists, even if the key has not been handed over yet (see _transfer_key).
+		-- The key's row is locked but its holder is not, and may have ended during this call. So read the holder again, last of all.
 		v_now := pgqueue._now();
-		select nullif(c.id, retry.task_id) into v_retried.key_holder_id
-		from (select o.lock_key from pgqueue.task_live o where o.namespace = v_namespace and o.id = retry.task_id limit 1) t
-		cross join lateral (
-			select u.task_id || u.beside as ids from pgqueue.unique_lock u where u.namespace = v_namespace and u.key = t.lock_key limit 1
-		) l
-		cross join lateral unnest(l.ids) with ordinality c (id, ordinal)
-		cross join lateral (
-			select o.status, o.expires_at from pgqueue.task_live o where o.namespace = v_namespace and o.id = c.id limit 1
-		) s
-		where s.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(s.expires_at, v_now)
-		order by c.ordinal
-		limit 1;
+		select nullif(h, retry.task_id) into v_retried.key_holder_id from pgqueue._holder_of_task(v_namespace, retry.task_id, v_now) h;
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
 	return v_retried;
