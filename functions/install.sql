@@ -161,6 +161,7 @@
 {{ template "core/request/_declared_key.sql" . }}
 {{ template "core/request/_resolve_keys.sql" . }}
 {{ template "core/request/_resolve.sql" . }}
+{{ template "core/request/_declared_types.sql" . }}
 {{ template "core/request/_resolve_all.sql" . }}
 {{ template "core/request/_create_tasks.sql" . }}
 
@@ -195,6 +196,7 @@
 {{ template "core/batch/_resource_keys_error.sql" . }}
 {{ template "core/batch/_to_text_array.sql" . }}
 {{ template "core/batch/_raise_item.sql" . }}
+{{ template "core/batch/_batch_ids.sql" . }}
 {{ template "core/batch/_batch.sql" . }}
 {{ template "core/batch/_arrays_error.sql" . }}
 {{ template "core/batch/_array_length.sql" . }}

@@ -81,7 +81,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "duplicate that notifies",
-		Edits: []Edit{{"enqueue_unique", "if v_receipt.disposition = 'CREATED' then", "if v_receipt.task_id is not null then"}},
+		Edits: []Edit{{"enqueue_unique", "if v_receipt.duplicate_match is null and v_receipt.error_code is null then", "if v_receipt.task_id is not null then"}},
 		Tests: "TestA6_",
 	},
 	{
@@ -199,7 +199,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "batch IDs whose suffixes have too few random bits",
-		Edits: []Edit{{"_batch", "::bit(30)::integer", "::bit(16)::integer"}},
+		Edits: []Edit{{"_batch_ids", "::bit(30)::integer", "::bit(16)::integer"}},
 		Tests: "TestBatch_IDSuffixesAreRandom",
 	},
 	{
@@ -209,8 +209,13 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "types ignored by a batch",
-		Edits: []Edit{{"_resolve_all", "t.name = n.name", "false"}},
+		Edits: []Edit{{"_resolve_all", "t.name = v_name", "false"}},
 		Tests: "TestD1_B3_",
+	},
+	{
+		Name:  "type of a batch's first request applied to the others",
+		Edits: []Edit{{"_resolve_all", "r.task_name is distinct from v_name", "false"}},
+		Tests: "TestB1_B3_SameReceiptsAsSingleCalls",
 	},
 	{
 		Name:  "attempts of a task that was LOST left behind when it is deleted",
@@ -241,6 +246,7 @@ var All = append([]Mutation{
 		Name: "key's length counted in characters",
 		Edits: []Edit{
 			{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}, {"_enqueue", "octet_length(r.active_key)", "length(r.active_key)"},
+			{"_resolve_all", "octet_length(r.active_key)", "length(r.active_key)"},
 		},
 		Tests: "TestK_",
 	},

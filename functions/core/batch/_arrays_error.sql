@@ -9,7 +9,8 @@ parallel safe
 as $$
 begin
 	-- Return early for ordinary valid arguments, so that PL/pgSQL need not compile the large expression below.
-	if p_items <= 250000 and (p_items = all (p_lengths)) is not false and p_namespace ~ '^[ -~]{1,48}$' then
+	if p_items <= 250000 and (p_items = all (p_lengths)) is not false
+			and octet_length(p_namespace) <@ int4range '[1,48]' and p_namespace !~ E'[\u0001-\u001f\u007f-\u009f]' then
 		return null;
 	end if;
 	return coalesce(pgqueue._name_error('namespace', p_namespace, 48), case when p_items is null then 'task_names is required' end,

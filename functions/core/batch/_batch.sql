@@ -28,13 +28,11 @@ declare
 	-- enough to wait for a transaction that is already committing. If p_wait is false and the batch times out on a lock that is not a
 	-- key's, such as a table lock, it tries again with a longer timeout.
 	v_timeout_ms integer := 10;
-	v_base_id uuid;
-	v_prefix bytea;
-	v_start integer;
+	v_resolved record;
 	v_ids uuid[];
 	v_lock_keys uuid[];
 	v_windows uuid[];
-	v_sequenced boolean;
+	v_sequenced boolean := false;
 	v_sequence_waits text[];
 	v_error_receipts pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
@@ -50,24 +48,22 @@ declare
 	v_now timestamptz;
 	v_context text;
 begin
-	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
-	-- The batch's task IDs share their first 12 bytes, and the last 4 bytes are a counter. Tasks that are due at the same time are claimed
-	-- in ID order, and therefore in the order of the batch. The counter starts at a random value, because the CLI abbreviates an ID to its
-	-- last 4 bytes. If the counter always started at 0, tasks of different batches would have the same abbreviated IDs. The start value has
-	-- 30 bits, so that the counter cannot overflow.
-	v_base_id := pgqueue._new_id(pgqueue._now());
-	v_prefix := substring(uuid_send(v_base_id) for 12);
-	v_start := ('x' || right(v_base_id::text, 8))::bit(30)::integer;
-	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
-		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
-		case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
-		count(i.sequence_key) > 0
-	into v_ids, v_lock_keys, v_windows, v_error_receipts, v_grouped, v_sequenced
-	from (
-		select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key
-		from (select unnest(p_requests)) u (r)
-		offset 0
-	) i;
+	v_resolved := pgqueue._resolve_all(p_namespace, p_requests);
+	p_requests := v_resolved.requests;
+	v_lock_keys := v_resolved.lock_keys;
+	v_ids := pgqueue._batch_ids(cardinality(p_requests));
+	if not v_resolved.plain then
+		select case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
+			case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
+			count(i.sequence_key) > 0
+		into v_windows, v_error_receipts, v_grouped, v_sequenced
+		from (
+			select (u.r).ordinal, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key
+			from (select unnest(p_requests)) u (r)
+			offset 0
+		) i;
+	end if;
+	v_resolved := null; -- frees a copy of the requests
 	-- v_error_receipts has the errors of the requests that failed validation. Unless p_continue is set, the batch must raise the error of
 	-- its first rejected request. Without window keys, raise the first validation error now. With window keys it is too soon, because an
 	-- earlier request may still be rejected for a conflict on its window key.

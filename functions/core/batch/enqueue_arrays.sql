@@ -56,6 +56,7 @@ declare
 			pgqueue._array_length(payloads), pgqueue._array_length(metadata), pgqueue._array_length(resource_keys),
 			cardinality(expires_ats), cardinality(expires_afters), cardinality(window_keys_only)]);
 	v_receipts pgqueue.receipt[];
+	v_receipt pgqueue.receipt;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -97,7 +98,9 @@ begin
 		group by 1
 	) c
 	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;
-	return query select r.* from unnest(v_receipts) r;
+	foreach v_receipt in array v_receipts loop
+		return next v_receipt;
+	end loop;
 end
 $$;
 comment on function pgqueue.enqueue_arrays is

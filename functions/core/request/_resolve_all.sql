@@ -1,25 +1,36 @@
--- Returns the requests of a batch, each passed through _resolve. It reads all their task types in one statement.
-create or replace function pgqueue._resolve_all(p_namespace text, p_requests pgqueue._request[])
-returns pgqueue._request[]
+-- Resolves each request of a batch (see _resolve). Most batches have one task type, so it reads that of the first request. If another is
+-- needed, it reads all types of the batch in one statement.
+-- OUT requests: the resolved requests. OUT lock_keys: the hash of each one's active key.
+-- OUT plain: true if every request is valid, and none has a window key or a sequence key, or joins a group.
+--
+-- This is a loop rather than a query, because starting a query costs as much as resolving several requests.
+create or replace function pgqueue._resolve_all(
+	p_namespace text, p_requests pgqueue._request[], out requests pgqueue._request[], out lock_keys uuid[], out plain boolean)
+returns record
 language plpgsql
 stable
 as $$
 declare
-	v_names text[] := array(select distinct (unnest(p_requests)).task_name);
+	r pgqueue._request;
+	y pgqueue.task_type;
+	v_name text := (p_requests[1]).task_name; -- the name for which y was looked up
 	v_declared text[];
 	v_types pgqueue.task_type[];
-	v_type pgqueue.task_type;
 begin
-	for v_type in
-		select y.*
-		from unnest(v_names) n (name)
-		cross join lateral (select t.* from pgqueue.task_type t where t.namespace = p_namespace and t.name = n.name limit 1) y
-	loop
-		v_declared := array_append(v_declared, v_type.name);
-		v_types := array_append(v_types, v_type);
+	requests := '{}'::pgqueue._request[];
+	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = v_name;
+	foreach r in array p_requests loop
+		if r.task_name is distinct from v_name then
+			if v_declared is null then
+				select d.names, d.types into v_declared, v_types from pgqueue._declared_types(p_namespace, p_requests) d;
+			end if;
+			v_name := r.task_name;
+			y := v_types[array_position(v_declared, v_name)];
+		end if;
+		{{ template "resolve request" "resolving" }}
+		requests := array_append(requests, r);
+		lock_keys := array_append(lock_keys, r.lock_key);
+		plain := plain is not false and num_nonnulls(r.refusal, r.window_hash, r.sequence_key) = 0 and r.grouped is not true;
 	end loop;
-	return array(
-		select pgqueue._resolve(p_namespace, i.r, v_types[array_position(v_declared, (i.r).task_name)])
-		from (select unnest(p_requests)) i (r));
 end
 $$;
