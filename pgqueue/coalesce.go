@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// maxUnbatched is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
-	maxUnbatched = 4
-	// maxBatches is how many batches may be in flight concurrently, so that the client and server can work on one while another commits. A
-	// second batch starts only if at least minParallelBatch enqueues are queued. For fewer, the overhead of an extra call outweighs the
-	// gain from running concurrently.
-	maxBatches       = 2
-	minParallelBatch = 16
+	// maxBatches is how many batches may be in flight concurrently, so that the client and server can work on one while another commits.
+	maxBatches = 2
+	// minParallelBatch is the smallest size into which the concurrent enqueues are divided to fill maxBatches. On the server, a batch of
+	// two costs about as much as two single enqueues, and each further enqueue adds a quarter of a single one (see bench/budgets.txt).
+	minParallelBatch = 3
+	// maxUnbatched is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched. Up to this number,
+	// they are too few for two batches, and a single batch would leave the server idle while it commits.
+	maxUnbatched = 5
 	// batchOverlapAfter is the longest that the next batch waits for the reply to a batch in flight. This limit keeps one slow call from
 	// blocking all other enqueues.
 	batchOverlapAfter = 20 * time.Millisecond
@@ -45,10 +46,9 @@ type coalescer struct {
 	batchedInFlight int // number of enqueues in the batches in flight
 	queue           []*coalesced
 	// lastReplyAt is when the latest batch received its reply, or when it had been in flight for batchOverlapAfter, whichever came first.
-	// callers is how many enqueues were queued or in a batch in flight at lastReplyAt. shouldLinger uses both to decide whether the next
-	// batch should wait for more enqueues.
+	// returning is how many callers have had a reply and not enqueued again. They are expected for batchLinger after lastReplyAt.
 	lastReplyAt time.Time
-	callers     int
+	returning   int
 }
 
 // coalesced is an enqueue that is waiting to join a batch or has already joined one.
@@ -95,8 +95,7 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 		return receipt, err
 	}
 	e := &coalesced{ctx: ctx, request: r, done: make(chan struct{})}
-	q.queue = append(q.queue, e)
-	q.startBatch()
+	q.add(e)
 	q.mu.Unlock()
 	select {
 	case <-e.done:
@@ -108,6 +107,13 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 		return q.client.send(ctx, r)
 	}
 	return e.receipt, e.err
+}
+
+// add queues an enqueue for the next batch. The caller must hold q.mu.
+func (q *coalescer) add(e *coalesced) {
+	q.queue = append(q.queue, e)
+	q.returning = max(q.returning-1, 0)
+	q.startBatch()
 }
 
 // startBatch starts a sendBatch goroutine if there is none, or if there are fewer than maxBatches and at least minParallelBatch enqueues
@@ -122,19 +128,16 @@ func (q *coalescer) startBatch() {
 // sendBatch sends one batch from the queue and wakes its callers. When the database replies, or after batchOverlapAfter if that is sooner,
 // it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
-	for q.shouldLinger() {
+	for q.shouldLinger(time.Now()) {
 		runtime.Gosched()
 	}
-	b := q.take()
+	b := q.take(time.Now())
 	if b == nil {
 		return
 	}
 	defer b.cancel()
 	next := sync.OnceFunc(func() {
-		q.mu.Lock()
-		q.lastReplyAt, q.callers = time.Now(), len(q.queue)+q.batchedInFlight
-		q.batchedInFlight -= len(b.enqueues)
-		q.mu.Unlock()
+		q.replied(b, time.Now())
 		go q.sendBatch()
 	})
 	timer := time.AfterFunc(batchOverlapAfter, next)
@@ -146,29 +149,46 @@ func (q *coalescer) sendBatch() {
 	}
 }
 
-// batchSize returns how many of the concurrent enqueues go into one batch. They are divided equally among maxBatches batches, unless that
-// would give a batch fewer than minParallelBatch; then one batch takes them all.
-func batchSize(enqueues int) int {
-	if enqueues < maxBatches*minParallelBatch {
-		return enqueues
-	}
-	return (enqueues + maxBatches - 1) / maxBatches
-}
-
-// shouldLinger reports whether the next batch should still wait for callers of the previous one to enqueue again; see batchLinger.
-func (q *coalescer) shouldLinger() bool {
+// replied records that a batch no longer counts as in flight, and that its callers may soon enqueue again.
+func (q *coalescer) replied(b *coalescedBatch, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.queue) < batchSize(q.callers) && time.Since(q.lastReplyAt) < batchLinger
+	q.returning = q.expected(now) + len(b.enqueues)
+	q.lastReplyAt = now
+	q.batchedInFlight -= len(b.enqueues)
+}
+
+// expected returns how many callers of earlier batches are still expected to enqueue again. The caller must hold q.mu.
+func (q *coalescer) expected(now time.Time) int {
+	if now.Sub(q.lastReplyAt) >= batchLinger {
+		return 0
+	}
+	return q.returning
+}
+
+// batchSize returns how many enqueues go into one batch. The concurrent callers are divided equally among up to maxBatches batches of at
+// least minParallelBatch. Expected callers count too: otherwise, after two batches have replied together, the first callers to return
+// would fill both, and the others would wait for a whole call. The caller must hold q.mu.
+func (q *coalescer) batchSize(now time.Time) int {
+	callers := len(q.queue) + q.batchedInFlight + q.expected(now)
+	batches := min(max(callers/minParallelBatch, 1), maxBatches)
+	return min((callers+batches-1)/batches, maxCoalesced)
+}
+
+// shouldLinger reports whether the next batch should still wait for callers of the previous ones to enqueue again; see batchLinger.
+func (q *coalescer) shouldLinger(now time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.expected(now) > 0 && len(q.queue) < q.batchSize(now)
 }
 
 // take removes the next batch from the queue and returns it, leaving out withdrawn enqueues. If the batch would be empty, it decrements
 // q.batches and returns nil, and the calling goroutine must exit.
-func (q *coalescer) take() *coalescedBatch {
+func (q *coalescer) take(now time.Time) *coalescedBatch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	b := &coalescedBatch{}
-	limit := min(batchSize(len(q.queue)+q.batchedInFlight), maxCoalesced)
+	limit := q.batchSize(now)
 	taken, size := 0, 0
 	for _, e := range q.queue {
 		size += len(e.request.Payload) + len(e.request.Metadata)
