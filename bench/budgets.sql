@@ -26,6 +26,12 @@ from generate_series(1, 26) n, generate_series(1, case when n <= 6 then 10 else 
 group by n
 order by n;
 
+create table small_batch as
+select s.size, b.n, array(select 'small-' || s.size || '-' || k from unnest(b.keys[:s.size]) k) as keys,
+	jsonb_path_query_array(b.payloads, '$[0 to $size - 1]', to_jsonb(s)) as payloads,
+	jsonb_path_query_array(b.metadata, '$[0 to $size - 1]', to_jsonb(s)) as metadata
+from batch b, (values (2), (8)) s (size);
+
 -- The first statement enqueues tasks that hold active keys, so that later enqueues with the same keys are duplicates.
 -- The second adds enough window keys that no B-tree index grows by a level during the measurement. An extra level would change the
 -- instruction counts.
