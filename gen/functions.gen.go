@@ -3652,6 +3652,9 @@ type ForgetWindowParams struct {
 //
 // Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the
 // window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.
+//
+// Errors: 40001 above READ COMMITTED, if the window was opened or changed after the transaction's snapshot (retry the
+// transaction).
 func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)

@@ -287,6 +287,41 @@ func TestW8_ForgetWaitsForAnUncommittedWindow(t *testing.T) {
 	}
 }
 
+// W8: above READ COMMITTED, forget_window fails with 40001 if an enqueue opened the window after its snapshot, whether that had committed
+// before the call or commits during it. The window stays open.
+func TestW8_ForgetFailsForAWindowOpenedAfterItsSnapshot(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	producer := e.Session(t, ReadCommitted)
+	for _, level := range []string{RepeatableRead, Serializable} {
+		operator := e.Session(t, level)
+		for _, committed := range []bool{true, false} {
+			e := e.NewNamespace()
+			Exec(t, operator, "begin")
+			Exec(t, operator, "select from pgqueue.unique_window where namespace = $1::text", e.NS) // takes the snapshot
+			Exec(t, producer, "begin")
+			id := WantCreated(t, Enqueue(t, producer, e.Window("w", time.Hour)))
+			if committed {
+				Exec(t, producer, "commit")
+			}
+			done := make(chan error, 1)
+			go func() {
+				_, err := gen.ForgetWindow(t.Context(), operator, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &e.NS})
+				done <- err
+			}()
+			if !committed {
+				waitEndedOrBlocked(t, e, done, operator, producer)
+				Exec(t, producer, "commit")
+			}
+			if err := Wait(t, done); CodeOf(err) != "40001" {
+				t.Errorf("%s, committed before the call %t: forget_window returned %v, want 40001", level, committed, err)
+			}
+			Exec(t, operator, "rollback")
+			WantReused(t, e.Enqueue(t, e.Window("w", time.Hour)), id, gen.DuplicateMatchWindow)
+		}
+	}
+}
+
 // L7: of two concurrent retries of a task, the second finds the task pending and fails, even if the task ends again right afterwards. It
 // must not report the task as running beside itself.
 func TestL7_RetryDoesNotNameItsOwnTask(t *testing.T) {

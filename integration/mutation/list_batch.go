@@ -83,6 +83,12 @@ var keyRaces = []Mutation{
 		Tests: "TestW8_ForgetWaitsForAnUncommittedWindow",
 	},
 	{
+		Name: "forget_window that misses a window opened after its snapshot",
+		Edits: []Edit{{"forget_window", "if v_key is null then",
+			"if not exists (select from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key) then"}},
+		Tests: "TestW8_ForgetFailsForAWindowOpenedAfterItsSnapshot",
+	},
+	{
 		Name:  "wait behind another waiter taken for a table lock",
 		Edits: []Edit{{"_waited_for_row", "l.locktype = 'tuple'", "false"}},
 		Tests: "TestA16_NoWaitBehindAnotherWaiter",

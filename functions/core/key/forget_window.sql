@@ -36,4 +36,5 @@ begin
 end
 $$;
 comment on function pgqueue.forget_window is
-'Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.';
+'Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.
+Errors: 40001 above READ COMMITTED, if the window was opened or changed after the transaction''s snapshot (retry the transaction).';
