@@ -532,6 +532,7 @@
 {{ template "operate/task/_failed_tasks.sql" . }}
 {{ template "operate/task/_history_candidates.sql" . }}
 {{ template "operate/task/_search_step.sql" . }}
+{{ template "operate/task/_retrying_tasks.sql" . }}
 {{ template "operate/task/_search_error.sql" . }}
 {{ template "operate/task/find_tasks.sql" . }}
 {{ template "operate/task/count_waiting.sql" . }}

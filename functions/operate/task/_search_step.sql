@@ -1,3 +1,4 @@
+{{- define "search step" }}250{{ end -}}
 -- Selects the next tasks for find_tasks to check against its filters. find_tasks searches in descending ID order, from p_before (exclusive)
 -- down to p_from. Each call of this function covers only a small part of that range, because each task may cost a disk read.
 --
@@ -16,7 +17,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_step constant integer := 250;
+	v_step constant integer := {{ template "search step" }};
 	v_attempted uuid[];
 	v_history_end uuid;
 begin

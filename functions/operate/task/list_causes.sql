@@ -30,7 +30,6 @@ declare
 		when v_max_tasks not between 1 and 1000000 then format('max_tasks is %s, it must be from 1 to 1000000', v_max_tasks)
 	end;
 	v_tasks pgqueue._failed_task[];
-	v_retrying pgqueue._failed_task[];
 	v_truncated boolean;
 begin
 	if v_error is not null then
@@ -38,24 +37,8 @@ begin
 	end if;
 	select f.tasks, f.truncated into v_tasks, v_truncated
 	from pgqueue._failed_tasks(v_namespace, list_causes.since, list_causes.task_name, list_causes.queue, v_max_tasks) f;
-	select coalesce(array_agg(row(r.id, r.name, r.queue, r.status, r.finished_at)::pgqueue._failed_task order by r.id desc), '{}')
-	into v_retrying
-	from (
-		select t.id, t.name, t.queue, t.status, a.finished_at
-		from pgqueue.task_live t
-		cross join lateral (
-			select n.finished_at from pgqueue.attempt n
-			where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
-		) a
-		where t.namespace = v_namespace
-			and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, t.suspended_in = t.lease_number, null)
-			and t.name = coalesce(list_causes.task_name, t.name) and t.queue = coalesce(list_causes.queue, t.queue)
-			and a.finished_at >= coalesce(list_causes.since, '-infinity')
-		order by t.id desc
-		limit v_max_tasks + 1
-	) r;
-	v_tasks := v_tasks || v_retrying[:v_max_tasks];
-	v_truncated := v_truncated or cardinality(v_retrying) > v_max_tasks;
+	select v_tasks || r.tasks, v_truncated or r.truncated into v_tasks, v_truncated
+	from pgqueue._retrying_tasks(v_namespace, list_causes.since, list_causes.task_name, list_causes.queue, v_max_tasks) r;
 	return query
 	select pgqueue._cause_id(g.pattern), g.pattern, coalesce(nullif(btrim(left(pgqueue._error_line(g.example), 300)), ''), g.pattern),
 		g.retrying, g.tasks - g.retrying, g.first_at, g.last_at, g.names, g.queues, g.last_id, g.causes, v_truncated
@@ -76,4 +59,4 @@ end
 $$;
 comment on function pgqueue.list_causes is
 'Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded or expired after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
-since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any. max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. namespace: default ''default''. Errors: 22023 bad argument.';
+since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any. max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. The search for retrying tasks also stops, and sets truncated, after it has passed twice as many others, or at least 20000. namespace: default ''default''. Errors: 22023 bad argument.';
