@@ -48,7 +48,8 @@ begin
 	end loop;
 	v_ctids := array(
 		select o.ctid from pgqueue.unique_window o
-		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		where o.namespace = p_namespace and o.expires_at <= p_now and isfinite(o.expires_at)
+			and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 		order by o.expires_at offset v_skipped limit p_max for update skip locked);
 	v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_ctids::text[], p_now);
 	windows := v_batch.changed;

@@ -29,7 +29,7 @@ declare
 begin
 	tasks := bigint '0';
 	unfinished := false;
-	perform pgqueue._release_kept(p_namespace, p_max);
+	perform pgqueue._release_kept(p_namespace, p_max, p_exhaustive);
 	for v_kind in select k.* from pgqueue._prunable_kinds(p_namespace, p_now, p_overrides) k order by k.cutoff desc, k.oldest loop
 		v_pass := format('prune %s %L %L', v_kind.status, v_kind.queue, v_kind.name);
 		while v_remaining > 0 loop
