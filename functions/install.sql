@@ -215,6 +215,7 @@
 {{ template "core/claim/_load_position.sql" . }}
 {{ template "core/claim/_advance_ranges.sql" . }}
 {{ template "core/claim/_save_position.sql" . }}
+{{ template "core/claim/_skip_expired.sql" . }}
 {{ template "core/claim/_next_due.sql" . }}
 {{ template "core/claim/_register_waiter.sql" . }}
 {{ template "core/claim/_set_polling.sql" . }}

@@ -22,15 +22,15 @@ begin
 		return null;
 	end if;
 	with recent as materialized (
-		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable
+		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable, t.expires_at
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.id >= v_first_id and not pgqueue._past_expiry(t.expires_at, p_now)
+		where t.namespace = p_namespace and t.id >= v_first_id
 		order by t.id
 		limit p_limit)
 		union all
-		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable
+		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable, t.expires_at
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.claimable and t.requeued_at >= p_since and not pgqueue._past_expiry(t.expires_at, p_now)
+		where t.namespace = p_namespace and t.claimable and t.requeued_at >= p_since
 		order by t.requeued_at
 		limit p_limit)
 	), range as (
@@ -40,7 +40,7 @@ begin
 			select a.queue, a.priority, a.lane, a.run_after,
 				case when a.run_after < p_since and a.lane <> {{ template "timer lane" }} then a.id else v_nil end as id
 			from recent a
-			where a.claimable and p_queues && array[a.queue::text, '*']
+			where a.claimable and not pgqueue._past_expiry(a.expires_at, p_now) and p_queues && array[a.queue::text, '*']
 				and (a.name = any (p_task_names) or a.run_after > p_now) is not false
 		) t
 		group by t.queue, t.priority, t.lane, t.id

@@ -17,7 +17,7 @@ begin
 		v_queue := pgqueue._next_queue(c.namespace, v_queue, v_rotation.lane, c.ranges, c.now);
 		exit when v_queue is null;
 		v_found := pgqueue._claim_queue(c.namespace, v_queue, c.lease_id, c.task_names, c.suspect_floor, c.remaining, c.now, c.ranges,
-			current_setting('transaction_isolation') <> 'read committed');
+			current_setting('transaction_isolation') <> 'read committed', c.queues);
 		if v_found.tasks is not null then
 			v_served := v_queue;
 		end if;

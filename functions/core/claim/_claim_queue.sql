@@ -6,9 +6,10 @@
 -- p_suspect_floor: skip the tasks whose crash_limit is at most this number (see _suspect_floor). Null skips none.
 -- p_ranges: the ranges of the claim's position (see "Positions" in README.md), or null to scan task_claim_idx from the front.
 -- p_explain_conflict: add a hint to the serialization failure that concurrent claims cause above READ COMMITTED.
+-- p_queues: all queues of the claim (see _skip_expired).
 create or replace function pgqueue._claim_queue(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
-	p_ranges pgqueue._claim_range[], p_explain_conflict boolean)
+	p_ranges pgqueue._claim_range[], p_explain_conflict boolean, p_queues text[])
 returns pgqueue._claimed
 language plpgsql
 volatile
@@ -21,11 +22,13 @@ declare
 	v_due boolean;
 	v_claimable boolean;
 	v_locked boolean;
+	v_expires_at timestamptz;
 	v_ctids tid[];
 begin
 	if p_explain_conflict then
 		begin
-			return pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, p_limit, p_now, p_ranges, false);
+			return pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, p_limit, p_now, p_ranges, false,
+				p_queues);
 		exception when serialization_failure then
 			raise exception using errcode = '40001', message = sqlerrm, hint = format(
 				'Claim at READ COMMITTED, where concurrent claims do not conflict. This transaction is %s.',
@@ -36,8 +39,8 @@ begin
 		-- Find the next lower priority and its first lane (see _lane). The lane for tasks without a fairness key sorts last. So if a
 		-- different lane is first, this priority has tasks with fairness keys, and must be claimed by round robin.
 		if p_ranges is null then
-			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}
-			into v_priority, v_lane, v_due, v_claimable
+			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}, t.expires_at
+			into v_priority, v_lane, v_due, v_claimable, v_expires_at
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
 			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after
@@ -52,6 +55,15 @@ begin
 		exit when not found;
 		if not (v_due and v_claimable) then -- the first task of this priority does not show that there is one to claim
 			continue when not v_due and v_lane = {{ template "unkeyed lane" }};
+			if v_expires_at <= p_now then
+				p_ranges := pgqueue._skip_expired(p_namespace, p_queue, v_priority, p_queues, p_task_names, p_now);
+				if p_ranges is not null then -- begin this priority again, from the ranges
+					v_priority := v_priority + 1;
+					v_due := null;
+					v_claimable := null;
+					continue;
+				end if;
+			end if;
 			continue when v_locked is null
 				and not pgqueue._has_due_task(p_namespace, p_queue, v_priority, p_task_names, p_suspect_floor, p_now);
 		end if;

@@ -7,6 +7,7 @@
 	which limits the total delay to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
+{{- define "max ranges" }}2000{{ end -}}
 -- Saves a position (see "Positions" in README.md) as a new row of claim_position, and deletes the row that it replaces. p_position is the
 -- result of _load_position. p_cost is the number of index reads that the claim wasted, that is, those beyond the reads expected for the
 -- tasks that it claimed (see _claim_reads).
@@ -30,7 +31,8 @@ declare
 	p alias for p_position;
 	-- The most ranges that are worth saving. With more, reading the ranges would cost a claim more than scanning the index from the front.
 	-- The limit allows one range per 3 index entries that such a scan reads, and 2000 ranges at most.
-	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
+	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3,
+		{{ template "max ranges" }});
 	v_oldest bigint := p.version;
 	v_costly boolean;
 begin
@@ -62,6 +64,10 @@ begin
 		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
 		-- Either the position is suspended (it has no ranges and has not expired), or an upgrade is still building task_requeued_idx.
 		-- Claims need that index to add requeued tasks to a position's ranges.
+		return;
+	elsif (select o.version > coalesce(p.version, 0) and o.expires_at > p_now from pgqueue.claim_position o
+		where o.namespace = p_namespace and o.key = p.key order by o.version desc limit 1) then
+		-- The position has been rebuilt since the claim loaded it, by a concurrent claim or by _skip_expired.
 		return;
 	else
 		p := pgqueue._record_open_transactions(p_namespace, p, p_now);

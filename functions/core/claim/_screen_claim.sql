@@ -51,7 +51,7 @@ begin
 		end if;
 		exit when c.remaining <= c.stop_at;
 		p_found := pgqueue._claim_queue(c.namespace, p_queue, c.lease_id, c.task_names, c.suspect_floor, c.remaining, c.now, c.ranges,
-			current_setting('transaction_isolation') <> 'read committed');
+			current_setting('transaction_isolation') <> 'read committed', c.queues);
 	end loop;
 	c.tasks := v_kept;
 	return c;
