@@ -505,7 +505,8 @@ type ErrorCause struct {
 	LastTaskID uuid.UUID
 	// The number of causes on all pages.
 	Causes int64
-	// True in every row if max_tasks was reached. Counts are then lower bounds, and causes may be missing.
+	// True in every row if the search stopped early, as it does at max_tasks. Counts are then lower bounds, and causes may be
+	// missing.
 	Truncated bool
 }
 
@@ -4152,7 +4153,8 @@ type ListCausesParams struct {
 //
 // since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any.
 // max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many
-// retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. namespace: default 'default'.
+// retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. The search for retrying tasks
+// also stops, and sets truncated, after it has passed twice as many others, or at least 20000. namespace: default 'default'.
 // Errors: 22023 bad argument.
 func ListCauses(ctx context.Context, db DB, p ListCausesParams) ([]ErrorCause, error) {
 	var a args

@@ -238,7 +238,7 @@ create table pgqueue.error_cause ( -- type
 	last_task_id uuid not null,
 	-- The number of causes on all pages.
 	causes bigint not null,
-	-- True in every row if max_tasks was reached. Counts are then lower bounds, and causes may be missing.
+	-- True in every row if the search stopped early, as it does at max_tasks. Counts are then lower bounds, and causes may be missing.
 	truncated boolean not null
 );
 

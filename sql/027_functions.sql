@@ -39,7 +39,8 @@ create type pgqueue._claiming as (
 	served text[],
 	notify text[],
 	peer_key bigint,
-	poll_state text
+	poll_state text,
+	cut_short boolean
 );
 comment on type pgqueue._claiming is 'The state of one call of claim or poll.';
 comment on column pgqueue._claiming.remaining is 'How many more tasks the claim may return.';
@@ -53,6 +54,7 @@ comment on column pgqueue._claiming.reads is 'The value of _claim_reads above wh
 comment on column pgqueue._claiming.unblocked is 'Whether the last subscribers of _on_claimed have unblocked waiting tasks, which it may then take.';
 comment on column pgqueue._claiming.tasks is 'The tasks that the last step has claimed and kept.';
 comment on column pgqueue._claiming.served is 'The elements of queues that had tasks for this claim.';
+comment on column pgqueue._claiming.cut_short is 'Whether the claim has stopped setting blocked tasks aside, although more tasks may be due.';
 comment on column pgqueue._claiming.notify is 'The queues that the public function must notify.';
 
 create type pgqueue._waiter as (
@@ -154,5 +156,8 @@ comment on column pgqueue.chore.expiry_id is 'Unused.';
 comment on column pgqueue.chore.pause_position is 'Unused.';
 comment on column pgqueue.chore.pause_hash is 'Unused.';
 comment on column pgqueue.chore.pause_rescan_at is 'Unused.';
+
+comment on column pgqueue.error_cause.truncated is
+'True in every row if the search stopped early, as it does at max_tasks. Counts are then lower bounds, and causes may be missing.';
 
 {{ .functions }}

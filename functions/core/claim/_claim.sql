@@ -12,7 +12,7 @@ volatile
 as $$
 declare
 	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), p_max, p_max, 0, p_prefetch, p_prefetch_bytes,
-		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)::pgqueue._claiming;
+		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)::pgqueue._claiming;
 	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];

@@ -47,12 +47,16 @@ begin
 		end if;
 		if v_try = {{ $maxTries }} then
 			c.notify := c.notify || p_queue; -- so that another claim takes the remaining tasks
+			c.cut_short := true;
 			exit;
 		end if;
 		exit when c.remaining <= c.stop_at;
 		p_found := pgqueue._claim_queue(c.namespace, p_queue, c.lease_id, c.task_names, c.suspect_floor, c.remaining, c.now, c.ranges,
 			current_setting('transaction_isolation') <> 'read committed', c.queues);
 	end loop;
+	if p_queue = any (c.notify) then -- workers that claim from all queues do not listen for the queue's name
+		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, '*', c.now, c.now) q);
+	end if;
 	c.tasks := v_kept;
 	return c;
 end

@@ -51,7 +51,7 @@ begin
 	end if;
 
 	-- 3. Tell the worker when to poll again, and which maintenance to take over.
-	v_last.next_poll := v_waiting.next_poll;
+	v_last.next_poll := case when c.cut_short and v_has_room then interval '0' else v_waiting.next_poll end;
 	if v_has_room and v_waiting.timed is not null then
 		v_due := pgqueue._next_due(v_namespace, v_waiting.timed, coalesce(c.lease_names, c.task_names), c.now, c.ranges);
 		v_last.next_poll := least(v_last.next_poll, v_due - c.now);
