@@ -4,6 +4,7 @@
 package scenario
 
 import (
+	"context"
 	_ "embed" // for Fixture
 	"fmt"
 	"slices"
@@ -228,21 +229,30 @@ type Scenario struct {
 	Tuned bool
 }
 
-// All returns the scenarios of every public function in the catalog. Procedures have none, because they only call public functions.
-func All(t *testing.T, db gen.DB) (found []Scenario) {
+// All is [List] for a test, which it fails if there is an error.
+func All(t *testing.T, db gen.DB) []Scenario {
 	t.Helper()
-	rows, err := db.Query(t.Context(), `select p.proname::text, p.provolatile = 'v', ('namespace' = any (p.proargnames)) is true
+	found, err := List(t.Context(), db)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+// List returns the scenarios of every public function in the catalog. Procedures have none, because they only call public functions.
+func List(ctx context.Context, db gen.DB) (found []Scenario, err error) {
+	rows, err := db.Query(ctx, `select p.proname::text, p.provolatile = 'v', ('namespace' = any (p.proargnames)) is true
 		from pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and p.proname !~ '^_' and p.prokind = 'f'
 		order by 1`)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	var function string
 	var writes, namespaced bool
 	_, err = pgx.ForEachRow(rows, []any{&function, &writes, &namespaced}, func() error {
 		if arguments[function] == nil {
-			t.Errorf("pgqueue.%s has no scenario", function)
+			return fmt.Errorf("pgqueue.%s has no scenario", function)
 		}
 		for i, list := range arguments[function] {
 			if namespaced && !strings.Contains(list, "namespace =>") {
@@ -258,10 +268,7 @@ func All(t *testing.T, db gen.DB) (found []Scenario) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return found
+	return found, err
 }
 
 // Names maps each placeholder, such as "ns" or "running", to a fixture's namespace or to the ID of one of its leases or tasks.
