@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -26,6 +27,27 @@ func TestM1_ManyOpenWindows(t *testing.T) {
 		}
 	}); reads > 10 {
 		t.Errorf("the step read %d windows", reads)
+	}
+}
+
+// M1: a session that first pruned while the history was almost empty does not keep a plan that reads all of it.
+func TestM1_PlanFromASmallHistory(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	NotOnCitus(t, "the counters are those of one node")
+	e := NewEnv(t, pgtest.Private())
+	conn := e.Session(t, ReadCommitted)
+	for _, kept := range []int{0, 200} {
+		e.AddFinishedTasks(t, kept, gen.TaskStatusSuccessful, time.Hour)
+		e.AddFinishedTasks(t, 1, gen.TaskStatusSuccessful, 30*24*time.Hour)
+		e.ArchiveAll(t)
+		if reads := EntriesRead(t, conn, "task_history_pkey", func() {
+			if n := Value[int64](t, conn, "select tasks from pgqueue.maintain(namespace => $1)", e.NS); n != 1 {
+				t.Errorf("pruned %d tasks, want 1", n)
+			}
+		}); reads > 50 {
+			t.Errorf("pruning read %d archived tasks", reads)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -82,7 +83,7 @@ func TestM1_OneAtATime(t *testing.T) {
 func TestM1_ManyKeptTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, pgtest.Private()) // the dead rows of earlier tests would count as reads
 	e.AddFinishedTasks(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)
 	e.AddFinishedTasks(t, 3000, gen.TaskStatusSuccessful, 6*24*time.Hour)
 	e.AddFinishedTasks(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)

@@ -39,10 +39,13 @@ begin
 	update pgqueue.task_history t
 	set kept_for = t.id
 	where t.namespace = p_namespace and t.ctid = any (array(
-		select h.ctid
-		from pgqueue.task_history h
-		where h.namespace = p_namespace and h.ctid = any (p_ctids) and h.sequence_key is not null
-			and (select e.halts from {{ template "entry of" "h.id" }} e)));
+		select h.row_id
+		from (
+			select o.ctid as row_id, o.id from pgqueue.task_history o
+			where o.namespace = p_namespace and o.ctid = any (p_ctids) and o.sequence_key is not null
+			offset 0 -- otherwise the cost of the condition below makes a scan of a small history look cheaper than the ctids
+		) h
+		where (select e.halts from {{ template "entry of" "h.id" }} e)));
 	-- The rows updated above have new ctids, so this statement does not delete them. A task's result can be large, so it is passed to
 	-- _on_deleted only if the task is in a group whose waiting task has not succeeded and may still need it.
 	with deleted as (
