@@ -9,6 +9,8 @@ create table reason (position serial, calls text, things text, kind text, why te
 insert into reason (calls, things, kind, why) values
 	('claim|poll|count_startable', '^expired', 'needed',
 		'The first call reads an expired backlog once, and saves a position that later calls use to skip it'),
+	('poll', '^groups$', 'needed',
+		'The members are due tasks of a type that the worker lacks. The first call reads them, and saves a position that later calls use'),
 	('claim|list_scopes|count_startable|wake_step|' || :'jobs', 'holders of', 'capped',
 		'A slot is free if its holder has ended, so each holder is looked up. A key has at most 1,000'),
 	('fail|fail_many|snooze|snooze_many|hand_back|close_lease', 'groups of one member', 'capped',
@@ -24,7 +26,7 @@ insert into reason (calls, things, kind, why) values
 	('archive_step|prune_step|prune|' || :'jobs', 'queues|task types', 'needed', 'Statistics and retention are per queue and type'),
 	('archive_step|prune_step|prune|list_errors|list_causes|list_workers|counters|' || :'jobs', :'leased', 'needed',
 		'Reads the running and the finished tasks that are not archived. They share an index, so that completing a task writes no index entry'),
-	('archive_step|prune_step|prune|wake_step|release_stale|pause_tasks|' || :'jobs', :'pending' || '|resource keys|signals of|pauses|failed once', 'capped',
+	('archive_step|prune_step|prune|wake_step|release_stale|pause_tasks|' || :'jobs', :'pending' || '|resource keys|signals of|pauses|failed once|one active key', 'capped',
 		'Works through a batch of 1,000 to 10,000 rows per step, and continues in the next. `prune` also checks every group whose members it keeps'),
 	('list_errors|list_causes', 'retrying|archived failures|halted', 'capped', 'Groups up to `max_tasks` retrying and failed tasks'),
 	('list_errors|list_causes|count_expired|queue_stats|queue_activity|metrics|list_counters|list_queues|count_startable', 'queues|task types', 'needed',
