@@ -221,6 +221,7 @@
 {{ template "core/claim/_load_position.sql" . }}
 {{ template "core/claim/_advance_ranges.sql" . }}
 {{ template "core/claim/_save_position.sql" . }}
+{{ template "core/claim/_skip_expired.sql" . }}
 {{ template "core/claim/_next_due.sql" . }}
 {{ template "core/claim/_register_waiter.sql" . }}
 {{ template "core/claim/_set_polling.sql" . }}
@@ -538,6 +539,7 @@
 {{ template "operate/task/_failed_tasks.sql" . }}
 {{ template "operate/task/_history_candidates.sql" . }}
 {{ template "operate/task/_search_step.sql" . }}
+{{ template "operate/task/_retrying_tasks.sql" . }}
 {{ template "operate/task/_search_error.sql" . }}
 {{ template "operate/task/find_tasks.sql" . }}
 {{ template "operate/task/count_waiting.sql" . }}
