@@ -14,14 +14,18 @@ begin
 	with entry as materialized (
 		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,
-			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks,
-			sum(e.kept) as kept,
+			pgqueue._bucket(e.waited) as waited, pgqueue._bucket(e.ran) as ran, count(*) as tasks, sum(e.kept) as kept,
 			-- The whole days of the wait times are summed separately, as a number. A task whose run_after is in the year 1 has waited 2,000
 			-- years, and about 2,900 such waits would overflow a sum of type interval.
 			sum(date_part('day', w.waited)) as waited_days, sum(w.waited - date_trunc('day', w.waited)) as waited_sum,
-			sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
-		from unnest(p_tallies) e
-		cross join lateral (select greatest(e.started_at - e.run_after, '0') as waited) w
+			sum(greatest(e.ran, '0')) as ran_sum
+		from (
+			select o.queue, o.name, o.status, o.kept, o.created_at, o.finished_at, o.started_at - o.run_after as waited,
+				o.finished_at - o.started_at as ran
+			from unnest(p_tallies) o
+			offset 0 -- prevents inlining, which would repeat the subtractions for each reference
+		) e
+		cross join lateral (select greatest(e.waited, '0') as waited) w
 		group by 1, 2, 3, 4, 5, 6, 7
 	), event as (
 		select e.queue, e.name, e.finished_at as at, e.status, e.tasks, e.waited, e.ran from entry e

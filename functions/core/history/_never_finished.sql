@@ -7,8 +7,11 @@ language plpgsql
 stable
 as $$
 begin
-	return not exists (select from pgqueue.task_count c where c.namespace = p_namespace)
-		and not exists (select from pgqueue.count_log l where l.namespace = p_namespace)
+	perform from pgqueue.task_count c where c.namespace = p_namespace limit 1;
+	if found then
+		return false;
+	end if;
+	return not exists (select from pgqueue.count_log l where l.namespace = p_namespace)
 		and (
 			select count(*) < 1000 and count(t.finished_at) = 0
 			from (select o.finished_at from pgqueue.task_live o where o.namespace = p_namespace limit 1000) t);

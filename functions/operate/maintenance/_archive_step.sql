@@ -25,7 +25,7 @@ declare
 	v_search record;
 	v_skipped bigint;
 	v_ctids tid[];
-	v_more boolean;
+	v_more boolean := false;
 	v_batch record;
 begin
 	if not pgqueue._never_finished(p_namespace) then
@@ -44,32 +44,40 @@ begin
 	end if;
 	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000)
 		else 1000 end);
-	v_skipped := pgqueue._failure_offset(p_namespace, 'archive');
-	with finished as materialized (
-		select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0)
-			+ coalesce(pg_column_size(t.progress), 0) as bytes
-		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
-			-- A task that was cancelled by force (see _force_cancel) is settled, but its handler may still be running. Leave the task in
-			-- task_live for one lease length, so that renew_lease can report the cancellation to the worker.
-			and (t.cancel_requested_at is null or (
-				select true
-				from pgqueue.lease l
-				where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length
-					and 'pgqueue.ForcedCancel' = (
-					select a.error_type from pgqueue.attempt a
-					where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
-			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-		order by t.lease_id
-		offset v_skipped
-		limit p_max
-		for update skip locked
-	)
-	select array_agg(f.row_id) filter (where f.bytes_before < v_max_bytes), count(*) = p_max
-		or coalesce(max(f.bytes_before) >= v_max_bytes, false) into v_ctids, v_more
-	from (select o.row_id, sum(o.bytes) over (rows unbounded preceding) - o.bytes as bytes_before from finished o) f;
-	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
-	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
+	-- There is often nothing to move, because the namespace is idle or its workers archive as they complete (see complete_many).
+	perform from pgqueue.task_live t
+	where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
+	order by t.lease_id
+	limit 1;
+	if found then
+		v_skipped := pgqueue._failure_offset(p_namespace, 'archive');
+		with finished as materialized (
+			select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0)
+				+ coalesce(pg_column_size(t.progress), 0) as bytes
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
+				-- A task that was cancelled by force (see _force_cancel) is settled, but its handler may still be running. Leave the task
+				-- in task_live for one lease length, so that renew_lease can report the cancellation to the worker.
+				and (t.cancel_requested_at is null or (
+					select true
+					from pgqueue.lease l
+					where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length
+						and 'pgqueue.ForcedCancel' = (
+						select a.error_type from pgqueue.attempt a
+						where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+			order by t.lease_id
+			offset v_skipped
+			limit p_max
+			for update skip locked
+		)
+		select array_agg(f.row_id) filter (where f.bytes_before < v_max_bytes), count(*) = p_max
+			or coalesce(max(f.bytes_before) >= v_max_bytes, false) into v_ctids, v_more
+		from (select o.row_id, sum(o.bytes) over (rows unbounded preceding) - o.bytes as bytes_before from finished o) f;
+		v_batch := pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], v_now, v_chore.name <> 'archive',
+			p_isolate => p_isolate);
+		v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
+	end if;
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then
 		-- Only the session that has locked the row 'archive' in the table chore may write the statistics. If that session stalls, another

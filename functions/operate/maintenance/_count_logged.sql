@@ -6,11 +6,16 @@ returns boolean
 language plpgsql
 as $$
 declare
-	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'count');
+	v_skipped bigint;
 	v_ctids tid[];
 	v_full boolean;
 	v_batch record;
 begin
+	perform from pgqueue.count_log c where c.namespace = p_namespace order by c.id limit 1;
+	if not found then
+		return false;
+	end if;
+	v_skipped := pgqueue._failure_offset(p_namespace, 'count');
 	-- Estimate the number of tallies by dividing the stored size of the arrays by 100 bytes per tally. Counting the elements would have to
 	-- read each array, whereas pg_column_size does not.
 	select array_agg(l.row_id) filter (where l.bytes_before / 100 < p_max), count(*) = p_max

@@ -6,7 +6,7 @@ returns boolean
 language plpgsql
 as $$
 declare
-	v_idle_since constant timestamptz := (select min(p.kept_from) from pgqueue._periods(p_now) p);
+	v_idle_since timestamptz;
 	v_period record;
 	v_pass text;
 	v_skipped bigint;
@@ -14,7 +14,15 @@ declare
 	v_batch record;
 	v_more boolean := false;
 begin
-	for v_period in select p.seconds, p.kept_from from pgqueue._periods(p_now) p loop
+	for v_period in
+		select p.seconds, p.kept_from, (
+			select true from pgqueue.statistic o
+			where o.namespace = p_namespace and o.seconds = p.seconds and o.at < p.kept_from
+			order by o.at limit 1) as any_expired
+		from pgqueue._periods(p_now) p
+	loop
+		v_idle_since := least(v_idle_since, v_period.kept_from);
+		continue when v_period.any_expired is null;
 		v_pass := format('delete statistics %s', v_period.seconds);
 		v_skipped := pgqueue._failure_offset(p_namespace, v_pass);
 		v_ctids := array(
@@ -29,7 +37,11 @@ begin
 	end loop;
 	-- Delete idle totals from task_count only when no expired statistics are left. _namespaces finds an idle namespace by its rows in
 	-- task_count, so without those rows, maintenance might never visit the namespace again to delete its remaining statistics.
-	if not v_more then
+	if v_more then
+		return true;
+	end if;
+	perform from pgqueue.task_count c where c.namespace = p_namespace and c.kept = 0 and c.changed_at < v_idle_since limit 1;
+	if found then
 		v_ctids := array(
 			select unnest(array_agg(c.ctid))
 			from pgqueue.task_count c
@@ -38,6 +50,6 @@ begin
 			having bool_and(c.kept = 0 and c.changed_at < v_idle_since));
 		perform pgqueue._run_batch(p_namespace, 'delete totals', v_ctids::text[], p_now);
 	end if;
-	return v_more;
+	return false;
 end
 $$;

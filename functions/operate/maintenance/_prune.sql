@@ -24,7 +24,7 @@ declare
 	v_batch record;
 	v_ids uuid[];
 	v_ctids tid[];
-	v_skipped bigint := pgqueue._failure_offset(p_namespace, 'delete windows');
+	v_skipped bigint;
 begin
 	tasks := bigint '0';
 	loop
@@ -46,21 +46,29 @@ begin
 		) t;
 		perform pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], p_now, p_substitute => true);
 	end loop;
-	v_ctids := array(
-		select o.ctid from pgqueue.unique_window o
-		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
-		order by o.expires_at offset v_skipped limit p_max for update skip locked);
-	v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_ctids::text[], p_now);
-	windows := v_batch.changed;
-	if pgqueue._save_failure_offset(p_namespace, 'delete windows', v_skipped, windows + cardinality(v_batch.failed) = p_max,
-			cardinality(v_batch.failed)) then
-		unfinished := true;
+	windows := bigint '0';
+	perform from pgqueue.unique_window o where o.namespace = p_namespace and o.expires_at <= p_now order by o.expires_at limit 1;
+	if found then
+		v_skipped := pgqueue._failure_offset(p_namespace, 'delete windows');
+		v_ctids := array(
+			select o.ctid from pgqueue.unique_window o
+			where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+			order by o.expires_at offset v_skipped limit p_max for update skip locked);
+		v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_ctids::text[], p_now);
+		windows := v_batch.changed;
+		if pgqueue._save_failure_offset(p_namespace, 'delete windows', v_skipped, windows + cardinality(v_batch.failed) = p_max,
+				cardinality(v_batch.failed)) then
+			unfinished := true;
+		end if;
 	end if;
-	v_skipped := pgqueue._failure_offset(p_namespace, 'delete leases');
-	v_ctids := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
-		v_skipped, 10000);
-	v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_ctids::text[], p_now);
-	perform pgqueue._save_failure_offset(p_namespace, 'delete leases', v_skipped, cardinality(v_ctids) = 10000,
-		cardinality(v_batch.failed));
+	perform from pgqueue.lease l where l.namespace = p_namespace and l.closed_at is not null limit 1;
+	if found then
+		v_skipped := pgqueue._failure_offset(p_namespace, 'delete leases');
+		v_ctids := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
+			v_skipped, 10000);
+		v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_ctids::text[], p_now);
+		perform pgqueue._save_failure_offset(p_namespace, 'delete leases', v_skipped, cardinality(v_ctids) = 10000,
+			cardinality(v_batch.failed));
+	end if;
 end
 $$;

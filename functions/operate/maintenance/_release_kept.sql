@@ -6,10 +6,15 @@ returns void
 language plpgsql
 as $$
 declare
-	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'release kept');
+	v_skipped bigint;
 	v_ctids tid[];
 	v_batch record;
 begin
+	perform from pgqueue.task_history t where t.namespace = p_namespace and t.kept_for is not null order by t.kept_for limit 1;
+	if not found then
+		return;
+	end if;
+	v_skipped := pgqueue._failure_offset(p_namespace, 'release kept');
 	with recursive holder (id) as (
 		select '00000000-0000-0000-0000-000000000000'::uuid
 		union all

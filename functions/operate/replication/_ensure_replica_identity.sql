@@ -11,7 +11,8 @@ as $$
 declare
 	v_lock_timeout text;
 begin
-	if not exists (select from pgqueue._root_publications()) then
+	perform from pgqueue._root_publications();
+	if not found then
 		return true;
 	end if;
 	-- Leave the replica identity unchanged in two cases: on Citus, and if a publication has a column list for task_live or its parent
