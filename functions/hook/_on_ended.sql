@@ -27,7 +27,8 @@ begin
 		-- Delete the unique_lock rows (active keys) that still point to these tasks. This is only cleanup, because a key whose task is
 		-- settled counts as free. A locked row can therefore be skipped: the next enqueue reuses it, or release_stale deletes it. If other
 		-- tasks share the key (l.beside), the row is kept, and _hand_over_keys passes the key to one of them.
-		with held as materialized (
+		delete from pgqueue.unique_lock u
+		where u.namespace = p_namespace and u.ctid = any (array(
 			select h.row_id
 			from unnest(p_tasks) e
 			cross join lateral (
@@ -38,11 +39,7 @@ begin
 				order by l.key desc
 				limit 1
 				for update skip locked
-			) h
-		)
-		delete from pgqueue.unique_lock l
-		using held h
-		where l.namespace = p_namespace and l.ctid = h.row_id;
+			) h));
 		get diagnostics v_freed = row_count;
 	end if;
 	if v_freed < v_active_keys then
