@@ -303,6 +303,9 @@
 {{ template "core/history/_log_expired.sql" . }}
 {{ template "core/history/_apply_tallies.sql" . }}
 {{ template "core/history/_no_lease.sql" . }}
+{{ template "core/history/_root_publications.sql" . }}
+{{ template "core/history/_can_archive.sql" . }}
+{{ template "core/history/_min_archive_batch.sql" . }}
 {{ template "core/history/_archive.sql" . }}
 {{ template "core/history/_reopen.sql" . }}
 {{ template "core/history/_never_finished.sql" . }}
@@ -646,7 +649,6 @@
 -- operate/replication
 {{ template "operate/replication/_queue_tables.sql" . }}
 {{ template "operate/replication/_publication_limits.sql" . }}
-{{ template "operate/replication/_root_publications.sql" . }}
 {{ template "operate/replication/_ensure_replica_identity.sql" . }}
 
 -- operate/diagnose

@@ -2381,6 +2381,7 @@ type CompleteManyParams struct {
 	Results   []json.RawMessage
 	Namespace *string
 	Wait      *bool
+	Archive   *bool
 }
 
 // CompleteMany calls pgqueue.complete_many.
@@ -2391,6 +2392,10 @@ type CompleteManyParams struct {
 // wait: if false, the call fails without changing anything if a lock is not granted within 100 ms; see list_locked. Default
 // true.
 //
+// archive: if true, a call with at least 16 tasks moves them to the history at once where it can, which costs less than leaving
+// that to archive_step. Commit promptly, because an enqueue that adds one of them to a group then waits for this transaction.
+// Default false.
+//
 // Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.
 func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID, error) {
 	var a args
@@ -2399,6 +2404,7 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	optionalSlice(&a, "results", "jsonb[]", p.Results)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "wait", "boolean", p.Wait)
+	optional(&a, "archive", "boolean", p.Archive)
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 

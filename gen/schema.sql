@@ -1320,7 +1320,8 @@ create function pgqueue.complete_many(
 	lease_numbers integer[],
 	results jsonb[] default null,
 	namespace text default null,
-	wait boolean default null
+	wait boolean default null,
+	archive boolean default null
 ) returns setof uuid;
 
 -- Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy has the

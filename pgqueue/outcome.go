@@ -58,7 +58,8 @@ func (o *outcomeWriter) handBack(ctx context.Context, runs []*run) (lost []uuid.
 
 func (o *outcomeWriter) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
 	p := o.w.client.completion(done)
-	p.Wait = new(false)
+	// This call commits at once, so it can afford the stronger locks of archiving. A batch handler's own transaction cannot.
+	p.Wait, p.Archive = new(false), new(true)
 	return workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
 }
 

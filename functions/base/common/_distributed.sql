@@ -8,7 +8,9 @@ as $$
 declare
 	v_distributed boolean;
 begin
-	if exists (select from pg_extension e where e.extname = 'citus') then
+	if current_setting('citus.version', true) is null then
+		return false;
+	elsif exists (select from pg_extension e where e.extname = 'citus') then
 		execute 'select true from pg_dist_partition d where d.logicalrelid = ''pgqueue.task''::regclass and d.partmethod = ''h'''
 			into v_distributed;
 	end if;

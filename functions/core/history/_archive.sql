@@ -6,25 +6,33 @@
 				sequence_key,
 				expires_at, expired,
 				lease_id, worker)
-			select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status,
-				t.attempt, t.lease_number, t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for,
+			select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at,
+				case when p_completed_at is null then t.status else 'SUCCESSFUL' end, t.attempt, t.lease_number, t.started_at,
+				coalesce(p_completed_at, t.finished_at), t.cancel_requested_at,
+				case when p_completed_at is null then t.result else i.result end, t.progress, t.waits_for,
 				t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata, t.resource_keys, t.grouped, t.policy, t.generation,
 				t.superseded_by, t.large_group, t.crash_limit, t.fairness_key,
 				t.failure_task_id, t.earlier_failures, t.backoff_until,
 				t.sequence_key,
 				t.expires_at, t.expired,
-				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
-{{- $tally := `pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
+				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)
+			from unnest(p_ctids, p_results) i (row_id, result)
+			join pgqueue.task_live t on t.namespace = p_namespace and t.ctid = i.row_id` }}
+{{- $tally := `case when p_completed_at is null then
+				pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at) end` -}}
 -- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies (see _new_tally), which the caller must add to
 -- the statistics. p_ctids: their rows in task_live.
+--
+-- _complete_and_delete passes running tasks instead, with p_completed_at and a result for each. They are stored as SUCCESSFUL. That caller
+-- has their tallies already, and ignores the return value.
 --
 -- It deletes and inserts, because an update that moves a row to another partition causes an error in every transaction that is waiting to
 -- lock that row. Except on Citus, the delete comes first, because a consumer of logical decoding that applies changes by task ID would
 -- otherwise apply the delete last and lose the task.
-create or replace function pgqueue._archive(p_namespace text, p_ctids tid[])
+create or replace function pgqueue._archive(p_namespace text, p_ctids tid[], p_completed_at timestamptz default null,
+	p_results jsonb[] default null)
 returns pgqueue._tally[]
 language plpgsql
-strict
 set enable_seqscan = off
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
@@ -46,17 +54,14 @@ begin
 			returning {{ $tally }} as tally
 		), archived as (
 			{{ $insert }}
-			from pgqueue.task_live t
 			-- Counting the rows of the CTE "moved" forces the delete to run before the insert.
-			where t.namespace = p_namespace and t.ctid = any (p_ctids) and (select count(*) from moved) > 0
+			where (select count(*) from moved) > 0
 		)
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;
 	end if;
 	-- On Citus, use two separate statements. With the combined statement above, Citus would send the moved rows to every node.
-	{{ $insert }}
-	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.ctid = any (p_ctids);
+	{{ $insert }};
 	with moved as (
 		delete from pgqueue.task_live t
 		where t.namespace = p_namespace and t.ctid = any (p_ctids)

@@ -3,7 +3,8 @@ create or replace function pgqueue.complete_many(
 	lease_numbers integer[],
 	results jsonb[] default null,
 	namespace text default null,
-	wait boolean default null)
+	wait boolean default null,
+	archive boolean default null)
 returns setof uuid
 language plpgsql
 volatile
@@ -19,6 +20,7 @@ declare
 	v_namespace text := pgqueue._authorized('complete_many', complete_many.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_deleted record;
+	v_tried boolean;
 	v_done uuid[];
 	v_error text;
 	v_ended pgqueue._ended_task[];
@@ -33,10 +35,36 @@ begin
 	if not complete_many.wait then
 		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
-	perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
-	if found then
-		v_deleted := pgqueue._complete_and_delete(v_namespace, complete_many.task_ids, complete_many.lease_numbers, complete_many.results);
-		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
+	if complete_many.archive and cardinality(complete_many.task_ids) >= pgqueue._min_archive_batch() then
+		if pgqueue._can_archive(v_namespace) then
+			begin
+				-- _complete_and_delete skips locked tasks, and the UPDATE below then waits for them while it holds later ones. Unless that
+				-- wait is limited, take the locks in ID order first, to prevent deadlocks.
+				if complete_many.wait is not false then
+					perform pgqueue._lock_tasks(v_namespace, complete_many.task_ids, complete_many.lease_numbers);
+				end if;
+				v_deleted := pgqueue._complete_and_delete(v_namespace, complete_many.task_ids, complete_many.lease_numbers,
+					complete_many.results, p_archive => true);
+				v_tried := true;
+			exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted
+				or lock_not_available then
+				-- The history rejects a row, or is locked. That must not keep the tasks from succeeding, so leave it to maintenance.
+				null;
+			end;
+		end if;
+	end if;
+	if v_tried is null then
+		perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
+		if found then
+			v_deleted := pgqueue._complete_and_delete(v_namespace, complete_many.task_ids, complete_many.lease_numbers,
+				complete_many.results);
+			v_tried := true;
+		end if;
+	end if;
+	if v_tried then
+		if v_deleted.woken <> '{}' then
+			perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
+		end if;
 		v_done := v_deleted.done;
 		if cardinality(v_done) = cardinality(complete_many.task_ids) then
 			if v_lock_timeout is not null then
@@ -63,7 +91,9 @@ begin
 	select v_done || array_agg(d.id), array_agg(d.ended) filter (where d.ended is not null)
 	into v_done, v_ended
 	from done d;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
+	if v_ended is not null then
+		perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
+	end if;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
 		-- Handle the remaining tasks one by one. The statement above skips a task that was updated concurrently (its ctid changed), is not
 		-- RUNNING (a LOST task can still be completed) or has an oversized result. An oversized result is recorded as a failed attempt of
@@ -89,4 +119,5 @@ $$;
 comment on function pgqueue.complete_many is
 'Like complete, for many tasks in one statement. An oversized result fails only that task''s attempt, as fail would. Returns the IDs of tasks left unchanged because their lease was lost.
 wait: if false, the call fails without changing anything if a lock is not granted within 100 ms; see list_locked. Default true.
+archive: if true, a call with at least 16 tasks moves them to the history at once where it can, which costs less than leaving that to archive_step. Commit promptly, because an enqueue that adds one of them to a group then waits for this transaction. Default false.
 Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.';

@@ -32,7 +32,10 @@ begin
 				order by o.lease_id limit 1000
 			) t
 			where l.namespace = v_namespace and l.closed_at is null
-			limit 10000));
+			limit 10000)
+			union
+			-- Tasks that were archived as they completed reach task_count only with the next archive_step.
+			(select e.queue from pgqueue._logged e where e.namespace = v_namespace limit 1000));
 	end if;
 	v_known := array(
 		select unnest(v_known || text '') collate "C"

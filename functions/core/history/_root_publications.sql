@@ -7,8 +7,10 @@ language plpgsql
 stable
 as $$
 begin
-	if exists (select from pg_publication p where p.pubviaroot and p.pubdelete)
-		and (select c.relreplident <> 'f' from pg_class c where c.oid = 'pgqueue.task_live'::regclass) then
+	perform from pg_publication p where p.pubviaroot and p.pubdelete;
+	if not found then
+		return;
+	elsif (select c.relreplident <> 'f' from pg_class c where c.oid = 'pgqueue.task_live'::regclass) then
 		return query
 		select p.pubname
 		from pg_publication p
