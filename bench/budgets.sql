@@ -48,4 +48,30 @@ from worker w,
 		select array_agg(t.id), array_agg(t.lease_number) from pgqueue.claim(w.lease_id, max_tasks => s.size, namespace => 'work') t where s.n > 0
 	) c (ids, lease_numbers);
 
+-- run_tasks enqueues and claims tasks in a namespace. Calls 1 to 6 are for warm-up, so they get just enough tasks to take the same path.
+create function run_tasks(ns text, call integer, out ids uuid[], out lease_numbers integer[]) language plpgsql as $$
+declare
+	tasks constant integer := case when call <= 6 then pgqueue._min_archive_batch() else 100 end;
+begin
+	perform pgqueue.enqueue('keyed', b.payloads -> i, active_key => call || '-' || i, metadata => b.metadata -> i, namespace => ns)
+	from batch b, generate_series(0, tasks - 1) i
+	where b.n = 7;
+	select array_agg(t.id), array_agg(t.lease_number) into ids, lease_numbers
+	from pgqueue.claim(pgqueue.open_lease('budgets', '1 hour', namespace => ns), max_tasks => tasks, namespace => ns) t;
+end
+$$;
+create table to_archive as select n, text 'archive' as namespace, r.* from generate_series(1, 8) n, run_tasks('archive', n) r;
+
+-- A maintenance job runs only once while the clock stands still, so each measured step has its own namespace. The idle ones have an
+-- archived task, and no statistics that are about to expire.
+create table to_count as select n, 'count-' || n as namespace from generate_series(1, 8) n;
+create table idle as select n, 'idle-' || n as namespace from generate_series(1, 16) n;
+select pgqueue.enqueue('keyed', namespace => s.namespace) from (table to_count union all table idle) s;
+select pgqueue.complete(t.id, t.lease_number, namespace => s.namespace)
+from (table to_count union all table idle) s,
+	pgqueue.claim(pgqueue.open_lease('budgets', '1 hour', namespace => s.namespace), namespace => s.namespace) t;
+select pgqueue.prune_step(s.namespace) from (table to_count union all table idle) s;
+delete from pgqueue.statistic where seconds = 1;
+select pgqueue.complete_many(r.ids, r.lease_numbers, namespace => c.namespace, archive => true) from to_count c, run_tasks(c.namespace, c.n) r;
+
 vacuum analyze;
