@@ -12,7 +12,7 @@
 //	             Task types          type_*
 //	             Generated cases     linear*, fuzz_*, hammer
 //	lifecycle    Claims and leases   claim*, lease*, outcome*, result*, notify, wake_up, old_snapshot, startable
-//	             Maintenance         maintenance*, retention, archive, namespace
+//	             Maintenance         maintenance*, retention, archive*, namespace
 //	             Generated cases     property_life
 //	feature      Resource keys       scope_*
 //	             Ordering            fairness*, sequence*, schedule*, expiry*

@@ -130,6 +130,23 @@ func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
 	wantResult(t, conn, "select count(*) from pgqueue.task_history", "1")
 }
 
+// completeAndArchive enqueues and claims 16 tasks, and completes them in one call that may archive them.
+const completeAndArchive = `select pgqueue.enqueue('send') from generate_series(1, 16);
+	select pgqueue.complete_many(array_agg(id), array_agg(lease_number), archive => true) from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 16)`
+
+// M9: a completion leaves its tasks in task_live until maintenance has set the replica identity.
+func TestCompletionWaitsForTheReplicaIdentity(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	conn := newMigratedDatabase(t).connect(t)
+	execute(t, conn, "create publication root for table pgqueue.task with (publish_via_partition_root)")
+	execute(t, conn, completeAndArchive)
+	wantResult(t, conn, "select count(*) from pgqueue.task_live where status = 'SUCCESSFUL'", "16")
+	execute(t, conn, "select pgqueue.archive_step()")
+	execute(t, conn, completeAndArchive)
+	wantResult(t, conn, "select count(*) from pgqueue.task_history", "32")
+}
+
 // When a task moves between the partitions task_live and task_history, logical decoding emits the delete before the insert. In the opposite
 // order, a consumer that applies changes by task ID would lose the task.
 func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
@@ -140,10 +157,10 @@ func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
 	execute(t, conn, "create publication moves for table pgqueue.task with (publish = 'insert, delete', publish_via_partition_root)")
 	execute(t, conn, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput', temporary => true)", s.name))
 	execute(t, conn, `set synchronous_commit = on; select pgqueue.discard((pgqueue.enqueue('send')).task_id); select pgqueue.archive_step();
-		select pgqueue.retry(id) from pgqueue.task`)
+		select pgqueue.retry(id) from pgqueue.task;`+completeAndArchive)
 	wantResult(t, conn, fmt.Sprintf(`select string_agg(kind, '')
 		from pg_logical_slot_get_binary_changes('%s', null, null, 'proto_version', '1', 'publication_names', 'moves'), chr(get_byte(data, 0)) kind
-		where kind in ('I', 'D')`, s.name), "IDIDI")
+		where kind in ('I', 'D')`, s.name), "IDIDI"+strings.Repeat("I", 16)+strings.Repeat("D", 16)+strings.Repeat("I", 16))
 }
 
 // U2: Migrate and pgqueue.diagnose report a publication that makes the queue's updates fail or leaves the replica incomplete. The remedy

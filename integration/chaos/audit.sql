@@ -31,6 +31,28 @@ for each row when ((new.status not in ('READY', 'RUNNING') or old.status not in 
 		or (old.status, old.lease_number, old.finished_at, old.result) is distinct from (new.status, new.lease_number, new.finished_at, new.result)))
 execute function chaos.note_settled();
 
+-- complete_many can also settle a task by moving it to task_history. An AFTER trigger fires once the whole move is done, so this one logs
+-- every move that changes a task's outcome.
+create function chaos.note_moved() returns trigger
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+	insert into chaos.settled (task_id, from_status, to_status, lease_number, at)
+	select h.id, old.status::text, h.status::text, h.lease_number, coalesce(h.finished_at, clock_timestamp())
+	from pgqueue.task_history h
+	where h.namespace = old.namespace and h.id = old.id
+		and (old.status, old.lease_number, old.finished_at, old.result) is distinct from (h.status, h.lease_number, h.finished_at, h.result);
+	return null;
+end
+$$;
+
+create trigger note_moved after delete on pgqueue.task_live for each row execute function chaos.note_moved();
+
+-- The workers' batches of outcomes are small. Lower the size at which they are archived, so that faults hit both ways of completing.
+create or replace function pgqueue._min_archive_batch() returns integer language sql immutable parallel safe as $$ select 2 $$;
+
 -- The orchestrator updates this table's only row continuously, to detect when the server stalls.
 create table chaos.heartbeat (
 	one boolean primary key default true check (one),

@@ -33,7 +33,7 @@ type taskRow struct {
 	FinishedAt   time.Time
 }
 
-// finishRecord is a row of the table chaos.settled (see audit.sql). It records an update that settled a task or changed a settled one.
+// finishRecord is a row of the table chaos.settled (see audit.sql). It records a write that settled a task or changed a settled one.
 type finishRecord struct {
 	TaskID      uuid.UUID
 	FromStatus  string

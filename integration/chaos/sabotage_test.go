@@ -37,6 +37,8 @@ var (
 	restartPlan = plan{name: "server restarts", tasks: 8000, length: 16 * time.Second, restarts: 5}
 	networkPlan = plan{name: "network", tasks: 500, length: 4 * time.Second, network: 1, cutCommits: true}
 	noFencing   = edit{"pgqueue.complete_many", "t.lease_number = i.lease_number", "t.lease_number >= i.lease_number"}
+
+	noFencingToArchive = edit{"pgqueue._complete_and_delete", "t.lease_number = u.lease_number", "t.lease_number >= u.lease_number"}
 )
 
 var sabotages = []struct {
@@ -47,9 +49,10 @@ var sabotages = []struct {
 	want     []string // the suite must report a problem that contains one of these strings; nil means no problems
 }{
 	{name: "nothing", plan: plan{name: "all but failover", tasks: 2500, length: 8 * time.Second, kills: 3, stops: 2, terminations: 10, restarts: 1, network: 2, cutCommits: true}},
-	{name: "outcomes are not fenced", plan: killPlan, want: []string{"SUCCESSFUL under lease number"}, edits: []edit{noFencing}},
+	{name: "outcomes are not fenced", plan: killPlan, want: []string{"SUCCESSFUL under lease number"}, edits: []edit{noFencing, noFencingToArchive}},
 	{name: "a settled task can be settled again", plan: killPlan, want: []string{"settled twice"},
-		edits: []edit{noFencing, {"pgqueue.complete_many", "and t.status = 'RUNNING'", ""}}},
+		edits: []edit{noFencing, noFencingToArchive, {"pgqueue.complete_many", "and t.status = 'RUNNING'", ""},
+			{"pgqueue._complete_and_delete", "p_archive and t.status = 'RUNNING'", "p_archive"}}},
 	{name: "live leases are reaped", plan: killPlan, want: []string{"without a fault"}, edits: []edit{
 		{"pgqueue.reap_lost", "l.expires_at > v_now", "l.expires_at > v_now + interval '2.6 s'"},
 		{"pgqueue._lock_expired_lease", "l.expires_at > p_now", "l.expires_at > p_now + interval '2.6 s'"},

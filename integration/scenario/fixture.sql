@@ -5,6 +5,9 @@ create or replace function pgqueue._now() returns timestamptz language sql volat
 	select clock_timestamp() + coalesce(nullif(current_setting('scenario.ahead', true), ''), '0')::interval
 $$;
 
+-- Lets complete_many archive batches as small as those of the scenarios.
+create or replace function pgqueue._min_archive_batch() returns integer language sql immutable parallel safe as $$ select 1 $$;
+
 -- Enqueues one task and returns its ID. item has the format of an enqueue_many item, plus an optional group_id field.
 create function scenario.add(ns text, item jsonb) returns uuid language sql as $$
 	select r.task_id

@@ -63,7 +63,7 @@ var arguments = map[string][]string{
 	"drain_step":   {`'{lease}'`},
 
 	"complete":       {`'{running}', 1`},
-	"complete_many":  {`array['{running}', '{running2}']::uuid[], '{1,1}'`},
+	"complete_many":  {`array['{running}', '{running2}']::uuid[], '{1,1}'`, `array['{running}', '{running2}']::uuid[], '{1,1}', archive => true`},
 	"fail":           {`'{running}', 1, 'boom'`, `'{running}', 1, 'boom', discard => true`, `'{order}', 1, 'boom'`},
 	"fail_many":      {`array['{running}', '{running2}']::uuid[], '{1,1}', '{a,b}'`},
 	"snooze":         {`'{running}', 1, '0'`},
