@@ -149,6 +149,7 @@ func TestM9_BatchesThatAreNotArchived(t *testing.T) {
 		},
 		"history is locked": func(t *testing.T, e *Env, _ *gen.CompleteManyParams) {
 			t.Helper()
+			NotOnCitus(t, "_pin_shard makes every write wait for such a lock")
 			Exec(t, e.Session(t, ReadCommitted), "begin; lock table pgqueue.task_history in share mode")
 		},
 		"history rejects a row": func(t *testing.T, e *Env, _ *gen.CompleteManyParams) {

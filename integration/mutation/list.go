@@ -285,12 +285,12 @@ var All = append([]Mutation{
 	{
 		Name:  "completion waits for a task that is joining a group",
 		Edits: []Edit{{"_complete_and_delete", "for update skip locked", "for no key update skip locked"}},
-		Tests: "TestM9_RacesWithCompletion/archive/uncommitted_join",
+		Tests: "TestM9_RacesWithCompletion",
 	},
 	{
 		Name:  "completion that archives locks tasks out of order",
 		Edits: []Edit{{"complete_many", "if complete_many.wait is not false then", "if false then"}},
-		Tests: "TestM9_RacesWithCompletion/archive/lock_order",
+		Tests: "TestM9_RacesWithCompletion",
 	},
 	{
 		Name:  "outcome counted twice",
