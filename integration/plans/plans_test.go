@@ -101,6 +101,7 @@ var scans = map[string]scan{
 	"wake_step":               {8, "checks 1,000 resource keys and group members"},
 	"prune_step":              {12, "runs archive_step and release_stale, and checks 10,000 closed leases"},
 	"prune":                   {16, "deletes up to max_tasks, and the scenario's retention expires every finished task"},
+	"run_job":                 {12, "runs one of the maintenance steps"},
 	"drain_step":              {20, "runs every maintenance step"},
 	"maintain":                {24, "runs every maintenance step"},
 }

@@ -21,7 +21,7 @@ cross join lateral (
 		else pgqueue._waiters_to_wake(q.waiters, p_now, coalesce(p_run_after, p_now)) end as target
 	from pgqueue.queue q
 	where q.namespace = p_namespace and q.name between n.name and n.name
-	order by q.name desc
+	order by q.name using > -- desc, as in _enqueue
 	limit 1
 ) w
 where w.target is not null

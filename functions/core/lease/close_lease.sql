@@ -43,7 +43,8 @@ begin
 	end if;
 	-- This worker may have turned off the notifications of new tasks while it was polling (see _set_polling). Turn them on again, because
 	-- other, idle workers depend on them.
-	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
+	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.waiting_until is null
+		and q.idle_until > v_now);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, false) q;
 	return coalesce(cardinality(v_ids), 0)::bigint;
 end

@@ -10,13 +10,18 @@ language plpgsql
 as $$
 declare
 	v_max_passed constant integer := case when not p_exhaustive then 1000 end;
-	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'release kept');
+	v_skipped bigint;
 	v_after uuid;
 	v_last uuid;
 	v_position text;
 	v_ctids tid[];
 	v_batch record;
 begin
+	perform from pgqueue.task_history t where t.namespace = p_namespace and t.kept_for is not null order by t.kept_for limit 1;
+	if not found then
+		return;
+	end if;
+	v_skipped := pgqueue._failure_offset(p_namespace, 'release kept');
 	if not p_exhaustive then
 		select c.position::uuid into v_after from pgqueue.chore c
 		where c.namespace = p_namespace and c.name between 'kept tasks' and 'kept tasks'
