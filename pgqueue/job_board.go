@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,18 +32,20 @@ func (b *jobBoard) signal(job string) signal {
 	return s.(signal)
 }
 
-// report records which jobs are overdue.
+// report records which jobs are overdue, in place of the previous report.
 func (b *jobBoard) report(jobs []string) {
 	b.reportedAt.Store(new(time.Now()))
+	for job, s := range b.overdue.Range {
+		if !slices.Contains(jobs, job.(string)) {
+			s.(signal).reset()
+		}
+	}
 	for _, job := range jobs {
 		b.signal(job).notify()
 	}
 }
 
 func (b *jobBoard) sinceReport() time.Duration { return time.Since(value(b.reportedAt.Load())) }
-
-// ran forgets the reports of a job that the worker has just tried to run.
-func (b *jobBoard) ran(job string) { b.signal(job).reset() }
 
 // await returns a function that waits until the job is overdue or ctx ends.
 func (b *jobBoard) await(job string) func(ctx context.Context) {

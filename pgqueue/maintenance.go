@@ -29,15 +29,11 @@ const (
 )
 
 func (w *Worker) maintenanceJobs() []maintenanceJob {
-	reap, watch := w.sharedJob("reap", w.config.ReapInterval), w.sharedJob("watch", wakeInterval)
-	if w.config.ReapInterval != defaultReapInterval {
-		// The database reports this job as overdue by its default interval, so keep to the configured one instead.
-		reap.standBy = func(ctx context.Context) { sleep(ctx, jitter(w.config.ReapInterval)) }
-	}
+	watch := w.sharedJob("watch", wakeInterval)
 	watch.standBy = w.jobs.awaitWatch
 	all := []maintenanceJob{
-		reap, watch, w.sharedJob("schedules", wakeInterval), w.sharedJob("wake", wakeInterval), w.sharedJob("archive", archiveInterval),
-		w.findingJob("abandoned", w.reapAbandoned),
+		watch, w.sharedJob("reap", w.config.ReapInterval), w.sharedJob("schedules", wakeInterval), w.sharedJob("wake", wakeInterval),
+		w.sharedJob("archive", archiveInterval), w.findingJob("abandoned", w.reapAbandoned),
 	}
 	if !w.config.NoPruning {
 		all = append(all, w.sharedJob("prune", pruneInterval))
@@ -51,35 +47,40 @@ func (w *Worker) maintenanceJobs() []maintenanceJob {
 // sharedJob returns the job of run_job that has this name.
 func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 	p := gen.RunJobParams{Runner: w.jobs.runner, Job: name, Namespace: &w.client.namespace}
+	standBy := w.jobs.await(name)
 	if name == "reap" && interval != defaultReapInterval {
-		p.Every = &interval
+		// The database reports this job as overdue by its default interval, so keep to the configured one instead.
+		p.Every, standBy = &interval, func(context.Context) {}
 	}
 	purpose := conn.Maintenance
 	if name == "watch" {
 		purpose = conn.Worker // it is too quick to need a connection of its own
 	}
-	return maintenanceJob{name: name, interval: interval, standBy: w.jobs.await(name), do: func(ctx context.Context) (*time.Duration, error) {
+	return maintenanceJob{name: name, interval: interval, standBy: standBy, do: func(ctx context.Context) (*time.Duration, error) {
 		result, err := callFor(ctx, w.db, purpose, func(db gen.DB) (gen.JobRun, error) { return gen.RunJob(ctx, db, p) })
 		if err != nil {
 			return nil, err
 		}
-		w.jobs.ran(name)
 		w.jobs.report(result.Overdue)
 		w.reportReaped(ctx, Reaped{Requeued: result.Requeued, Lost: result.Lost, Discarded: result.Discarded})
+		if result.NextRun == nil && p.Every != nil {
+			return new(jitter(interval)), nil
+		}
 		return result.NextRun, nil
 	}}
 }
 
-// findingJob returns a job that every worker runs for itself: once when it starts, and then only while the job "reap" finds a reason to.
+// findingJob returns a job that every worker runs for itself, but only while the job "reap" finds a reason to, and at most as often.
 func (w *Worker) findingJob(name string, look func(ctx context.Context) error) maintenanceJob {
+	var next time.Time
 	return maintenanceJob{
 		name: name, interval: w.config.ReapInterval,
 		do: func(ctx context.Context) (*time.Duration, error) {
-			w.jobs.ran(name)
+			next = time.Now().Add(jitter(w.config.ReapInterval))
 			return nil, look(ctx)
 		},
 		standBy: func(ctx context.Context) {
-			sleep(ctx, jitter(w.config.ReapInterval))
+			sleep(ctx, time.Until(next))
 			w.jobs.await(name)(ctx)
 		},
 	}
@@ -94,7 +95,8 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 	baseTimeout := min(max(c.interval, time.Second), maintenanceTimeout)
 	limit := baseTimeout
-	for pause := new(rand.N(c.interval)); ; {
+	sleep(ctx, rand.N(c.interval))
+	for pause := (*time.Duration)(nil); ; {
 		if pause == nil {
 			c.standBy(ctx)
 		} else {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// T3: a worker first runs the schedules job within a second of starting. After that, it waits exactly the delay that the previous run
+// T3: a worker first runs the schedules job within a second of starting, if no other worker does. After that, it waits exactly the delay that the previous run
 // returned.
 func TestT3_WorkerFollowsThePause(t *testing.T) {
 	t.Parallel()
@@ -30,6 +30,7 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 			}
 			return &want[len(pauses)-1], nil
 		}
+		w.jobs.report([]string{"schedules"})
 		w.runPeriodically(ctx, schedules)
 		if pauses[0] > time.Second || !slices.Equal(pauses[1:], want) {
 			t.Errorf("paused %v, want at most a second and then %v", pauses, want)
@@ -64,7 +65,6 @@ func TestM8_WorkerStandsBy(t *testing.T) {
 			}
 			return names
 		}
-		after(5) // each job's first try
 		if got := after(30); got != nil {
 			t.Errorf("called %q while nothing was overdue", got)
 		}

@@ -3,6 +3,7 @@ package conn
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,6 +18,7 @@ type workerPools struct {
 	application *pgxpool.Pool // the application's pool
 	pool        *pgxpool.Pool // the workers' own pool
 	claims      *pgxpool.Pool // only for claims
+	poolUsedAt  atomic.Pointer[time.Time]
 	route       *failoverRoute
 	workers     int
 	listeners   map[*pgx.ConnConfig]*listener
@@ -31,6 +33,9 @@ var sharedWorkerPools = struct {
 // connection counts toward its pool's size until pgx has closed it, which can take 15 s. Calls must not have to wait for a connection
 // meanwhile.
 const maxWorkerConnections = 1000
+
+// borrowAfter is how long the workers' own pool must have been unused before their calls borrow the connection for claims.
+const borrowAfter = 700 * time.Millisecond
 
 // connect returns the shared workerPools for an application's pool, creating them if needed, and counts one more worker as using them.
 // Workers need their own connections because handlers may hold every connection of the application's pool, and a heartbeat that waited for
@@ -70,14 +75,14 @@ func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) 
 
 func (w *workerPools) poolFor(p Purpose) *pgxpool.Pool {
 	switch p {
-	case Worker:
+	case Worker, Maintenance:
 		// A worker that is nearly idle needs only one connection, so its heartbeats and outcomes borrow the one for claims. As soon as two
-		// calls overlap, the other pool has a connection, and keeps it while it is used every few seconds.
-		if w.pool.Stat().TotalConns() == 0 && w.claims.Stat().IdleConns() > 0 {
+		// calls overlap, the other pool is used, and then for as long as calls follow each other closely.
+		now := time.Now()
+		if last := w.poolUsedAt.Load(); p == Worker && (last == nil || now.Sub(*last) > borrowAfter) && w.claims.Stat().IdleConns() > 0 {
 			return w.claims
 		}
-		return w.pool
-	case Maintenance:
+		w.poolUsedAt.Store(&now)
 		return w.pool
 	case Claim:
 		return w.claims
