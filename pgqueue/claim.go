@@ -34,13 +34,10 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 		return claimResult{}, errNoLease
 	}
 	p.LeaseID, p.Shuffle, p.Namespace = held.id, optional(w.shuffleQueues), &w.client.namespace
-	handlers := context.WithoutCancel(ctx)
 	if !held.listening() {
 		p.WaitFor = nil
 	}
-	if !value(p.Routine) {
-		ctx = conn.Urgent(ctx)
-	} else if w.jobs.sinceReport() > staleReport {
+	if value(p.Routine) && w.jobs.sinceReport() > staleReport {
 		p.Runner = &w.jobs.runner
 	}
 	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())
@@ -61,9 +58,10 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	w.onClaimed(claiming, len(tasks), time.Since(start), err)
 	runs := make([]*run, len(tasks))
 	result.tasks = len(tasks)
+	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
 		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil}
-		runs[i].ctx, runs[i].cancel = context.WithCancelCause(handlers)
+		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 		result.bytes += len(task.Payload) + len(task.Metadata)
 		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
 	}

@@ -95,24 +95,13 @@ func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool
 	// no connection would stay idle for long enough to be closed.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
-	if config.ShouldPing == nil {
-		config.ShouldPing = shouldPing
+	if config.ShouldPing == nil && keep > 0 {
+		// The connection that is kept open is a worker's for claims, and is used at every poll. pgxpool's default would ping it before
+		// each claim that follows a pause of a second, which delays the task.
+		config.ShouldPing = func(_ context.Context, p pgxpool.ShouldPingParams) bool { return p.IdleDuration > 2500*time.Millisecond }
 	}
 	r.tracker.configure(config)
 	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
-}
-
-type urgentKey struct{}
-
-// Urgent marks a worker's call for which a task is waiting, so that it does without a ping on a connection that was used a moment ago.
-func Urgent(ctx context.Context) context.Context { return context.WithValue(ctx, urgentKey{}, true) }
-
-// shouldPing is pgxpool's default, except for urgent calls. Their limit exceeds the default poll interval, and each poll pings.
-func shouldPing(ctx context.Context, p pgxpool.ShouldPingParams) bool {
-	if ctx.Value(urgentKey{}) != nil {
-		return p.IdleDuration > 2500*time.Millisecond
-	}
-	return p.IdleDuration > time.Second
 }
 
 // use runs f on a connection from pool, which is the application's pool or a workers' pool. If a read-only server rejects f, nothing was
