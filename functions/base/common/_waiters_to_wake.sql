@@ -11,7 +11,7 @@ declare
 	v_leases text;
 begin
 	foreach w in array p_waiters loop
-		if not w.polling and w.until > p_now and p_run_after < pgqueue._add_delay(p_now, w.within) then
+		if not w.polling and w.until > p_now and greatest(p_run_after, p_now) - p_now < w.within then
 			v_leases := concat(v_leases, {{ template "lease mark" }}, w.lease_id);
 		end if;
 	end loop;
