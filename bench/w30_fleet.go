@@ -19,6 +19,8 @@ const (
 	fleetGap   = 100 * time.Millisecond // between tasks
 	fleetWarm  = 3 * time.Second        // how long the workers take to start, and how long tasks then arrive as a warm-up
 	fleetPhase = 10 * time.Second       // how long each state is measured; a multiple of the workers' usual intervals, such as the heartbeat's
+	// fleetSettle is the pause before the first round, in which pools close the connections that only the start has needed.
+	fleetSettle = 25 * time.Second
 	// statisticsDelay is how long it takes until the server's statistics include a task's pages. A session that goes idle within a second
 	// of its last report makes the next one 10 s later. The rest is for the work that follows a task, such as archiving.
 	statisticsDelay = 12 * time.Second
@@ -86,7 +88,7 @@ func (f *fleet) measureRounds(ctx context.Context, v *variant, rounds int) error
 	if _, err := f.send(ctx, fleetWarm); err != nil {
 		return err
 	}
-	if err := pause(ctx, statisticsDelay); err != nil {
+	if err := pause(ctx, fleetSettle); err != nil {
 		return err
 	}
 	for round := range rounds {

@@ -47,7 +47,10 @@ func (w *Worker) maintenanceJobs() []maintenanceJob {
 // sharedJob returns the job of run_job that has this name.
 func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 	p := gen.RunJobParams{Runner: w.jobs.runner, Job: name, Namespace: &w.client.namespace}
-	standBy := w.jobs.await(name)
+	standBy := func(ctx context.Context) {
+		w.jobs.await(name)(ctx)
+		sleep(ctx, rand.N(interval/20+1)) // jobs that began together would keep overlapping, and each need a connection
+	}
 	if name == "reap" && interval != defaultReapInterval {
 		// The database reports this job as overdue by its default interval, so keep to the configured one instead.
 		p.Every, standBy = &interval, func(context.Context) {}
