@@ -37,7 +37,7 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	if !held.listening() {
 		p.WaitFor = nil
 	}
-	if value(p.Routine) && w.jobs.sinceReport() > staleReport {
+	if w.jobs.sinceReport() > staleReport {
 		p.Runner = &w.jobs.runner
 	}
 	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// A routine claim also asks which maintenance jobs are overdue, if the last report is older than staleReport.
+	// A claim also asks which maintenance jobs are overdue, if the last report is older than staleReport.
 	staleReport = time.Second
 	// maxUnwatched is how long a worker may go without a report before it makes a call for one. It is longer than the default poll
 	// interval, so that an idle worker needs no such call.

@@ -58,7 +58,7 @@ func TestM8_OneRunnerPerJob(t *testing.T) {
 	if got := f.runJob("b", "watch", true).Overdue; !slices.Equal(got, []string{"schedules", "wake"}) || next > 1600*time.Millisecond {
 		t.Fatalf("after %s, the watcher finds %q overdue", next, got)
 	}
-	f.wantOverdue("c", "schedules wake")
+	f.wantOverdue("c", "") // other workers leave it some time
 	f.runJob("c", "wake", true)
 	f.runJob("b", "schedules", true)
 	if f.Tasks(t) != 1 {
@@ -67,7 +67,7 @@ func TestM8_OneRunnerPerJob(t *testing.T) {
 	f.runJob("b", "watch", false)
 	f.runJob("b", "wake", true) // it goes with schedules, so that one worker can watch both
 	f.runJob("a", "schedules", false)
-	f.clock.Forward(t, 5*time.Second)
+	f.clock.Forward(t, 7*time.Second)
 	f.wantOverdue("c", "archive prune reap schedules wake watch")
 	f.runJob("c", "reap", true)
 	f.clock.Stop(t, Noon.Add(-time.Hour))

@@ -1,18 +1,16 @@
 {{- define "jobs" }}'{archive,prune,reap,schedules,wake,watch}'::text[]{{ end -}}
-{{- /* How late a runner may be before another worker takes its job. */ -}}
-{{- define "runner's grace" }}interval '0.5 seconds'{{ end -}}
 {{- /* No job's next run is recorded further ahead than this. A later due time means that the clock was set back. */ -}}
 {{- define "longest job interval" }}interval '5 seconds'{{ end -}}
-{{- /* The condition for the runner's row c. */ -}}
+{{- /* The condition for the runner's row c. The argument is how late the runner may be. */ -}}
 {{- define "runner is in time" -}}
-c.due_at - p_now between -{{ template "runner's grace" }} and {{ template "longest job interval" }} + {{ template "runner's grace" }}
+c.due_at - p_now between -{{ . }} and {{ template "longest job interval" }} + {{ . }}
 {{- end -}}
--- Reads which worker runs each job of run_job (see "One runner per job" in README.md).
+-- Reads which worker runs each job of run_job (see "One runner per job" in README.md). p_grace: how late a runner may be.
 --
 -- jobs: those that p_runner should run because nobody does, and what the job reap has found for every worker to look at. own: those that
 -- it runs already. deadline: when the first of the jobs that run every second will be overdue.
 create or replace function pgqueue._overdue_jobs(
-	p_namespace text, p_runner uuid, p_now timestamptz, out jobs text[], out own text[], out deadline timestamptz)
+	p_namespace text, p_runner uuid, p_now timestamptz, p_grace interval, out jobs text[], out own text[], out deadline timestamptz)
 returns record
 language plpgsql
 stable
@@ -25,7 +23,7 @@ begin
 		min(j.position) filter (where j.name = 'reap')
 	into jobs, own, deadline, v_findings
 	from (
-		select n.name, c.due_at, c.position, c.runner = p_runner as mine, {{ template "runner is in time" }} as in_time
+		select n.name, c.due_at, c.position, c.runner = p_runner as mine, {{ template "runner is in time" "p_grace" }} as in_time
 		from unnest({{ template "jobs" }}) n (name)
 		left join lateral (
 			select o.runner, o.position, o.due_at from pgqueue.chore o
@@ -33,7 +31,7 @@ begin
 			order by o.name desc limit 1
 		) c on true
 	) j;
-	deadline := deadline + {{ template "runner's grace" }};
+	deadline := deadline + p_grace;
 	if 'schedules' = any (own) then
 		-- One worker runs both schedules and wake, so that one other worker can watch both.
 		own := array_remove(own, 'watch');

@@ -18,7 +18,7 @@ declare
 	v_namespace text := pgqueue._authorized('run_job', run_job.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_name text := 'runner of ' || run_job.job;
-	v_jobs record := pgqueue._overdue_jobs(v_namespace, run_job.runner, v_now);
+	v_jobs record := pgqueue._overdue_jobs(v_namespace, run_job.runner, v_now, interval '0.5 seconds');
 	v_chore pgqueue.chore;
 	v_reaped pgqueue.reaped := (0::bigint, 0::bigint, 0::bigint);
 	v_next interval;
@@ -51,7 +51,8 @@ begin
 			else interval '1 second' end;
 	elsif run_job.job = 'watch' then
 		v_next := least(greatest(v_jobs.deadline - v_now + interval '10 ms', interval '0.25 seconds'), interval '2 seconds');
-		v_chore.position := array_remove(v_jobs.jobs, 'watch')::text; -- for _watched_jobs
+		v_jobs.jobs := array_remove(v_jobs.jobs, 'watch');
+		v_chore.position := case when not v_jobs.jobs && {{ template "jobs" }} then v_jobs.jobs::text end; -- for _watched_jobs
 	elsif run_job.job = 'archive' then
 		v_next := case when pgqueue.archive_step(v_namespace) then interval '0' else interval '2 seconds' end;
 	elsif run_job.job = 'prune' then
