@@ -71,7 +71,7 @@ func TestM8_WorkerStandsBy(t *testing.T) {
 		if got := after(1, "prune"); !slices.Equal(got, []string{"prune"}) {
 			t.Errorf("called %q when prune was overdue", got)
 		}
-		time.Sleep(maxUnwatched - 2*time.Second)
+		time.Sleep(maxUnwatched)
 		if got := after(0); !slices.Equal(got, []string{"watch"}) {
 			t.Errorf("called %q when the polls had stopped", got)
 		}

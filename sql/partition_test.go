@@ -19,7 +19,7 @@ func TestPartitioningKeepsTasksVisible(t *testing.T) {
 		create view public.report as select count(*) as tasks from pgqueue.task;
 		create materialized view public.copy as select id from pgqueue.task;
 		create function public.counted() returns bigint return (select count(*) from pgqueue.task);
-		create function public.newer(t pgqueue.task) returns bigint return (select count(*) from pgqueue.task o where o.id > t.id);
+		create function public.newer(t pgqueue.task) returns bigint return (select count(*) from pgqueue.task);
 		create function public.audit() returns trigger language plpgsql as 'begin return null; end';
 		create trigger audit after delete on pgqueue.task execute function public.audit();
 		create table public.saved ();

@@ -19,7 +19,7 @@ var sequences = []Mutation{
 	},
 	{
 		Name:  "halting task pruned",
-		Edits: []Edit{{"_delete_archived", "h.sequence_key is not null", "false"}},
+		Edits: []Edit{{"_delete_archived", "o.sequence_key is not null", "false"}},
 		Tests: "TestZ2_",
 	},
 	{

@@ -98,7 +98,9 @@ func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool
 	if config.ShouldPing == nil && keep > 0 {
 		// The connection that is kept open is a worker's for claims, and is used at every poll. pgxpool's default would ping it before
 		// each claim that follows a pause of a second, which delays the task.
-		config.ShouldPing = func(_ context.Context, p pgxpool.ShouldPingParams) bool { return p.IdleDuration > 2500*time.Millisecond }
+		config.ShouldPing = func(_ context.Context, p pgxpool.ShouldPingParams) bool {
+			return p.IdleDuration > 2500*time.Millisecond
+		}
 	}
 	r.tracker.configure(config)
 	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)

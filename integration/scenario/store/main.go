@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 
 	"github.com/jackc/pgx/v5"
@@ -17,12 +18,12 @@ func main() {
 	}
 }
 
-func store(ctx context.Context) error {
+func store(ctx context.Context) (err error) {
 	conn, err := pgx.Connect(ctx, "")
 	if err != nil {
 		return err
 	}
-	defer conn.Close(ctx)
+	defer func() { err = errors.Join(err, conn.Close(ctx)) }()
 	calls, err := scenario.List(ctx, conn)
 	if err != nil {
 		return err
