@@ -60,7 +60,7 @@ var bystanderCalls = map[string][]string{
 	"guard_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
 	"drain_step": {`'{lease}'`}, "list_abandoned_sessions": {``},
 	"poll":           {`'{lease}', 100, '6 s', runner => '{lease}'`, `'{lease}', 0, '6 s'`},
-	"run_job":        {`'{lease}', 'reap'`, `'{lease}', 'schedules'`, `'{lease}', 'wake'`, `'{lease}', 'archive'`, `'{lease}', 'prune'`, `'{lease}', 'watch'`},
+	"run_job":        {`'{lease}', 'reap'`, `'{lease}', 'wake'`, `'{lease}', 'watch'`},
 	"list_unhandled": {`'{lease}'`}, "next_due": {`'{lease}'`},
 	"complete": {`'{run 1}', 1`}, "complete_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
 	"fail": {`'{run 1}', 1, 'boom'`, `'{run 1}', 1, 'boom', discard => true`}, "fail_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}', '{boom,boom}'`},

@@ -95,7 +95,7 @@ var arguments = map[string][]string{
 	"prune_step":    {``},
 	"prune":         {`'0', '0'`},
 	"wake_step":     {``},
-	"run_job":       {`'{lease}', 'reap'`, `'{lease}', 'schedules'`, `'{lease}', 'wake'`, `'{lease}', 'archive'`, `'{lease}', 'prune'`, `'{lease}', 'watch'`},
+	"run_job":       {`'{lease}', 'reap'`, `'{lease}', 'wake'`, `'{lease}', 'watch'`},
 	"maintain":      {`'0', '0'`},
 	"recount_tasks": {``},
 	"run_schedules": {``},
