@@ -125,3 +125,16 @@ func TestI7_StrictClaim(t *testing.T) {
 		Exec(t, e.Pool, "select pgqueue.snooze(id, lease_number, '0', namespace) from pgqueue.task where id = $1::uuid", id.String())
 	}
 }
+
+// L13: a claim that finds a task of its own types leaves an earlier task of another type in the same priority.
+func TestL13_ClaimPassesOtherTypes(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	e.Add(t, gen.EnqueueParams{TaskName: "new"})
+	known := e.Add(t, gen.EnqueueParams{TaskName: "known"})
+	lease, err := gen.OpenLease(t.Context(), e.Pool, gen.OpenLeaseParams{Worker: "old", TaskNames: []string{"known"}, Namespace: &e.NS})
+	NoError(t, err)
+	if claimed := e.ClaimMany(t, e.Pool, lease, 2); len(claimed) != 1 || claimed[0].ID != known {
+		t.Errorf("claimed %s, want only %s", Show(claimed), known)
+	}
+}

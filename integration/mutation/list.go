@@ -112,7 +112,7 @@ var All = append([]Mutation{
 	{
 		Name:  "worker that claims what it can't run",
 		Edits: []Edit{{"_claim_queue", "p_now and (t.name = any (p_task_names) and ", "p_now and ("}},
-		Tests: "TestL13_ClaimSkipsOtherTypes",
+		Tests: "TestL13_ClaimPassesOtherTypes",
 	},
 	{
 		Name:  "empty claim that locks its lease",
