@@ -32,7 +32,7 @@ type scale struct {
 	members         int                // W15: members of the group
 	keyLength       time.Duration      // W25: duration of each run
 	fleets          bool               // whether to run W30
-	endToEnd        int                // W31: tasks that are sent in batches; a twentieth as many are sent singly
+	endToEnd        int                // W31: tasks that are sent in batches; a twentieth as many are sent one at a time
 	long            longScale
 }
 

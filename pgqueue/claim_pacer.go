@@ -73,8 +73,11 @@ func (p *claimPacer) waitFor() *time.Duration {
 	if p.streaming {
 		return new(time.Duration(0))
 	}
-	return new(3 * p.poll)
+	return new(wakeHorizon(p.poll))
 }
+
+// wakeHorizon returns how soon a task must be due to wake a worker with the given poll interval. Its polls find later tasks in time.
+func wakeHorizon(poll time.Duration) time.Duration { return 3 * poll }
 
 // record takes note of a claim that began at start. An earlier nextPoll stays until it has passed, because a routine claim reports a due
 // time only to the one worker whose turn it is.

@@ -47,13 +47,11 @@ func (b *jobBoard) report(jobs []string) {
 
 func (b *jobBoard) sinceReport() time.Duration { return time.Since(value(b.reportedAt.Load())) }
 
-// await returns a function that waits until the job is overdue or ctx ends.
-func (b *jobBoard) await(job string) func(ctx context.Context) {
-	return func(ctx context.Context) {
-		select {
-		case <-b.signal(job):
-		case <-ctx.Done():
-		}
+// await waits until the job is overdue or ctx ends.
+func (b *jobBoard) await(ctx context.Context, job string) {
+	select {
+	case <-b.signal(job):
+	case <-ctx.Done():
 	}
 }
 

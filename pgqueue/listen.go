@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
@@ -53,21 +54,21 @@ func (w *Worker) awaitSlot(ctx, waiting context.Context) bool {
 		if waiting.Err() != nil {
 			return false
 		}
-		w.passTurn(ctx, gen.PollParams{WaitFor: new(3 * w.config.PollInterval)})
+		w.passTurn(ctx, new(wakeHorizon(w.config.PollInterval)))
 	}
 	return true
 }
 
 // passTurn tells the database that the worker takes no tasks now, so that they wake another worker. If that fails, the other workers find
-// them by polling.
-func (w *Worker) passTurn(ctx context.Context, p gen.PollParams) {
+// them by polling. waitFor is poll's argument wait_for, which is nil for a worker that is stopping.
+func (w *Worker) passTurn(ctx context.Context, waitFor *time.Duration) {
 	held := w.leases.forClaims()
 	if held == nil || w.config.NoListen {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
-	p.LeaseID, p.MaxTasks, p.Namespace = held.id, new(0), &w.client.namespace
+	p := gen.PollParams{LeaseID: held.id, MaxTasks: new(0), WaitFor: waitFor, Namespace: &w.client.namespace}
 	_, err := callFor(ctx, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) { return gen.Poll(ctx, db, p) })
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) && !errors.Is(err, ErrInvalidState) { // the next heartbeat reports a lost lease
 		w.warn("pass tasks on to another worker", err)

@@ -48,7 +48,7 @@ func (w *Worker) maintenanceJobs() []maintenanceJob {
 func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 	p := gen.RunJobParams{Runner: w.jobs.runner, Job: name, Namespace: &w.client.namespace}
 	standBy := func(ctx context.Context) {
-		w.jobs.await(name)(ctx)
+		w.jobs.await(ctx, name)
 		sleep(ctx, rand.N(interval/20+1)) // jobs that began together would keep overlapping, and each need a connection
 	}
 	if name == "reap" && interval != defaultReapInterval {
@@ -84,7 +84,7 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 		},
 		standBy: func(ctx context.Context) {
 			sleep(ctx, time.Until(next))
-			w.jobs.await(name)(ctx)
+			w.jobs.await(ctx, name)
 		},
 	}
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
@@ -283,7 +282,7 @@ func (w *Worker) serve(ctx context.Context, start time.Time) error {
 	w.health.draining.Store(true)
 	prefetched := w.handBack()
 	if w.slots.taken() > 0 { // otherwise the lease is closed in a moment, which has the same effect
-		helpers.Go(func() { w.passTurn(background, gen.PollParams{}) })
+		helpers.Go(func() { w.passTurn(background, nil) })
 	}
 	w.drain(draining)
 	w.outcomes.flush(draining)

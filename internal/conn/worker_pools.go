@@ -17,11 +17,12 @@ import (
 type workerPools struct {
 	application *pgxpool.Pool // the application's pool
 	pool        *pgxpool.Pool // the workers' own pool
-	claims      *pgxpool.Pool // only for claims
-	poolUsedAt  atomic.Pointer[time.Time]
-	route       *failoverRoute
-	workers     int
-	listeners   map[*pgx.ConnConfig]*listener
+	claims      *pgxpool.Pool // for claims; a nearly idle worker's other calls borrow it, see poolFor
+
+	poolUsedAt atomic.Pointer[time.Time] // when poolFor last returned pool
+	route      *failoverRoute
+	workers    int
+	listeners  map[*pgx.ConnConfig]*listener
 }
 
 var sharedWorkerPools = struct {
