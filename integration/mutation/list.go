@@ -115,46 +115,6 @@ var All = append([]Mutation{
 		Tests: "TestL13_ClaimPassesOtherTypes",
 	},
 	{
-		Name:  "empty claim that locks its lease",
-		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) then", "if false then"}},
-		Tests: "TestL34_",
-	},
-	{
-		Name:  "waiter that never passes its turn",
-		Edits: []Edit{{"_waiter_change", "then 'pass' else 'take' end", "then null else 'take' end"}},
-		Tests: "TestL35_PeersTakeTurns",
-	},
-	{
-		Name:  "burst that wakes nobody else",
-		Edits: []Edit{{"_wake_peers", "return p_queues;", "return null;"}},
-		Tests: "TestL35_FullWorkerPassesItsTurn",
-	},
-	{
-		Name:  "late notification that is not passed on",
-		Edits: []Edit{{"_update_waiters", "c.max_tasks = 0 and v_change is null", "false"}},
-		Tests: "TestL35_FullWorkerPassesItsTurn",
-	},
-	{
-		Name:  "timer that is not handed over",
-		Edits: []Edit{{"_wake_peers", "c.now, v_first)", "c.now, null)"}},
-		Tests: "TestL19_L35_",
-	},
-	{
-		Name:  "waiter that runs out",
-		Edits: []Edit{{"_waiter_change", "then 'extend'", "then null"}},
-		Tests: "TestL35_WaiterLasts",
-	},
-	{
-		Name:  "poll that visits every queue",
-		Edits: []Edit{{"_update_waiters", "pgqueue._queues_to_check(c, v_me, p_state)", "c.queues"}},
-		Tests: "TestL36_",
-	},
-	{
-		Name:  "job that is never taken over",
-		Edits: []Edit{{"_overdue_jobs", "j.in_time is not true", "j.in_time is null"}},
-		Tests: "TestM8_OneRunnerPerJob",
-	},
-	{
 		Name:  "position that forgets transactions in progress",
 		Edits: []Edit{{"_load_position", "least(p.searched_from - (p_now - p.searched_from), v_since)", "v_since"}},
 		Tests: "TestL33_LateCommit",
@@ -277,66 +237,6 @@ var All = append([]Mutation{
 		Name:  "retry misses a task that is being archived",
 		Edits: []Edit{{"_reopen", "exit when found;", "exit when found; return false;"}},
 		Tests: "TestM4_ChangeDuringArchiving",
-	},
-	{
-		Name:  "completion archives without being asked",
-		Edits: []Edit{{"complete_many", "if complete_many.archive and ", "if "}},
-		Tests: "TestM9_BatchesThatAreNotArchived",
-	},
-	{
-		Name:  "completion archives a small batch",
-		Edits: []Edit{{"complete_many", ">= pgqueue._min_archive_batch()", "> 0"}},
-		Tests: "TestM9_BatchesThatAreNotArchived",
-	},
-	{
-		Name:  "completion archives while cleanup is deferred",
-		Edits: []Edit{{"_can_archive", "if pgqueue._cleanup_deferred(p_namespace) then", "if false then"}},
-		Tests: "TestM9_BatchesThatAreNotArchived",
-	},
-	{
-		Name:  "completion fails with the history's insert",
-		Edits: []Edit{{"complete_many", " or integrity_constraint_violation", ""}},
-		Tests: "TestM9_BatchesThatAreNotArchived",
-	},
-	{
-		Name:  "completion fails while the history is locked",
-		Edits: []Edit{{"complete_many", "or lock_not_available then", "then"}},
-		Tests: "TestM9_BatchesThatAreNotArchived",
-	},
-	{
-		Name:  "completion archives under an outdated lease number",
-		Edits: []Edit{{"_complete_and_delete", " and t.lease_number = u.lease_number", ""}},
-		Tests: "TestM9_TasksThatAreNotArchived",
-	},
-	{
-		Name:  "completion archives a settled task",
-		Edits: []Edit{{"_complete_and_delete", "p_archive and t.status = 'RUNNING'", "p_archive"}},
-		Tests: "TestM9_TasksThatAreNotArchived",
-	},
-	{
-		Name:  "completion archives a large task",
-		Edits: []Edit{{"_complete_and_delete", "<= 8192", "> 0"}},
-		Tests: "TestM9_TasksThatAreNotArchived",
-	},
-	{
-		Name:  "completion counts a repeated task twice",
-		Edits: []Edit{{"_complete_and_delete", "distinct on (i.id, i.lease_number) ", ""}},
-		Tests: "TestM9_CompletionArchives",
-	},
-	{
-		Name:  "task archived without its result",
-		Edits: []Edit{{"_complete_and_delete", "v_now, v_kept_results)", "v_now)"}},
-		Tests: "TestM9_CompletionArchives",
-	},
-	{
-		Name:  "completion waits for a task that is joining a group",
-		Edits: []Edit{{"_complete_and_delete", "for update skip locked", "for no key update skip locked"}},
-		Tests: "TestM9_RacesWithCompletion",
-	},
-	{
-		Name:  "completion that archives locks tasks out of order",
-		Edits: []Edit{{"complete_many", "if complete_many.wait is not false then", "if false then"}},
-		Tests: "TestM9_RacesWithCompletion",
 	},
 	{
 		Name:  "outcome counted twice",
@@ -552,4 +452,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs)...)
+}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, archiving)...)
