@@ -15,14 +15,13 @@ var allChecks = []string{"examples", "model", "pages", "reference"}
 
 const (
 	referencePage     = "docs/reference/sql.md"
-	flatReferencePage = "docs/sql.md" // its path up to schema 26
 	referenceExamples = "docs/sql/"
 )
 
 // checkOf returns the name of the narrowest check that covers a file, in the form that the flag -only accepts.
 func checkOf(file string) string {
 	switch {
-	case file == referencePage || file == flatReferencePage || strings.HasPrefix(file, referenceExamples):
+	case file == referencePage || strings.HasPrefix(file, referenceExamples):
 		return "reference"
 	case isPage(file):
 		return file
@@ -84,22 +83,18 @@ func (t tree) test(args ...string) error {
 // with that in the released page. It ignores the rest of the page: signatures, which tools/compat checks, and descriptions, which may
 // change.
 func (t tree) checkReference() (err error) {
-	page := referencePage
-	if _, err := os.Stat(t.path(flatReferencePage)); err == nil {
-		page = flatReferencePage
-	}
-	released, err := os.ReadFile(t.path(page))
+	released, err := os.ReadFile(t.path(referencePage))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, t.write(page, released, 0o644)) }()
-	if err := t.write(page, nil, 0o644); err != nil {
+	defer func() { err = errors.Join(err, t.write(referencePage, released, 0o644)) }()
+	if err := t.write(referencePage, nil, 0o644); err != nil {
 		return err
 	}
 	if err := t.test("./integration/documents", "-run=^TestDocumentsSQL$", "-update"); err != nil {
 		return err
 	}
-	current, err := os.ReadFile(t.path(page))
+	current, err := os.ReadFile(t.path(referencePage))
 	if err != nil {
 		return err
 	}
