@@ -69,7 +69,9 @@ func (t goType) String() string {
 	return t.name
 }
 
-func (t goType) slice() bool { return strings.HasPrefix(t.name, "[]") || t.name == "json.RawMessage" }
+func (t goType) slice() bool {
+	return !t.pointer && (strings.HasPrefix(t.name, "[]") || t.name == "json.RawMessage")
+}
 
 var baseTypes = map[string]goType{
 	"text":                     {name: "string", cast: "text"},

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"go/types"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -39,10 +38,6 @@ func importable(loaded []*packages.Package) map[string]*types.Package {
 	return found
 }
 
-// paramsNotComparable matches the one incompatible change that apiBreaks allows. Adding an array or JSON argument to a SQL function must
-// remain possible, but it adds a slice to the generated parameter struct, which then can no longer be compared with ==.
-var paramsNotComparable = regexp.MustCompile(`^go: (gen: |.*: gen\.)\w+Params: old is comparable, new is not$`)
-
 func apiBreaks(released, current map[string]*types.Package) []string {
 	var found []string
 	for path, old := range released {
@@ -51,9 +46,8 @@ func apiBreaks(released, current map[string]*types.Package) []string {
 			continue
 		}
 		for _, change := range apidiff.Changes(old, current[path]).Changes {
-			message := "go: " + path + ": " + strings.ReplaceAll(change.Message, module+"/", "")
-			if !change.Compatible && !paramsNotComparable.MatchString(message) {
-				found = append(found, message)
+			if !change.Compatible {
+				found = append(found, "go: "+path+": "+strings.ReplaceAll(change.Message, module+"/", ""))
 			}
 		}
 	}

@@ -53,10 +53,11 @@ func newShowCommand() {
 }
 `
 
-func TestGoSource(t *testing.T) {
-	read := func(t *testing.T, source string) surface {
+// goReader returns a function that reads the interface of one source file, as the package at path in the module.
+func goReader(path string) func(*testing.T, string) surface {
+	return func(t *testing.T, source string) surface {
 		dir := t.TempDir()
-		for name, text := range map[string]string{"go.mod": "module " + module + "/cmd/tool\ngo 1.26\n", "tool.go": source} {
+		for name, text := range map[string]string{"go.mod": "module " + module + "/" + path + "\ngo 1.26\n", "tool.go": source} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 				t.Fatal(err)
 			}
@@ -67,7 +68,17 @@ func TestGoSource(t *testing.T) {
 		}
 		return surface{importable(loaded), append(jsonFacts(loaded), routeFacts(loaded)...)}
 	}
-	testEdits(t, goFixture, read, []edit{
+}
+
+func TestComparableParams(t *testing.T) {
+	testEdits(t, "package gen; type FailParams struct{ ID int }", goReader("gen"), []edit{
+		{"new slice", "ID int", "ID int; Log []byte", "FailParams: old is comparable, new is not"},
+		{"new pointer to a slice", "ID int", "ID int; Log *[]byte", ""},
+	})
+}
+
+func TestGoSource(t *testing.T) {
+	testEdits(t, goFixture, goReader("cmd/tool"), []edit{
 		{"new function", "func emit", "func New() {}\nfunc emit", ""},
 		{"new field", "Count int", "More bool\nCount int64", ""},
 		{"new route, renamed wildcard", `{id}"`, `{task}", "GET /more"`, ""},
