@@ -4,16 +4,31 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 )
+
+// upgradeWithData installs a release, runs a psql script and upgrades the database. The upgrade must not change the result of the query shown.
+func upgradeWithData(t *testing.T, version int, script, shown string) *pgx.Conn {
+	t.Helper()
+	data, err := os.ReadFile(script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newDatabase(t)
+	s.cli(t, build(t, checkout(t, version), "./cmd/pgqueue"), "migrate")
+	s.psql(t, string(data), "-o", os.DevNull)
+	conn := s.connect(t)
+	before := value[string](t, conn, shown)
+	mustMigrate(t, conn, mustLoad(t))
+	wantSameDump(t, "what the functions show", value[string](t, conn, shown), before)
+	return conn
+}
 
 // Work that a release has left unfinished in a sequence, a pause, a wait for children, a failure task or a limit continues after the
 // upgrade.
 func TestHistoryUnfinishedFeatures(t *testing.T) {
 	const firstWithFeatures = 26
-	data, err := os.ReadFile("testdata/released_features.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
 	const shown = `select concat_ws(E'\n',
 		(select json_agg(t order by t.id) from pgqueue.task_view t),
 		(select json_agg(e order by t.id) from pgqueue.task_view t, pgqueue.get_expiry(t.id) e),
@@ -27,13 +42,7 @@ func TestHistoryUnfinishedFeatures(t *testing.T) {
 		if version < firstWithFeatures {
 			continue
 		}
-		s := newDatabase(t)
-		s.cli(t, build(t, checkout(t, version), "./cmd/pgqueue"), "migrate")
-		s.psql(t, string(data), "-o", os.DevNull)
-		conn := s.connect(t)
-		before := value[string](t, conn, shown)
-		mustMigrate(t, conn, mustLoad(t))
-		wantSameDump(t, "what the functions show", value[string](t, conn, shown), before)
+		conn := upgradeWithData(t, version, "testdata/released_features.sql", shown)
 
 		// wantRun completes the tasks of a queue that can start, and checks their names and payloads.
 		wantRun := func(queue, want string) {
@@ -57,6 +66,40 @@ func TestHistoryUnfinishedFeatures(t *testing.T) {
 		wantRun("failure", "refund OK")
 		wantRun("scope", "print OK")
 		wantResult(t, conn, "select count(*) from pgqueue.task_view where status in ('READY', 'RUNNING')", "0")
+		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	}
+}
+
+// The costs, release numbers, shared keys, logs and codec keys that a release has stored still apply after the upgrade.
+func TestHistoryStoredSettings(t *testing.T) {
+	const firstWithSettings = 35
+	const shown = `select concat_ws(E'\n',
+		(select json_agg(t order by t.id) from pgqueue.task_view t),
+		(select json_agg(d order by d.name) from pgqueue.list_declarations() d),
+		(select json_agg(r) from pgqueue.explain_rate('llm') r))`
+	const claim = "select count(*) from pgqueue.claim((select id from pgqueue.lease where worker = '%s'), queues => '{%s}')"
+	for _, version := range olderReleases(t) {
+		if version < firstWithSettings {
+			continue
+		}
+		conn := upgradeWithData(t, version, "testdata/released_settings.sql", shown)
+
+		wantResult(t, conn, fmt.Sprintf(claim, "old", "cost"), "0")
+		execute(t, conn, `select pgqueue.report_usage(id, lease_number, '{"llm": 250}') from pgqueue.task_view where status = 'RUNNING'`)
+		wantResult(t, conn, "select used from pgqueue.explain_rate('llm')", "250")
+		execute(t, conn, "select pgqueue.wake_step()")
+		wantResult(t, conn, fmt.Sprintf(claim, "old", "cost"), "1")
+
+		const queue = "select queue from pgqueue.task_type where name = 'thumbnail'"
+		execute(t, conn, "select pgqueue.declare_task('thumbnail', queue => 'first', release => 1)")
+		wantResult(t, conn, queue, "second")
+		execute(t, conn, "select pgqueue.withdraw_release(2)")
+		wantResult(t, conn, queue, "first")
+
+		wantResult(t, conn, "select disposition from pgqueue.enqueue('fulfill_order', active_key => 'order:42')", "REUSED")
+		wantResult(t, conn, "select l.log from pgqueue.task_view t, pgqueue.list_attempt_logs(t.id) l", `"last line"`)
+		wantResult(t, conn, fmt.Sprintf(claim, "old", "codec"), "0")
+		wantResult(t, conn, fmt.Sprintf(claim, "with key", "codec"), "1")
 		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 	}
 }

@@ -16,7 +16,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var history = flag.Bool("history", false, "run the tests that build released commits from git history")
+var (
+	history    = flag.Bool("history", false, "run the tests that build released commits from git history")
+	newestOnly = flag.Bool("newest", false, "with -history, upgrade only from the newest release that has an older schema")
+)
 
 func command(t testing.TB, dir, program string, args ...string) string {
 	t.Helper()
@@ -99,14 +102,26 @@ func build(t testing.TB, dir, pkg string) string {
 }
 
 // olderReleases returns the schema versions listed in released.txt (4 and later), except the current version. It skips the test unless the
-// -history flag is set.
+// -history flag is set. With -newest it returns only the last.
 func olderReleases(t testing.TB) []int {
 	t.Helper()
 	if !*history {
 		t.Skip("needs git history: run .ci/upgrade")
 	}
 	newest := len(mustLoad(t))
-	return slices.DeleteFunc(releases(released), func(version int) bool { return version == newest })
+	versions := slices.DeleteFunc(releases(released), func(version int) bool { return version == newest })
+	if *newestOnly {
+		return versions[len(versions)-1:]
+	}
+	return versions
+}
+
+// withLegacy adds schema 3 to versions, unless the -newest flag is set.
+func withLegacy(versions []int) []int {
+	if *newestOnly {
+		return versions
+	}
+	return append([]int{legacyVersion}, versions...)
 }
 
 func (s testDB) cli(t testing.TB, program string, args ...string) string {
@@ -141,7 +156,7 @@ const storedRows = `select string_agg(r, E'\n' order by r) from (
 	union all select row(name, paused_at)::text from pgqueue.queue) rows (r)`
 
 func TestHistoryUpgrade(t *testing.T) {
-	versions := append([]int{legacyVersion}, olderReleases(t)...)
+	versions := withLegacy(olderReleases(t))
 	current := build(t, "..", "./cmd/pgqueue")
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {
@@ -151,9 +166,9 @@ func TestHistoryUpgrade(t *testing.T) {
 	fresh.cli(t, current, "migrate")
 	fresh.grantEverything(t)
 	for _, version := range versions {
-		old := build(t, checkout(t, version), "./cmd/pgqueue")
 		for _, method := range []string{"migrate", "psql", "extension", "tern", "python"} {
 			t.Run(fmt.Sprintf("%d/%s", version, method), func(t *testing.T) {
+				old := build(t, checkout(t, version), "./cmd/pgqueue")
 				s := newDatabase(t)
 				s.installRelease(t, old, version, method)
 				s.grantEverything(t)

@@ -214,7 +214,7 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, version := range append(olderReleases(t), legacyVersion) {
+	for _, version := range withLegacy(olderReleases(t)) {
 		old := build(t, checkout(t, version), "./cmd/pgqueue")
 		scenarios := []string{"publisher first", "subscriber first"}
 		if version == 4 {
