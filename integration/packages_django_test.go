@@ -74,6 +74,12 @@ func TestPackagesDjangoPage(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	pythonWithLibraries(t)
+	const path = "docs/clients/django.md"
+	followDjangoPage(t, readText(t, "..", path))
+	eachReleasedPage(t, path, followDjangoPage)
+}
+
+func followDjangoPage(t *testing.T, page string) {
 	conn := pgtest.Empty(t).Conn(t)
 	c := conn.Config()
 	s := newDjangoShell(t, t.TempDir(), "SOURCE="+commitCheckout(t), "PGHOST="+c.Host, fmt.Sprint("PGPORT=", c.Port), "PGUSER="+c.User, "PGPASSWORD="+c.Password)
@@ -81,7 +87,7 @@ func TestPackagesDjangoPage(t *testing.T) {
 	s.want(t, `(cd "$SOURCE/clients/python"; python -c 'from setuptools import build_meta; build_meta.build_sdist("dist")')
 		`+install+`"$SOURCE"/clients/python/dist/*.tar.gz; python -m django startproject mysite .`, "Successfully installed")
 
-	page := strings.Replace(readText(t, "../docs/clients/django.md"), `"NAME": "mysite"`, fmt.Sprintf(`"NAME": %q`, c.Database), 1)
+	page = strings.Replace(page, `"NAME": "mysite"`, fmt.Sprintf(`"NAME": %q`, c.Database), 1)
 	blocks := regexp.MustCompile("(?s)```(?:python\n# (.*?)|console)\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if strings.Count(blocks[0][2]+blocks[1][2], "\n") > 10 || strings.Count(blocks[2][2], "$ ") != 3 {
 		t.Errorf("the first task must take at most ten lines and three commands: %q", blocks[:3])

@@ -13,6 +13,7 @@ import (
 )
 
 func nodeLibrary(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("../clients/node/*.test.js")
 	if len(files) == 0 {
 		t.Fatalf("no tests: %v", err)
@@ -46,10 +47,11 @@ func installNode(t *testing.T, source string) {
 		if got := outputIn(t, app, "node", "-e", "import('pgqueue').then((p) => console.log(p.version))"); got != projectVersion(t) {
 			t.Errorf("the package exports version %s, want %s", got, projectVersion(t))
 		}
-		runNodePage(t, app)
+		runNodePage(t, readText(t, "../docs/clients/node.md"), app)
 		return app
 	}
-	install("git+file://" + source)
+	fromGit := install("git+file://" + source)
+	eachReleasedPage(t, "docs/clients/node.md", func(t *testing.T, page string) { runNodePage(t, page, fromGit) })
 	archives := t.TempDir()
 	app := install(filepath.Join(archives, outputIn(t, archives, "npm", "pack", "--silent", source)))
 	runDocumentedOrderExamples(t, "node", "js", app, ".mjs")
@@ -57,9 +59,9 @@ func installNode(t *testing.T, source string) {
 }
 
 // runNodePage writes each example of docs/clients/node.md to the file that its first line names, and runs them as the page describes.
-func runNodePage(t *testing.T, app string) {
+func runNodePage(t *testing.T, page, app string) {
 	var names []string
-	for _, block := range regexp.MustCompile("(?s)```[jt]s\n(?:// )?(.*?)\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/clients/node.md"), -1) {
+	for _, block := range regexp.MustCompile("(?s)```[jt]s\n(?:// )?(.*?)\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		names = append(names, filepath.Base(writeText(t, app, block[1], block[2])))
 	}
 	if got := strings.Join(names, " "); got != "fulfill.mjs worker.mjs order.mjs fulfill.test.mjs service.mjs tasks.ts album.mjs" {

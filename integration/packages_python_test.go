@@ -100,6 +100,7 @@ func installPython(t *testing.T, source string) {
 			runSmallestWorker(t, python)
 		case "wheel":
 			runPythonPage(t, page, python)
+			eachReleasedPage(t, "docs/clients/python.md", func(t *testing.T, page string) { runPythonPage(t, page, python) })
 		}
 	})
 }

@@ -20,30 +20,42 @@ import (
 // debianPython is the system interpreter, which can import Debian's packages of psycopg2, Django and SQLAlchemy.
 const debianPython = "/usr/bin/python3"
 
-// TestPackages tests the Python and Node packages as described in their pages, except for the worker features that
-// TestExampleConformance covers.
-func TestPackages(t *testing.T) {
+func needLanguages(t *testing.T) {
+	t.Helper()
 	slow.Test(t)
-	t.Parallel()
 	if os.Getenv(languagesEnv) != "all" {
 		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
 	}
+}
+
+// TestPackagesUnit runs the packages' own tests: clients/python/tests/test_*.py, also in subpackages, and clients/node/*.test.js.
+func TestPackagesUnit(t *testing.T) {
+	needLanguages(t)
+	t.Parallel()
+	t.Run("python", func(t *testing.T) {
+		t.Parallel()
+		libraryTests(t, "python", pythonWithLibraries(t), "-m", "unittest", "discover", "-s", "tests")
+	})
+	t.Run("python with the oldest libraries", func(t *testing.T) {
+		t.Parallel()
+		libraryTests(t, "python", debianPython, "-m", "unittest", "discover", "-s", "tests/oldest", "-t", "tests")
+	})
+	t.Run("node", nodeLibrary)
+}
+
+// TestPackages tests the Python and Node packages as described in their pages, except for the worker features that
+// TestExampleConformance covers.
+func TestPackages(t *testing.T) {
+	needLanguages(t)
+	t.Parallel()
 	source := commitCheckout(t)
 	for name, test := range map[string]func(*testing.T){
 		"install python":    func(t *testing.T) { installPython(t, source) },
 		"install node":      func(t *testing.T) { installNode(t, source) },
 		"released programs": checkReleasedPrograms,
-		"python library": func(t *testing.T) {
-			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy", "test_config", "test_connector")
-		},
-		"python worker": func(t *testing.T) {
-			libraryTests(t, "python", pythonWithLibraries(t), "-m", "unittest", "test_values", "test_libraries", "test_worker", "test_workflows",
-				"test_process")
-		},
 		"install python as released": func(t *testing.T) {
 			installReleasedPython(t, source)
 		},
-		"node library": nodeLibrary,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -127,15 +139,18 @@ func wantInstalled(t *testing.T, dir, folder string) {
 	}
 }
 
-// runDocumentedOrderExamples runs the examples of every release's manual with the package that is installed in app.
+// eachReleasedPage calls check, in a subtest, with the text of a page in each release that has it.
+func eachReleasedPage(t *testing.T, path string, check func(t *testing.T, page string)) {
+	t.Helper()
+	for _, release := range releasesWith(t, path) {
+		t.Run("page of "+release, func(t *testing.T) { check(t, outputIn(t, "..", "git", "show", release+":"+path)) })
+	}
+}
+
+// runDocumentedOrderExamples runs the examples of the releases that had one page for both packages, with the package installed in app.
 func runDocumentedOrderExamples(t *testing.T, interpreter, language, app, extension string) {
 	t.Helper()
-	const releasedPage = "docs/packages.md"
-	for _, release := range releasesWith(t, releasedPage) {
-		t.Run("page of "+release, func(t *testing.T) {
-			runOrderExample(t, outputIn(t, "..", "git", "show", release+":"+releasedPage), interpreter, language, app, extension)
-		})
-	}
+	eachReleasedPage(t, "docs/packages.md", func(t *testing.T, page string) { runOrderExample(t, page, interpreter, language, app, extension) })
 }
 
 // runOrderExample runs the first two code examples for language in the text of a page. The first is a worker, and the second is a producer

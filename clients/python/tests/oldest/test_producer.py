@@ -1,4 +1,4 @@
-"""Tests enqueue and send_signal. TestPackages in integration/ runs them on a new database with shop.sql."""
+"""Tests enqueue and send_signal. TestPackagesUnit in integration/ runs them on a new database with shop.sql."""
 
 import inspect
 import json
