@@ -9,7 +9,7 @@ tasks:
     cmd: "{{.TASK_EXE}} --list"
 
   ci:
-    desc: Run all that CI runs, or one stage (task ci -- --only lint); on Debian, as root
+    desc: Run the gate, the release tier (task ci -- --release) or one stage (task ci -- --only lint); on Debian, as root
     cmd: bash .ci/run {{.CLI_ARGS}}
 
   test:
@@ -101,6 +101,10 @@ tasks:
   lint:
     desc: Lint Go, and look for SQL in Go where it must not be
     cmd: bash .ci/lint
+
+  lint:clients:
+    desc: Lint and type-check Python and JavaScript; needs npm and micromamba
+    cmd: bash .ci/lint-clients
 
   lint:sql:
     desc: Run plpgsql_check over every function, on Debian's PostgreSQL 15

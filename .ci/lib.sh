@@ -31,10 +31,11 @@ test_timeout=30m
 export PGQUEUE_TEST_LONG=${PGQUEUE_TEST_LONG:-1}
 
 # Less garbage collection saves about a quarter of the time that compiling and linking take. The limit applies to each process.
-# Stages build and lint vet the code, so go test need not do that again.
+# Stage lint vets the code, so go test need not do that again.
 # Stages and tests build in many copies of the checkout. With -trimpath the build cache ignores a package's directory, so they share it.
 go_flags='-vet=off -trimpath'
 go_settings=(GOGC=400 GOMEMLIMIT=4GiB "GOFLAGS=$go_flags")
+[ -z "${PGQUEUE_TEST_SEED:-}" ] || go_settings+=("PGQUEUE_TEST_SEED=$PGQUEUE_TEST_SEED")
 export "${go_settings[@]}" GOFLAGS="$go_flags $(go env GOFLAGS)"
 
 say() { printf '\n==> %s\n' "$*"; }
@@ -74,6 +75,15 @@ python_libraries() {
 	rm -rf "$prefix"
 	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}"
 	echo "${packages[*]}" >"$prefix/requested"
+}
+
+# Installs the npm packages of examples/node and, through its postinstall script, of clients/node, unless they are up to date.
+node_libraries() {
+	local stamps=("$root"/{clients,examples}/node/node_modules/.requested) hash
+	hash=$(cat "$root"/{clients,examples}/node/package{,-lock}.json | sha256sum)
+	[ "$(cat "${stamps[@]}" 2>/dev/null)" != "$hash$hash" ] || return 0
+	npm ci --prefix "$root/examples/node" --prefer-offline --no-audit --no-fund
+	printf %s "$hash" | tee "${stamps[@]}" >/dev/null
 }
 
 # await COMMAND...: repeats a command until it succeeds.
@@ -127,14 +137,14 @@ ordinary_copy() {
 	root_cache=$(go env GOCACHE)
 	log=$(mktemp)
 	(
-		flock 9 # against another stage
+		flock 9 # against another run
 		HOME=$ordinary_home GOMODCACHE=$ordinary_home/go/pkg/mod GOPROXY=$proxy GOCACHE=$root_cache \
 			go -C "$copy" list -deps -test ./... >/dev/null 2>"$log" || {
 			cat "$log" >&2
 			die "cannot fill the user's module cache"
 		}
 		mkdir -p "$cache"
-		# Go touches an entry that it uses, unless that happened in the last hour. tar exits with 1 if another stage touches or writes one
+		# Go touches an entry that it uses, unless that happened in the last hour. tar exits with 1 if another build touches or writes one
 		# while it is copied. That is harmless, because Go rebuilds an entry that is incomplete.
 		comm -z -23 <(cache_entries "$root_cache" -mmin -90) <(cache_entries "$cache") |
 			{ tar -C "$root_cache" -c --null -T - --ignore-failed-read --warning=no-file-changed || [ $? = 1 ]; } | tar -x -C "$cache"

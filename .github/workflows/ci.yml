@@ -4,35 +4,45 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
   workflow_call:
 
 permissions:
   contents: read
 
 jobs:
-  # Every stage of .ci/run gets a job. Those that need Docker or Citus are defined below.
+  # Pushes to a branch and pull requests run the gate, as one job. Nightly and manual runs and tags run the release tier, with a job for
+  # each stage. Its stages that need an official image are defined below.
   stages:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
-      names: ${{ steps.list.outputs.names }}
+      arguments: ${{ steps.list.outputs.arguments }}
+      release: ${{ steps.list.outputs.release }}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - id: list
         shell: bash
+        env:
+          RELEASE: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag' }}
         run: |
-          names=$(.ci/run --list | grep -vxE 'install|images|citus' | jq -Rnc '[inputs]')
-          echo "names=$names" >>"$GITHUB_OUTPUT"
+          arguments='[""]'
+          if [ "$RELEASE" = true ]; then
+            arguments=$(.ci/run --release --list | grep -vxE 'install|images|citus' | jq -Rnc '["--release --only install," + inputs]')
+          fi
+          printf '%s\n' "release=$RELEASE" "arguments=$arguments" >>"$GITHUB_OUTPUT"
 
   stage:
-    name: ${{ matrix.stage }}
+    name: ${{ matrix.arguments || 'gate' }}
     needs: stages
     strategy:
       fail-fast: false
       matrix:
-        stage: ${{ fromJSON(needs.stages.outputs.names) }}
+        arguments: ${{ fromJSON(needs.stages.outputs.arguments) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     # .ci/run needs root on Debian 12. It uses mount namespaces and runs its servers from /dev/shm.
@@ -49,10 +59,12 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: chown -R root . # git rejects a repository that another user owns
-      - run: .ci/run --only install,${{ matrix.stage }}
+      - run: .ci/run ${{ matrix.arguments }}
 
   # Not in a job container: the runner's daemon publishes ports on the runner, where that container could not reach them.
   images:
+    needs: stages
+    if: needs.stages.outputs.release == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -73,6 +85,8 @@ jobs:
 
   # Inside the image, because the tests start, crash and add nodes themselves.
   citus:
+    needs: stages
+    if: needs.stages.outputs.release == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
@@ -93,4 +107,4 @@ jobs:
           go-version: "1.26"
           check-latest: true
       - run: chown -R root .
-      - run: .ci/run --only citus
+      - run: .ci/run --release --only citus

@@ -5,6 +5,7 @@ import typescript from 'typescript-eslint';
 export default [
   js.configs.recommended,
   { languageOptions: { globals: globals.nodeBuiltin }, rules: { eqeqeq: 'error', 'prefer-const': 'error' } },
+  { files: ['**/static/**/*.js'], languageOptions: { globals: { ...globals.browser, htmx: 'readonly', uPlot: 'readonly' } } },
   ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
   {
     files: ['**/*.ts'],
