@@ -149,7 +149,7 @@ func calls(p *Bystander, f callable) (all []string) {
 func TestA21_UnrelatedCallsDoNotBlock(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	functions := callables(t, e.Pool)
 	writers := Value[[]string](t, e.Pool, FunctionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
 	first := e.NewBystander(t, "a", "first", e.Role(t, "first"))
@@ -303,7 +303,7 @@ func freeBystanders(t *testing.T, e *Env, holder *pgx.Conn, done <-chan struct{}
 func TestBystanderCallsAreComplete(t *testing.T) {
 	t.Parallel()
 	var names []string
-	for _, f := range callables(t, NewEnv(t).Pool) {
+	for _, f := range callables(t, NewEnv(t, RealClock).Pool) {
 		names = append(names, f.Name)
 	}
 	if known := slices.Sorted(maps.Keys(bystanderCalls)); !slices.Equal(names, known) {

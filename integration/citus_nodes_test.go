@@ -41,7 +41,7 @@ func moveStatement(t *testing.T, e *Env, ns string) string {
 func TestN3_EveryNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	producer := e.Role(t, "producer")
 	e.Grant(t, gen.RoleKindProducer, producer)
 	p := e.NewBystander(t, "a", "first", producer)
@@ -64,7 +64,7 @@ func TestN3_EveryNode(t *testing.T) {
 // drop its row locks.
 func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 	onlyOnCitus(t)
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	p := e.NewBystander(t, "a", "first", "")
 	holder, mover := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
 	Exec(t, holder, "begin")
@@ -79,7 +79,7 @@ func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 func TestN2_RoundTrips(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	commands := 0
 	conn := e.Session(t, ReadCommitted, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { commands++ }
@@ -118,7 +118,7 @@ func TestN2_RoundTrips(t *testing.T) {
 // they switch to the new node.
 func TestN3_RouterFollowsMove(t *testing.T) {
 	onlyOnCitus(t)
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	var used atomic.Pointer[gen.NodeAddress]
 	client, _ := e.Routed(t, pgqueue.RouterConfig{RefreshInterval: 50 * time.Millisecond, ConfigureNode: func(c *pgxpool.Config) {
 		c.PrepareConn = func(context.Context, *pgx.Conn) (bool, error) {

@@ -38,7 +38,7 @@ func onlyOnCitus(t *testing.T) {
 // again keeps the existing rows.
 func TestN1_Distribute(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	if os.Getenv(pgtest.CitusURLEnv) == "" {
 		if got := Value[string](t, e.Pool, "select pgqueue.distribute()"); !strings.Contains(got, "nothing to do: this database has no Citus") {
 			t.Error(got)
@@ -72,7 +72,7 @@ var shardInCommand = regexp.MustCompile(`\bpgqueue\.([a-z_]+)_(\d{5,})\b`)
 func TestN2_OneNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	p := e.NewBystander(t, "a", "first", e.Role(t, "first"))
 	var mu sync.Mutex
 	shards := map[string][]string{} // maps each table's name to the IDs of the shards that the call touched
@@ -135,7 +135,7 @@ func (n *namespaceWorkload) produce(ctx context.Context) {
 // flag. The other node's namespaces keep working, no task is lost, and no active key is held by two tasks.
 func TestN2_NodeUnavailable(t *testing.T) {
 	onlyOnCitus(t)
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	workloads := make([]*namespaceWorkload, 8)
 	nodes := map[int]int{}
 	for i := range workloads {

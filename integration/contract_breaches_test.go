@@ -96,7 +96,7 @@ func TestContractsDetectViolations(t *testing.T) {
 			t.Errorf("nothing shows that this rule finds a breach: %s", rule)
 		}
 	}
-	conn := NewEnv(t).Session(t, ReadCommitted)
+	conn := NewEnv(t, RealClock).Session(t, ReadCommitted)
 	for _, rule := range slices.Sorted(maps.Keys(broken)) {
 		tx, err := conn.Begin(t.Context())
 		if err != nil {

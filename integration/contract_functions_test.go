@@ -23,7 +23,7 @@ func TestR1_FunctionContract(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	if n := Value[int](t, e.Pool, FunctionsSQL+"select count(*) from function where public"); n < 30 {
 		t.Fatalf("%d public functions", n)
 	}
@@ -37,7 +37,7 @@ func TestR1_FunctionContract(t *testing.T) {
 func TestR2_BodyContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for rule, query := range bodyRules {
 		Breaches(t, e.Pool, rule, query)
 	}

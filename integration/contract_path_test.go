@@ -54,7 +54,7 @@ $$`
 func TestR2_HostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	Exec(t, e.Pool, "create schema trap")
 	Exec(t, e.Pool, hostileSchemaSQL)
 	if n := Value[int](t, e.Pool, "select count(*) from pg_proc where pronamespace = 'trap'::regnamespace"); n < 60 {

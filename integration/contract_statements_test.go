@@ -75,7 +75,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 func TestN2_StatementContract(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	for _, found := range mixedStatements(t, e.Pool) {
 		t.Error(found)
 	}

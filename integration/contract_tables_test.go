@@ -24,7 +24,7 @@ with relation as (
 func TestR1_TableContract(t *testing.T) {
 	NotOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for rule, query := range tableRules {
 		Breaches(t, e.Pool, rule, query)
 	}

@@ -1,5 +1,5 @@
 // Package integration and the packages below it test the queue's guarantees against a real PostgreSQL server. A test has the number of its
-// guarantee in its name (TestA14_...) or in the comment above it, and docs/reference/guarantees.md links each guarantee to its test files.
+// guarantee in its name (TestA14_...) or in the comment above it. The numbers are those of docs/reference/guarantees.md.
 //
 // # Where the tests are
 //
@@ -13,7 +13,6 @@
 //	             Generated cases     linear*, fuzz_*, hammer
 //	lifecycle    Claims and leases   claim*, lease*, heartbeat, outcome*, result*, notify, wake_up, old_snapshot, startable
 //	             Maintenance         maintenance*, retention, archive*, namespace
-//	             Generated cases     property_life
 //	feature      Resource keys       scope_*
 //	             Ordering            fairness*, sequence*, schedule*, expiry*
 //	             Workflows           group*, step*, children*, failure_*, await
@@ -26,7 +25,7 @@
 //	             Privileges          roles_*
 //	             Deployment          migrate, pooler, standby*, crash, citus*
 //	             Other languages     examples*, packages
-//	             The tests' own      documents, promises, mutation
+//	             The tests' own      documents, mutation
 //
 // The files feature/*_tools_test.go test one feature's commands and pages. A helpers*_test.go file has helpers that several files of its
 // package use; those of one file stay in that file. A new package that uses the fixture must be listed in internal/suite and .ci/lib.sh.

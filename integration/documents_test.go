@@ -14,18 +14,23 @@ import (
 	"github.com/pgqueue/pgqueue/integration/internal/suite"
 )
 
-// docs/reference/guarantees.md and docs/project/cases.md list numbered items, and tests cite those numbers. Each item must end with links to the test files
-// that cite it (at most four), and each cited number must have an item. To regenerate the links, run
-//
-//	task docs
+// The pages with the numbered guarantees and cases that tests cite, relative to the repository's root.
+const (
+	guaranteesPage = "docs/reference/guarantees.md"
+	casesPage      = "docs/project/cases.md"
+)
+
+// numberedLine matches the start of a guarantee or case, and captures its number.
+var numberedLine = regexp.MustCompile(`(?m)^- \*\*(\w+)\*\* `)
+
+// Each guarantee and case must be cited by a test, and each cited number must have a line.
 func TestDocumentsNumbers(t *testing.T) {
 	t.Parallel()
 	named := testsByNumber(t, func(_, source string) string { return source })
 	seen := map[string]bool{}
-	for _, page := range []string{GuaranteesPage, CasesPage} {
-		linked := NumberedLine.ReplaceAllStringFunc(ReadFile(t, RepoPath(page)), func(line string) string {
-			m := NumberedLine.FindStringSubmatch(line)
-			number, words := m[1], m[2]
+	for _, page := range []string{guaranteesPage, casesPage} {
+		for _, line := range numberedLine.FindAllStringSubmatch(ReadFile(t, RepoPath(page)), -1) {
+			number := line[1]
 			if seen[number] {
 				t.Errorf("%s stands there twice", number)
 			}
@@ -33,17 +38,11 @@ func TestDocumentsNumbers(t *testing.T) {
 			if len(named[number]) == 0 {
 				t.Errorf("%s has no test that names it", number)
 			}
-			var links []string
-			for _, file := range named[number][:min(4, len(named[number]))] {
-				links = append(links, fmt.Sprintf("[%s](../%s)", strings.TrimPrefix(strings.TrimPrefix(file, "../"), "integration/"), file))
-			}
-			return fmt.Sprintf("- **%s** %s %s", number, words, strings.Join(links, ", "))
-		})
-		CompareOrUpdate(t, RepoPath(page), linked)
+		}
 	}
 	for number, files := range named {
 		if !seen[number] {
-			t.Errorf("%s has no line in %s or %s, and is named in %s", number, GuaranteesPage, CasesPage, strings.Join(files, ", "))
+			t.Errorf("%s has no line in %s or %s, and is named in %s", number, guaranteesPage, casesPage, strings.Join(files, ", "))
 		}
 	}
 }
@@ -60,7 +59,7 @@ func TestDefaultRunCitesEveryGuarantee(t *testing.T) {
 		}
 		return longTest.ReplaceAllString(source, "")
 	})
-	for _, line := range NumberedLine.FindAllStringSubmatch(ReadFile(t, RepoPath(GuaranteesPage)), -1) {
+	for _, line := range numberedLine.FindAllStringSubmatch(ReadFile(t, RepoPath(guaranteesPage)), -1) {
 		if len(named[line[1]]) == 0 {
 			t.Errorf("no test of the default run names %s", line[1])
 		}
@@ -78,7 +77,7 @@ func testsByNumber(t *testing.T, filter func(folder, source string) string) map[
 			t.Fatal(err)
 		}
 		for _, path := range paths {
-			if base := filepath.Base(path); base == "documents_test.go" || base == "promises_test.go" {
+			if filepath.Base(path) == "documents_test.go" {
 				continue
 			}
 			text := strings.NewReplacer("func Test", "", "_", " ").Replace(filter(folder, ReadFile(t, path)))

@@ -89,7 +89,7 @@ func TestMigrateTwice(t *testing.T) {
 // Case59: no function is overloaded, so a call by name is never ambiguous.
 func TestCase59_EveryFunctionOnce(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	if twice := Value[string](t, e.Pool, `select coalesce(string_agg(n, ', '), '') from (
 		select proname from pg_proc where pronamespace = 'pgqueue'::regnamespace group by 1 having count(*) > 1) d (n)`); twice != "" {
 		t.Errorf("overloaded: %s", twice)

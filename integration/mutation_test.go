@@ -16,7 +16,7 @@ import (
 func TestMutationsMatchFunctionSource(t *testing.T) {
 	NotOnCitus(t, "it rewrites the functions")
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, m := range mutation.All {
 		for _, edit := range m.Edits {
 			var text string

@@ -18,7 +18,7 @@ import (
 func TestR1_ClientAndWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	client := func(kind gen.RoleKind) *pgqueue.Client {
 		t.Helper()
 		name := e.Role(t, "client")
@@ -57,7 +57,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 func TestClientErrorIncludesGrant(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	name := e.Role(t, "it's")
 	follow := func(err error) {
 		t.Helper()

@@ -50,7 +50,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	bound, second := e.Role(t, "bound"), e.Role(t, "second")
 	Exec(t, e.Pool, strings.NewReplacer(`"bound"`, Quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, Quoted(second)).Replace(escapeAttemptsSQL))
 	superuser := e.Session(t, ReadCommitted)

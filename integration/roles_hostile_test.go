@@ -18,7 +18,7 @@ import (
 func TestR2_HostileText(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	admin := e.Role(t, "admin")
 	e.Grant(t, gen.RoleKindAdmin, admin)
 	before := Catalog(t, e.Session(t, ReadCommitted))
@@ -76,7 +76,7 @@ func quoteText(text string) string {
 func TestR2_HostileProducer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	Exec(t, e.Pool, "create schema trap")
 	Exec(t, e.Pool, hostileSchemaSQL)
 	name := e.Role(t, "producer")

@@ -76,7 +76,7 @@ func TestR1_FunctionsByRole(t *testing.T) {
 	t.Run("superuser", func(t *testing.T) {
 		slow.Long(t)
 		t.Parallel()
-		checkRoles(t, NewEnv(t))
+		checkRoles(t, NewEnv(t, RealClock))
 	})
 	t.Run("ordinary owner", func(t *testing.T) {
 		t.Parallel()

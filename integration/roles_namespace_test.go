@@ -17,7 +17,7 @@ import (
 func TestR1_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	other := e.NewNamespace()
 	for _, k := range RoleKinds {
 		if k.Kind == "" {
@@ -51,7 +51,7 @@ func TestR1_OneNamespace(t *testing.T) {
 // task holds it.
 func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	other := e.NewNamespace()
 	id := other.Create(t, other.Active("k"))
 	name := e.Role(t, "producer")
@@ -82,7 +82,7 @@ func TestR1_NothingLeaksFromAnotherNamespace(t *testing.T) {
 func TestR1_Caller(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	other := e.NewNamespace()
 	may := func(conn *pgx.Conn, in *Env, want bool, what string) {
 		t.Helper()
@@ -144,7 +144,7 @@ func TestR1_Caller(t *testing.T) {
 func TestR1_Revoke(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	other := e.NewNamespace()
 	marked := func() bool {
 		return Value[bool](t, e.Pool, "select pg_catalog.has_type_privilege('public', 'pgqueue._namespaced_grants', 'usage')")
@@ -212,7 +212,7 @@ func TestR1_Revoke(t *testing.T) {
 // R1: invalid grants are rejected before anything is written.
 func TestR1_GrantErrors(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	name := e.Role(t, "role")
 	for what, c := range map[string]struct{ role, namespace, code string }{
 		"no such role":           {"nobody at all", "", "42704"},

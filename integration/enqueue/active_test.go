@@ -49,7 +49,7 @@ func TestA1_ReceiptIdentifiesHolder(t *testing.T) {
 // duplicate's payload is discarded.
 func TestA5_A7_ReceiptDescribesStoredRow(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	due := time.Now().Add(time.Hour).Truncate(time.Microsecond).UTC()
 	first := e.Active("k")
 	first.Payload, first.Queue, first.Priority, first.RunAfter = json.RawMessage(`{"n": 1}`), Ptr("first"), Ptr(7), &due

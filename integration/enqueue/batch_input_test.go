@@ -86,8 +86,7 @@ func TestB2_BadInput(t *testing.T) {
 func TestB5_GrowsLinearly(t *testing.T) {
 	slow.Long(t)
 	NotOnCitus(t, "the coordinator does not count the pages of the shards")
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon) // a batch that takes over 250 ms writes one more index entry for each task (see _create_tasks)
 	conn := e.Session(t, ReadCommitted)
 	const call = `select count(*) from pgqueue.enqueue_many((

@@ -74,7 +74,7 @@ func enqueueByPath(ctx context.Context, e *Env, conn *pgx.Conn, path int, items 
 func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	e.Declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: Ptr("$.key"), WindowKeySelector: Ptr("$.window"),
 		WindowLength: Ptr(5 * time.Millisecond)})
 	over, stop := context.WithCancel(t.Context())
@@ -98,7 +98,7 @@ func TestB4_EveryPathDuringMaintenance(t *testing.T) {
 		e.Session(t, ReadCommitted), e.Session(t, ReadCommitted), e.Session(t, ReadCommitted), e.Session(t, ReadCommitted),
 		e.Session(t, ReadCommitted), e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "1min")),
 	} {
-		rng := rand.New(rand.NewPCG(uint64(seed), 0)) //nolint:gosec // a seeded test
+		rng := slow.Rand(t, seed)
 		producers.Go(func() {
 			for call := 0; call < 150**Long && !t.Failed(); call++ {
 				receipts, err := enqueueContended(t.Context(), e, conn, rng)

@@ -163,7 +163,7 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 // such queue.
 func TestB1_A6_Notifications(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	listener := e.Session(t, ReadCommitted)
 	Exec(t, listener, `listen "pgqueue:`+e.NS+`"`)
 	inQueue := func(queue string, keys ...string) []BatchItem {

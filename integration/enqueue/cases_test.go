@@ -18,7 +18,7 @@ import (
 func TestReaperIsNotATask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	dead := e.Lease(t, time.Hour)
 	ids := []uuid.UUID{e.Create(t, e.Active("a")), e.Create(t, e.Active("b"))}
 	e.ClaimMany(t, e.Pool, dead, 2)

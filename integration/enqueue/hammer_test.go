@@ -26,7 +26,7 @@ func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error)
 		Exec(t, conn, statement)
 	}
 	var out bytes.Buffer
-	o.DatabaseURL, o.Out, o.Log = db.URL(), &out, t.Output()
+	o.DatabaseURL, o.Out, o.Log, o.Random = db.URL(), &out, t.Output(), slow.Rand(t, 0)
 	err := hammer.Run(t.Context(), o)
 	if n := Value[int](t, conn, "select count(*) from pgqueue.task"); err == nil && n != 0 {
 		t.Errorf("%d tasks are left behind", n)

@@ -226,7 +226,7 @@ func describeReceipt(r gen.Receipt) string {
 func TestW2_WindowStartsWithItsTask(t *testing.T) {
 	NotOnCitus(t, "it replaces the clock")
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	Exec(t, e.Pool, "create sequence public.microseconds")
 	Exec(t, e.Pool, `create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select timestamptz '2030-01-02 03:04:05Z' + nextval('public.microseconds') * interval '1 microsecond' $$`)

@@ -153,7 +153,7 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 // W2: a window starts at the server's clock_timestamp(), which advances during a transaction, rather than at now().
 func TestW2_ClockTimestamp(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	conn := e.Session(t, ReadCommitted)
 	Exec(t, conn, "begin")
 	Exec(t, conn, "select now()")

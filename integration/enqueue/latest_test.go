@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -214,7 +213,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 	if *Long > 1 {
 		keys, callers, workers, busy = 30, 64, 40, 100*time.Millisecond
 	}
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	type change struct{ Caller, Number int }
 	key := func(n int) string { return fmt.Sprint("k", n) }
 	send := func(ctx context.Context, k int, c change) error {
@@ -261,6 +260,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 			}
 		}
 	}
+	random := slow.Rand(t, 0)
 	work := func(ctx context.Context) error {
 		lease, err := gen.OpenLease(ctx, e.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 		if err != nil {
@@ -277,7 +277,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 				}
 				time.Sleep(busy)
 				end(task)
-				switch chance := rand.IntN(20); {
+				switch chance := random.IntN(20); {
 				case chance == 0: // simulate a worker that exits without reporting an outcome
 					_, err = gen.CloseLease(ctx, e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS})
 					if err == nil {
@@ -328,7 +328,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 	for caller := range callers {
 		changing.Go(func() {
 			for n := range changes {
-				if err := send(working, rand.IntN(keys), change{caller, n}); err != nil {
+				if err := send(working, random.IntN(keys), change{caller, n}); err != nil {
 					t.Error(err)
 					return
 				}

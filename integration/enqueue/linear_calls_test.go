@@ -19,11 +19,11 @@ import (
 // linearLifecycle covers the whole life of tasks. Its windows outlast the test.
 var linearLifecycle = linearLoad{
 	sessions: linearSessions, keyCount: 6, hotKey: true, sessionCalls: 150, window: time.Hour, call: (*linearSession).lifecycleCall,
-	keysOf: func(k *linearKey) (active, window string) {
-		if rand.IntN(4) > 0 {
+	keysOf: func(random *rand.Rand, k *linearKey) (active, window string) {
+		if random.IntN(4) > 0 {
 			active = k.name
 		}
-		if rand.IntN(3) == 0 {
+		if random.IntN(3) == 0 {
 			window = fmt.Sprint(k.name, " ", len(k.operations)/50) // a new window key after every 50 operations on k
 		}
 		return active, window
@@ -36,8 +36,8 @@ var linearLifecycle = linearLoad{
 // holder ends before the commit, a read finds the later event without the earlier one, as it would with single enqueues in a transaction.
 var linearBothKeys = linearLoad{
 	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall,
-	keysOf: func(k *linearKey) (active, window string) {
-		switch rand.IntN(6) {
+	keysOf: func(random *rand.Rand, k *linearKey) (active, window string) {
+		switch random.IntN(6) {
 		case 0:
 			return k.name, ""
 		case 1:
@@ -51,7 +51,7 @@ var linearBothKeys = linearLoad{
 
 // bothKeysCall performs one randomly chosen operation of linearBothKeys.
 func (s *linearSession) bothKeysCall(ctx context.Context) {
-	switch n := rand.IntN(100); {
+	switch n := s.random.IntN(100); {
 	case n < 8:
 		s.enqueue(ctx)
 	case n < 12: // enough callers for the client to combine some of them
@@ -61,7 +61,7 @@ func (s *linearSession) bothKeysCall(ctx context.Context) {
 	case n < 35:
 		s.enqueueBatch(ctx, s.requests(2, true), ReadCommitted, NoWait)
 	case n < 39:
-		s.enqueueBatch(ctx, s.requests(2, true), Levels[1+rand.IntN(2)])
+		s.enqueueBatch(ctx, s.requests(2, true), Levels[1+s.random.IntN(2)])
 	case n < 45:
 		s.claim(ctx)
 	case n < 49:
@@ -81,13 +81,13 @@ func (s *linearSession) bothKeysCall(ctx context.Context) {
 
 // lifecycleCall performs one randomly chosen operation of linearLifecycle.
 func (s *linearSession) lifecycleCall(ctx context.Context) {
-	switch n := rand.IntN(100); {
+	switch n := s.random.IntN(100); {
 	case n < 11:
 		s.enqueue(ctx)
 	case n < 24:
 		s.enqueueTogether(ctx)
 	case n < 32: // the server has another code path for batches without window keys
-		s.enqueueBatch(ctx, s.requests(1, rand.IntN(2) == 0), ReadCommitted)
+		s.enqueueBatch(ctx, s.requests(1, s.random.IntN(2) == 0), ReadCommitted)
 	case n < 52:
 		s.claim(ctx)
 	case n < 62:
@@ -119,10 +119,10 @@ type linearRequest struct {
 // request generates a random enqueue request.
 func (s *linearSession) request() linearRequest {
 	k := s.anyKey()
-	r := ModelRequest{Payload: fmt.Sprint(rand.IntN(2)), Max: 1 + rand.IntN(2)}
+	r := ModelRequest{Payload: fmt.Sprint(s.random.IntN(2)), Max: 1 + s.random.IntN(2)}
 	i := BatchItem{Request: Request{TaskName: "send", Queue: &k.name, Payload: json.RawMessage(r.Payload), MaxAttempts: Ptr(r.Max), Namespace: &s.ns}}
 	s.mu.Lock()
-	r.Active, r.Window = s.keysOf(k)
+	r.Active, r.Window = s.keysOf(s.random, k)
 	s.mu.Unlock()
 	if r.Active != "" {
 		i.ActiveKey = &r.Active
@@ -130,7 +130,7 @@ func (s *linearSession) request() linearRequest {
 	if r.Window != "" {
 		i.WindowKey, i.WindowLength = &r.Window, &s.window
 	}
-	if r.Active == "" && r.Window == "" && rand.IntN(2) == 0 {
+	if r.Active == "" && r.Window == "" && s.random.IntN(2) == 0 {
 		i.Unique, r.Derived = true, "payload "+r.Payload
 	}
 	return linearRequest{k, r, i}
@@ -263,7 +263,7 @@ func (s *linearSession) forgetWindow(ctx context.Context) {
 // claim claims tasks from the queues of two keys. One call in three uses a short lease that is never renewed, to simulate a worker that
 // dies.
 func (s *linearSession) claim(ctx context.Context) {
-	mortal := rand.IntN(3) == 0
+	mortal := s.random.IntN(3) == 0
 	lease, length := linearLease(mortal)
 	if id := s.lease; mortal || id == uuid.Nil {
 		id, err := gen.OpenLease(ctx, s.pool, gen.OpenLeaseParams{Worker: fmt.Sprint(s.number), Length: &length, Namespace: &s.ns})
@@ -321,7 +321,7 @@ func (s *linearSession) claim(ctx context.Context) {
 }
 
 func (s *linearSession) complete(ctx context.Context) {
-	runs := s.anyRuns(1 + rand.IntN(3))
+	runs := s.anyRuns(1 + s.random.IntN(3))
 	if len(runs) == 0 {
 		return
 	}
@@ -358,7 +358,7 @@ func (s *linearSession) complete(ctx context.Context) {
 }
 
 func (s *linearSession) fail(ctx context.Context) {
-	runs, discard := s.anyRuns(1), rand.IntN(4) == 0
+	runs, discard := s.anyRuns(1), s.random.IntN(4) == 0
 	if len(runs) == 0 {
 		return
 	}

@@ -29,6 +29,7 @@ type linearHistory struct {
 	admin  *pgxpool.Pool // used to terminate backends and check invariants; its own backends are never terminated
 	client *pgqueue.Client
 	begin  time.Time
+	random *rand.Rand
 
 	mu    sync.Mutex
 	keys  []*linearKey
@@ -46,7 +47,7 @@ type linearLoad struct {
 	window       time.Duration // the length of every window
 	call         func(*linearSession, context.Context)
 	// keysOf chooses the keys of a request, and is called with linearHistory.mu locked.
-	keysOf func(*linearKey) (active, window string)
+	keysOf func(*rand.Rand, *linearKey) (active, window string)
 }
 
 // linearKey is one partition of the history, which is checked independently of the others. It covers one queue, one explicit active key,
@@ -79,13 +80,13 @@ const (
 	linearNever    = time.Duration(math.MaxInt64) // the end of a call that got no reply
 )
 
-func newLinearHistory(t testing.TB, load linearLoad, ns string, pool, admin *pgxpool.Pool) *linearHistory {
+func newLinearHistory(t testing.TB, random *rand.Rand, load linearLoad, ns string, pool, admin *pgxpool.Pool) *linearHistory {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Namespace: ns, Logger: NewLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &linearHistory{linearLoad: load, ns: ns, pool: pool, admin: admin, client: client, begin: time.Now()}
+	h := &linearHistory{linearLoad: load, ns: ns, pool: pool, admin: admin, client: client, begin: time.Now(), random: random}
 	for i := range load.keyCount {
 		h.keys = append(h.keys, &linearKey{name: fmt.Sprint("key", i), created: map[uuid.UUID]bool{}})
 	}
@@ -213,10 +214,10 @@ func (k *linearKey) unreportedTasks() (all []uuid.UUID) {
 
 // anyKey returns a random key. With hotKey, half of the time it returns a key that all sessions share, which changes every 50 ms.
 func (s *linearSession) anyKey() *linearKey {
-	if s.hotKey && rand.IntN(2) == 0 {
+	if s.hotKey && s.random.IntN(2) == 0 {
 		return s.keys[int(time.Since(s.begin)/(50*time.Millisecond))%len(s.keys)]
 	}
-	return s.keys[rand.IntN(len(s.keys))]
+	return s.keys[s.random.IntN(len(s.keys))]
 }
 
 // anyTask returns a random key and one of its three newest known tasks. If the key has none, the ID is that of a nonexistent task.
@@ -225,7 +226,7 @@ func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := len(k.tasks); n > 0 {
-		return k, k.tasks[n-1-min(rand.IntN(3), n-1)]
+		return k, k.tasks[n-1-min(s.random.IntN(3), n-1)]
 	}
 	return k, uuid.New()
 }
@@ -235,12 +236,12 @@ func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 func (s *linearSession) anyRuns(limit int) (all []linearRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, i := range rand.Perm(len(s.keys)) {
+	for _, i := range s.random.Perm(len(s.keys)) {
 		k := s.keys[i]
 		if n := len(k.running); n > 0 && len(all) < limit {
-			j := max(0, n-1-rand.IntN(2))
+			j := max(0, n-1-s.random.IntN(2))
 			all = append(all, k.running[j])
-			if rand.IntN(2) == 0 {
+			if s.random.IntN(2) == 0 {
 				k.running = slices.Delete(k.running, j, j+1)
 			}
 		}

@@ -368,7 +368,7 @@ func enqueued(r ModelRequest, length time.Duration, ids func() []uuid.UUID) func
 				for _, id := range ids() {
 					if c.Task(id) == nil {
 						made := c.clone()
-						made.Created(r, id, time.Time{})
+						made.Created(r, id)
 						all = append(all, linearOutcome{"CREATED task " + id.String(), made})
 					}
 				}

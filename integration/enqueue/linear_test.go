@@ -28,10 +28,11 @@ import (
 func TestLinearizable(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(linearSessions))
+	random := slow.Rand(t, 0)
 	for range 2 * *Long {
-		h := newLinearHistory(t, linearLifecycle, e.NewNamespace().NS, pool, e.Pool)
+		h := newLinearHistory(t, random, linearLifecycle, e.NewNamespace().NS, pool, e.Pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {
 				return nil
@@ -49,10 +50,11 @@ func TestLinearizable(t *testing.T) {
 func TestLinearizable_BothKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(linearSessions))
+	random := slow.Rand(t, 0)
 	for range slow.Size(3, 12) * *Long {
-		h := newLinearHistory(t, linearBothKeys, e.NewNamespace().NS, pool, e.Pool)
+		h := newLinearHistory(t, random, linearBothKeys, e.NewNamespace().NS, pool, e.Pool)
 		h.run(t.Context(), func(context.Context, int) error { return nil })
 		ran := time.Since(h.begin)
 		h.finish(t)
@@ -79,8 +81,9 @@ func TestLinearizable_Restarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(pool.Close)
+	random := slow.Rand(t, 0)
 	for n := range *Long {
-		h := newLinearHistory(t, linearLifecycle, fmt.Sprint("ns", n), pool, pool)
+		h := newLinearHistory(t, random, linearLifecycle, fmt.Sprint("ns", n), pool, pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%50 != 25 {
 				return nil

@@ -44,7 +44,7 @@ func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 					slow.Long(t)
 				}
 				t.Parallel()
-				e := NewEnv(t)
+				e := NewEnv(t, RealClock)
 				tr := &traffic{e: e, keys: 10, calls: 40, created: map[uuid.UUID]int{}, reused: map[uuid.UUID]int{}}
 				tr.request = func(key int) Request { return e.Active(fmt.Sprint(key)) }
 				if kind != "active" {
@@ -64,9 +64,9 @@ func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 func (tr *traffic) run(t *testing.T, level string) {
 	t.Helper()
 	var producers, workers sync.WaitGroup
-	for range 16 {
+	for i := range 16 {
 		conn := tr.e.Session(t, level)
-		producers.Go(func() { tr.produce(t, conn, level) })
+		producers.Go(func() { tr.produce(t, slow.Rand(t, i), conn, level) })
 	}
 	for i := range 3 {
 		conn := tr.e.Session(t, ReadCommitted)
@@ -108,10 +108,10 @@ func (tr *traffic) raced() bool {
 	return len(tr.created) > tr.keys && len(tr.reused) > 0
 }
 
-func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
+func (tr *traffic) produce(t *testing.T, random *rand.Rand, conn *pgx.Conn, level string) {
 	deadline := time.Now().Add(WaitTimeout)
 	for n := 0; n < tr.calls || !tr.raced() && time.Now().Before(deadline); n++ {
-		key := rand.IntN(tr.keys)
+		key := random.IntN(tr.keys)
 		got, err := gen.EnqueueUnique(t.Context(), conn, tr.request(key))
 		tr.mu.Lock()
 		tr.asked++
@@ -166,7 +166,7 @@ func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const keys = 4
 	for i := range keys { // Create settled tasks first, so that the operators have tasks to retry even if they run before the producers.
 		id := e.Create(t, e.Active(fmt.Sprint(i)))
@@ -184,8 +184,9 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 			}
 		})
 	}
-	for range 3 {
+	for operator := range 3 {
 		conn := e.Session(t, ReadCommitted)
+		Exec(t, conn, "select setseed($1)", slow.Rand(t, operator).Float64())
 		all.Go(func() {
 			for range 60 {
 				// Pick a random task. Discard it if it is READY, and retry it otherwise. Ignore PQ009 (invalid state), which is raised if

@@ -81,7 +81,7 @@ func TestA2_HeldForYears(t *testing.T) {
 func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, status := range settled {
 		for _, way := range []string{"by its functions", "by hand", "pruned", "deleted by hand"} {
 			t.Run(string(status)+"/"+way, func(t *testing.T) {
@@ -260,7 +260,7 @@ func TestA12_NoForeignKey(t *testing.T) {
 func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for name, happen := range map[string]func(t *testing.T, e *Env, old uuid.UUID, late gen.ClaimedTask){
 		"pruned": func(t *testing.T, e *Env, _ uuid.UUID, _ gen.ClaimedTask) { e.Prune(t, e.Pool) },
 		"deleted": func(t *testing.T, e *Env, old uuid.UUID, _ gen.ClaimedTask) {

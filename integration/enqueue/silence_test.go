@@ -20,8 +20,7 @@ import (
 // writes no row version (not even one that is rolled back), and adds no line to the server's log.
 func TestA6_DuplicatesHaveNoSideEffects(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Alone())
 	both := e.Window("both", time.Hour)
 	both.ActiveKey = Ptr("both")
 	requests := map[string]Request{

@@ -198,7 +198,7 @@ func TestD6_AdoptionAndBatch(t *testing.T) {
 func TestD6_UnderConcurrentTraffic(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const keys = 40
 	for i := range 3 * keys {
 		enqueuePlain(t, e, "send", fmt.Sprintf(`{"id": %d}`, i%keys))

@@ -283,7 +283,7 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 func TestA16_NoWaitRejectsOnlyLockedKeys(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const sessions = 8
 	calls := OrOnCitus(3000, 300)
 	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(sessions))

@@ -23,6 +23,7 @@ func runParents(t *testing.T, cases map[string]func(*ParentEnv, Clock)) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t)
+	clock.Run(t)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			p := e.NewParentEnv(t)

@@ -71,7 +71,7 @@ func childClient(t *testing.T, e *Env, config pgqueue.Config) *pgqueue.Client {
 func TestE13_ParentsHoldNoSlot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	client := childClient(t, e, pgqueue.Config{})
 	roots := append(slices.Repeat([]tree{{1, 10}}, *treeParents), tree{5, *treeFanOut})
 	receipts, err := treeTask.EnqueueMany(t.Context(), client, roots)

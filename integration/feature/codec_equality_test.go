@@ -43,7 +43,7 @@ func TestP4_SameAnswersAsWithoutCodec(t *testing.T) {
 }
 
 func comparingCalls(t *testing.T, clients ...*ClientEnv) (answers []string) {
-	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 2))
+	ctx, random := t.Context(), slow.Rand(t, 2)
 	target, numbers := enqueueCharge(t, clients[0], 0), map[pgqueue.TaskID]int{}
 	record := func(r pgqueue.Receipt, err error) {
 		if rejected, ok := errors.AsType[*pgqueue.Error](err); ok && rejected.Code == "PQ001" {
@@ -93,7 +93,7 @@ func comparingCalls(t *testing.T, clients ...*ClientEnv) (answers []string) {
 
 func TestP4_CanonicalTextIsTheServers(t *testing.T) {
 	t.Parallel()
-	e, random := NewEnv(t), rand.New(rand.NewPCG(3, 4))
+	e, random := NewEnv(t), slow.Rand(t, 4)
 	pick := func(options ...string) string { return options[random.IntN(len(options))] }
 	var numbers, members []string
 	for range 2000 {

@@ -62,7 +62,7 @@ func TestP5_AWorkerWithoutTheKeyDoesNotTakeTheWakeUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := NewClientEnv(t)
-	listener := h.Conn(t)
+	listener := h.DB.Conn(t)
 	for _, keys := range [][]string{nil, {codecKeyID(t, 1)}} {
 		lease := Value[string](t, h.Admin, "select pgqueue.open_lease('w', '1 hour', codec_keys => $1)::text", keys)
 		h.Exec(t, "select pgqueue.poll($1, wait_for => '1 hour')", lease)

@@ -68,8 +68,7 @@ func TestG14_NoMaintenance(t *testing.T) {
 func TestG13_PagesDoNotGrow(t *testing.T) {
 	slow.Long(t)
 	NotOnCitus(t, "it counts the pages that the coordinator reads")
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Alone())
 	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	e.KeepNothing(t, "")
 	pages := func(query string, args ...any) int64 { return PagesRead(t, conn, fmt.Sprintf(query, args...)) }

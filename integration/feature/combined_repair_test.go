@@ -78,5 +78,5 @@ func TestRepairOfSchema4Rows(t *testing.T) {
 				t.Errorf("the key is %s", Show(explainScope(t, e, "k")))
 			}
 		},
-	})
+	}, RealClock)
 }

@@ -2,7 +2,6 @@ package feature_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -174,7 +173,7 @@ func TestS17_EightWorkers(t *testing.T) {
 	periods := slow.Size(3, 10)
 	costCases(t, map[string]func(*testing.T, costEnv){"random costs": func(t *testing.T, q costEnv) {
 		q.rate("llm", rate, per)
-		random := rand.New(rand.NewPCG(17, 8))
+		random := slow.Rand(t, 0)
 		items := make([]map[string]any, 25*periods)
 		for i := range items {
 			items[i] = map[string]any{

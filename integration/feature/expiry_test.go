@@ -326,9 +326,8 @@ func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 func TestX5_ExpiredBacklogIsScannedOnce(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "the counters are those of one node")
-	t.Parallel()
 	const backlog = 2200
-	base := NewQuietFairnessEnv(t, pgtest.Private())
+	base := NewQuietFairnessEnv(t, pgtest.Alone())
 	for _, key := range []string{"-", "a"} {
 		q := OldSnapshotEnv{FairnessEnv: base.InNewNamespace(t)}
 		q.HoldSnapshot(t)

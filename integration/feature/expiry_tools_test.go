@@ -32,7 +32,7 @@ func TestX7_RemedyForAnExpiredHalt(t *testing.T) {
 func TestX7_DrainAndWebUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	client := e.Client(t)
 	code := pgqueue.Define("code", pgqueue.TaskOptions[int]{ExpiresAfter: time.Hour})
 	stale, err := code.Enqueue(t.Context(), client, 1, pgqueue.WithExpiresAt(time.Unix(1, 0)))

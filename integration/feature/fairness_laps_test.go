@@ -49,8 +49,7 @@ func TestJ5_ClockSetBack(t *testing.T) {
 
 // J3: each fairness key's turn costs one index probe, even if a concurrent claim has locked the key's first task.
 func TestJ3_OneProbePerTurn(t *testing.T) {
-	t.Parallel()
-	q := NewFairnessEnv(t, pgtest.Private())
+	q := NewFairnessEnv(t, pgtest.Alone())
 	const keys = "abcdefghijklmnopqrstuvwxyz"
 	q.Load(t, keys, 2)
 	for _, conn := range []gen.DB{q.Session(t, ReadCommitted), q.Session(t, ReadCommitted)} {

@@ -61,7 +61,7 @@ func linkTo(t *testing.T, page, content string) string {
 func TestFairness_SearchPages(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const key, escaped = ` <b>"a&queue=#%`, ` &lt;b&gt;&#34;a&amp;queue=#%`
 	keyed := e.Add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key)})
 	unkeyed := e.Add(t, gen.EnqueueParams{TaskName: "a"})

@@ -2,7 +2,6 @@ package feature_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +21,7 @@ func TestJ1_WeightedRoundRobin(t *testing.T) {
 	base := NewFairnessEnv(t)
 	sessions := []gen.DB{base.Pool, base.Session(t, Serializable)}
 	for seed := range uint64(12) {
-		q, random := base.InNewNamespace(t), rand.New(rand.NewPCG(seed, 0))
+		q, random := base.InNewNamespace(t), slow.Rand(t, int(seed))
 		rounds := make([][]string, 25)
 		for _, key := range strings.Split("abcd-", "")[seed%4 : 4+seed%3%2] {
 			n, weight := 1+random.IntN(len(rounds)), 1
@@ -207,7 +206,6 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 // worker does not handle, and tasks that were already claimed but whose dead entries remain because of an old snapshot.
 func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Long(t)
-	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base FairnessEnv) {
 		Exec(t, base.Pool, IgnoringOpenTransactions)
 		const crowd = 3000
@@ -242,13 +240,12 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 			}
 			Exec(t, conn, "commit")
 		}
-	}, pgtest.Private())
+	}, pgtest.Alone())
 }
 
 // J5: query plans that were cached while the queue had few tasks do not scan the whole backlog after it has grown.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q FairnessEnv) {
 		conn := q.Session(t, ReadCommitted)
 		want := []string{"aba", "baa"}
@@ -269,13 +266,12 @@ func TestJ5_PlansSuitABacklog(t *testing.T) {
 			}
 			Exec(t, conn, "commit")
 		}
-	}, pgtest.Private())
+	}, pgtest.Alone())
 }
 
 // J1: fairness keys take turns even while task_claim_idx lacks the column lane, as it does during an online upgrade (see _lanes_indexed).
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q FairnessEnv) {
 		Exec(t, q.Pool, "drop index pgqueue.task_claim_idx")
 		Exec(t, q.Pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
@@ -299,7 +295,7 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 		Exec(t, q.Pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, lane, run_after, id) where claimable")
 		q.Load(t, "c", 1)
 		q.WantTurns(t, conn, "c", 1)
-	}, pgtest.Private())
+	}, pgtest.Alone())
 }
 
 func TestJ3_UnusedCursorsAreDeleted(t *testing.T) {
@@ -321,7 +317,6 @@ func withAndWithoutWeights(t *testing.T, test func(*testing.T, FairnessEnv), opt
 	t.Helper()
 	for name, weighted := range map[string]bool{"no weights": false, "weights": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			q := NewFairnessEnv(t, options...)
 			q.Weighted = weighted
 			test(t, q.InNewNamespace(t))

@@ -129,7 +129,7 @@ func TestG9_Results(t *testing.T) {
 func TestG2_LastTwoCompleteConcurrently(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	// Disable the lock timeout. Otherwise the second call would wait only briefly for the first, and leave the release to wake_step.
 	Exec(t, e.Pool, "create or replace function pgqueue._set_lock_timeout(p_limit text) returns void language plpgsql as 'begin end'")
 	lease := e.Lease(t, time.Hour)
@@ -196,7 +196,7 @@ func TestG2_KilledAtEachStatement(t *testing.T) {
 	slow.Long(t)
 	NotOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	lease := e.Lease(t, time.Hour)
 	Exec(t, e.Pool, `create function public.kill() returns trigger language plpgsql as $$
 		declare v_left integer := nullif(current_setting('test.statements', true), '');

@@ -20,19 +20,19 @@ func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const workers = 8
-	e := NewEnv(t)
+	e, random := NewEnv(t, RealClock), slow.Rand(t, 0)
 	lastAttempts := 3
 	for range slow.Size(6, 20) * *Long {
-		items := make([]map[string]any, 1+rand.IntN(50))
+		items := make([]map[string]any, 1+random.IntN(50))
 		for i := range items {
 			var after []int
-			for range rand.IntN(4) {
+			for range random.IntN(4) {
 				if i > 0 {
-					after = append(after, 1+rand.IntN(i))
+					after = append(after, 1+random.IntN(i))
 				}
 			}
 			items[i] = map[string]any{
-				"task_name": "node", "after": after, "needs_success": rand.IntN(3) > 0, "max_attempts": 1 + rand.IntN(lastAttempts), "backoff": "1 millisecond",
+				"task_name": "node", "after": after, "needs_success": random.IntN(3) > 0, "max_attempts": 1 + random.IntN(lastAttempts), "backoff": "1 millisecond",
 			}
 		}
 		e.Items(t, items)
@@ -41,9 +41,9 @@ func TestG2_RandomGraphs(t *testing.T) {
 	working, stop := context.WithTimeout(t.Context(), WaitTimeout*time.Duration(*Long))
 	defer stop()
 	var all sync.WaitGroup
-	for range workers {
+	for i := range workers {
 		all.Go(func() {
-			if err := workOnGraphs(working, e, t); err != nil && working.Err() == nil {
+			if err := workOnGraphs(working, e, t, slow.Rand(t, 1+i)); err != nil && working.Err() == nil {
 				t.Error(err)
 				stop()
 			}
@@ -64,14 +64,14 @@ func TestG2_RandomGraphs(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
-func workOnGraphs(ctx context.Context, e *Env, t *testing.T) error {
+func workOnGraphs(ctx context.Context, e *Env, t *testing.T, random *rand.Rand) error {
 	open := func() (uuid.UUID, error) {
 		return gen.OpenLease(ctx, e.Pool, gen.OpenLeaseParams{Worker: "w", Length: Ptr(time.Hour), Namespace: &e.NS})
 	}
 	lease, err := open()
 	for err == nil && ctx.Err() == nil {
 		var tasks []gen.ClaimedTask
-		if tasks, err = gen.Claim(ctx, e.Pool, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(1 + rand.IntN(5)), Namespace: &e.NS}); err != nil {
+		if tasks, err = gen.Claim(ctx, e.Pool, gen.ClaimParams{LeaseID: lease, MaxTasks: Ptr(1 + random.IntN(5)), Namespace: &e.NS}); err != nil {
 			return err
 		}
 		for _, task := range tasks {
@@ -85,7 +85,7 @@ func workOnGraphs(ctx context.Context, e *Env, t *testing.T) error {
 				t.Errorf("task %s starts before %d that it waits for have ended", task.ID, early)
 			}
 		}
-		switch chance := rand.IntN(20); {
+		switch chance := random.IntN(20); {
 		case chance == 0: // the worker restarts without finishing its tasks
 			if _, err = gen.CloseLease(ctx, e.Pool, gen.CloseLeaseParams{LeaseID: lease, Namespace: &e.NS}); err == nil {
 				lease, err = open()

@@ -76,7 +76,7 @@ func TestG3_After(t *testing.T) {
 func TestG3_OpenGroup(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	lease := e.Lease(t, time.Hour)
 	older := e.Create(t, e.Active("older"))
 	group := e.OpenGroup(t, `{"task_name": "last"}`)

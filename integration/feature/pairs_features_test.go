@@ -43,7 +43,7 @@ var activeKeyFeature = feature{
 		s.wantDuplicate(r, plainOrder, pgqueue.Reused)
 	},
 	check: func(s *orderScenario) {
-		probe := s.Conn(s.t)
+		probe := s.DB.Conn(s.t)
 		Exec(s.t, probe, "begin")
 		for n := range s.ids {
 			r := s.request(pairOrder{N: n, Key: n, Version: -2})

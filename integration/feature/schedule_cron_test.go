@@ -83,7 +83,7 @@ func randomCronField(r *rand.Rand, lo, hi int, name func(int) string) (old, resp
 func TestT8_CronKeepsReleasedTimes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	p, r := newCronParsers(t), rand.New(rand.NewPCG(8, 8))
+	p, r := newCronParsers(t), slow.Rand(t, 0)
 	number := func(n int) string { return fmt.Sprintf("%02d", n) }
 	rounds, accepted := 100**Long, 0
 	for range rounds {

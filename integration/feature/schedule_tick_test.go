@@ -74,7 +74,7 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 func TestT9_ClockChanges(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	expressions := []string{
 		"30 2 * * *", "*/15 * * * *", "0 * * * *", "0,30 0-4 * * *", "5 */2 * * *", "0 0 * * *", "59 23 * * *", "10,20,50 1-3 * * *", "45 */1 * * *", "1 0,2,23 * * *", "*/20 23 * * *", "0 3 * * 7",
 	}

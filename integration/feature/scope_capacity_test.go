@@ -120,7 +120,7 @@ func TestS1_OldSnapshot(t *testing.T) {
 func TestS1_ManyWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const workers = 6
 	tasks := slow.Size(48, 240)
 	capacities := map[string]int{"one": 1, "two": 2, "three": 3}

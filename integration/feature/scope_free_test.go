@@ -144,8 +144,7 @@ func TestS5_ManyKeys(t *testing.T) {
 // Case75: ending a task writes nothing to the row of its resource key, and a claim of many tasks with that key writes the row once.
 func TestS3_WritesOfBusyKeys(t *testing.T) {
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	e.Limit(t, gen.DeclareScopeParams{Key: "k", Capacity: Ptr(100)})
 	lease := e.Lease(t, time.Hour)
 	e.Complete(t, e.Pool, e.WantStarts(t, e.Pool, lease, e.Keyed(t, "k"))[0])

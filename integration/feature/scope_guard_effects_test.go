@@ -22,6 +22,7 @@ import (
 type counterWorkload struct {
 	*Env
 	written, lost atomic.Int64
+	random        *rand.Rand
 }
 
 // S13: two handlers that share a resource key and call pgqueue.guard never lose each other's updates, even if one handler's task is
@@ -29,7 +30,7 @@ type counterWorkload struct {
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	c := counterWorkload{Env: NewEnv(t)}
+	c := counterWorkload{random: slow.Rand(t, 0), Env: NewEnv(t, RealClock)}
 	runs := 250 * *Long
 	Exec(t, c.Pool, "create table public.counter (value bigint)")
 	Exec(t, c.Pool, "insert into public.counter values (0)")
@@ -105,7 +106,7 @@ func (c *counterWorkload) step(ctx context.Context, lease uuid.UUID) error {
 
 // expireLeaseRandomly, with a probability of 1/times, expires the lease and calls reap_lost to reclaim its tasks.
 func (c *counterWorkload) expireLeaseRandomly(ctx context.Context, lease uuid.UUID, times int) error {
-	if rand.IntN(times) > 0 {
+	if c.random.IntN(times) > 0 {
 		return nil
 	}
 	_, err := c.Pool.Exec(ctx, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = $1 and id = $2", c.NS, lease)

@@ -27,7 +27,7 @@ func TestS2_OnlyRunningTasksUseSlots(t *testing.T) {
 	e.Add(t, gen.EnqueueParams{Queue: Ptr("paused"), Priority: Ptr(9), ResourceKeys: []string{"k"}})
 	e.Add(t, gen.EnqueueParams{Priority: Ptr(9), ResourceKeys: []string{"k", "busy"}})
 	due := e.Keyed(t, "k")
-	Exec(t, e.Pool, "update pgqueue.task set run_after = now() + interval '1 day' where namespace = $1::text and id = $2::uuid", e.NS, failed.String())
+	Exec(t, e.Pool, "update pgqueue.task set run_after = run_after + interval '1 day' where namespace = $1::text and id = $2::uuid", e.NS, failed.String())
 	e.WantStarts(t, e.Pool, lease, due)
 	CheckInvariants(t, e.Pool)
 }
@@ -78,8 +78,7 @@ func TestS6_WaitingUsesNoAttempt(t *testing.T) {
 // them as blocked, and later claims do not scan the blocked ones.
 func TestS7_ManyWaitingTasks(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	const waiting, batch = 10_000, 500
 	lease := e.Lease(t, time.Hour)
 	blocker := e.WantStarts(t, e.Pool, lease, e.Keyed(t, "k"))[0]

@@ -210,8 +210,7 @@ func TestZ5_Positions(t *testing.T) {
 func TestZ7_CostPerTask(t *testing.T) {
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	const add = "perform pgqueue.enqueue('send', sequence_key => 's', namespace => ns)"
 	wantBounded := func(state string) {

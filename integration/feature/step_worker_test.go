@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -168,7 +167,7 @@ func TestE5_SignalRaces(t *testing.T) {
 	for range senders {
 		all.Go(func() {
 			for n := int(next.Add(1)) - 1; n < len(races); n = int(next.Add(1)) - 1 {
-				race, random := &races[n], rand.New(rand.NewPCG(uint64(n), 0))
+				race, random := &races[n], slow.Rand(t, n)
 				race.id = h.EnqueueJob(t, n)
 				Receive(t, race.waiting, "the wait")
 				send := func(tx pgx.Tx) error {

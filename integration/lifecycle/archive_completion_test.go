@@ -160,7 +160,7 @@ func TestM9_BatchesThatAreNotArchived(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := NewEnv(t)
+			e := NewEnv(t, RealClock)
 			Exec(t, e.Pool, "select pgqueue.set_retention('0', task_name => 'unkept', namespace => $1::text)", e.NS)
 			p := runningBatch(t, e, `{"task_name": "unkept", "queue": "q"}`)
 			prepare(t, e, &p)

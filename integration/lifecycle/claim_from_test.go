@@ -18,8 +18,7 @@ import (
 // of them are at the front of the queue and whatever their priority.
 func TestL13_ClaimSkipsOtherTypes(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon)
 	Exec(t, e.Pool, IgnoringOpenTransactions)
 	foreign := slow.Size[int64](6000, 20000)

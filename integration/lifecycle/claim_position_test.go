@@ -2,7 +2,6 @@ package lifecycle_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -39,8 +38,7 @@ func newOldSnapshotEnv(t *testing.T, base FairnessEnv, fields string) OldSnapsho
 
 func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	base := NewQuietFairnessEnv(t, pgtest.Private())
+	base := NewQuietFairnessEnv(t, pgtest.Alone())
 	for name, fields := range map[string]string{
 		"plain":            `'{}'::jsonb`,
 		"other priorities": `jsonb_build_object('priority', i % 5)`,
@@ -85,8 +83,7 @@ func TestL32_Case54_ClaimsSkipDeadRowsUnderOldSnapshot(t *testing.T) {
 // after it.
 func TestL32_PositionSkipsALockedTask(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Private()), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Alone()), `'{}'::jsonb`)
 	locked := q.Add(t, gen.EnqueueParams{TaskName: "first"})
 	q.Clock.Forward(t, time.Millisecond)
 	q.Load(t, "-", 1000)
@@ -110,8 +107,7 @@ func TestL32_PositionSkipsALockedTask(t *testing.T) {
 func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	NotOnCitus(t, "a claim sees only the snapshots of the node that it calls")
 	slow.Long(t)
-	t.Parallel()
-	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Private()), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Alone()), `'{}'::jsonb`)
 	q.SavePosition(t)
 	for minutes := range 30 {
 		q.Clock.Forward(t, time.Minute)
@@ -123,8 +119,7 @@ func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 
 func TestL32_ClaimFromManyQueues(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	q := OldSnapshotEnv{FairnessEnv: NewFairnessEnv(t, pgtest.Private())}
+	q := OldSnapshotEnv{FairnessEnv: NewFairnessEnv(t, pgtest.Alone())}
 	Exec(t, q.Pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('t'::text, '{600}'),
 		queues => array(select 'q' || i / 2 from generate_series(0, 599) i), namespace => $1::text)`, q.NS)
 	served := map[string]bool{}
@@ -186,8 +181,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 // index from the front. The first claim then replaces the position, so that the next claim does not read those tasks again.
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Private()), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Alone()), `'{}'::jsonb`)
 	q.SavePosition(t)
 	// The higher priority sorts these tasks before the dead index entries, so a scan from the front finds them cheaply.
 	q.Load(t, "-", 2*deadTasks, `"priority": 1`)
@@ -254,7 +248,7 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 	t.Parallel()
 	base := NewFairnessEnv(t)
 	for seed := range uint64(3) {
-		q, random := newOldSnapshotEnv(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
+		q, random := newOldSnapshotEnv(t, base, `jsonb_build_object('priority', 2)`), slow.Rand(t, int(seed))
 		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 		Exec(t, q.Pool, "select pgqueue.declare_scope('one', capacity => 1, namespace => $1::text)", q.NS)
 		q.SetWeight(t, "a", 1+int(seed))

@@ -50,8 +50,9 @@ func TestClaimOrder(t *testing.T) {
 // L1: a claim skips rows that an uncommitted claim has locked, and never waits.
 func TestClaimSkipsLockedRows(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e, clock := NewClockEnv(t)
 	first, second := e.Add(t, gen.EnqueueParams{}), e.Add(t, gen.EnqueueParams{Delay: Ptr(time.Microsecond)})
+	clock.Forward(t, time.Microsecond)
 	lease := e.Lease(t, time.Hour)
 	tx, err := e.Session(t, ReadCommitted).Begin(t.Context())
 	if err != nil {
@@ -145,8 +146,7 @@ func TestCompleteManyWaits(t *testing.T) {
 // ANALYZE has not run.
 func TestPlansOutliveSmallTables(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	Exec(t, e.Pool, "alter table pgqueue.task_live set (autovacuum_enabled = false)")
 	Exec(t, e.Pool, "alter table pgqueue.unique_lock set (autovacuum_enabled = false)")
@@ -195,8 +195,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 // L3: a renewal rewrites the lease's row and no task row, however many tasks run under it.
 func TestRenewalRewritesNoTask(t *testing.T) {
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	Exec(t, e.Pool, "select pgqueue.enqueue('work', namespace => $1::text) from generate_series(1, 1000)", e.NS)
 	lease := e.Lease(t, time.Hour)
 	if c := e.ClaimMany(t, e.Pool, lease, 1000); len(c) != 1000 {

@@ -13,9 +13,8 @@ import (
 
 // M1: a step of pruning does not read the windows that are still open.
 func TestM1_ManyOpenWindows(t *testing.T) {
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon)
 	Exec(t, e.Pool, `select count(*) from generate_series(1, 100) i,
 		pgqueue.enqueue('t', window_key => i::text, window_length => i * interval '1 hour', namespace => $1)`, e.NS)
@@ -33,9 +32,8 @@ func TestM1_ManyOpenWindows(t *testing.T) {
 // M1: a session that first pruned while the history was almost empty does not keep a plan that reads all of it.
 func TestM1_PlanFromASmallHistory(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	conn := e.Session(t, ReadCommitted)
 	for _, kept := range []int{0, 200} {
 		e.AddFinishedTasks(t, kept, gen.TaskStatusSuccessful, time.Hour)
@@ -55,10 +53,9 @@ func TestM1_PlanFromASmallHistory(t *testing.T) {
 // after those, and then start over.
 func TestM1_ManyGroupsWithKeptMembers(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
 	const groups = 1500
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon)
 	// Running that many groups would be slow, so the members get their kept_for directly.
 	e.AddFinishedTasks(t, groups, gen.TaskStatusSuccessful, 30*24*time.Hour)
@@ -88,10 +85,9 @@ func TestM1_ManyGroupsWithKeptMembers(t *testing.T) {
 // X5: the first claim behind a backlog of expired tasks reads it once, and still returns the tasks within and behind it in order.
 func TestX5_FirstClaimReadsTheBacklogOnce(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
 	const backlog = 4000
-	q := NewQuietFairnessEnv(t, pgtest.Private())
+	q := NewQuietFairnessEnv(t, pgtest.Alone())
 	q.Load(t, "-", backlog, `"expires_after": "1 s"`)
 	q.Load(t, "-", 1, `"task_name": "within"`)
 	q.Load(t, "-", 10, `"expires_after": "1 s"`)
@@ -113,9 +109,8 @@ func TestX5_FirstClaimReadsTheBacklogOnce(t *testing.T) {
 
 // X5: the search for the tasks that have arrived since a position was saved gives up early, even if all of them have expired.
 func TestX5_ExpiredArrivalsCountTowardTheLimit(t *testing.T) {
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
-	q := NewFairnessEnv(t, pgtest.Private())
+	q := NewFairnessEnv(t, pgtest.Alone())
 	q.Load(t, "-", 200, `"expires_after": "1 s"`)
 	conn := q.Session(t, ReadCommitted)
 	if reads := EntriesRead(t, conn, "task_pkey task_claim_idx task_cancel_expiry_idx", func() {

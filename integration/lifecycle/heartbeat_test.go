@@ -106,9 +106,8 @@ func TestL37_HeartbeatBesideOpenCalls(t *testing.T) {
 }
 
 func TestL3_HeartbeatBesideAnOldSnapshot(t *testing.T) {
-	t.Parallel()
 	NotOnCitus(t, "counts the reads of local indexes")
-	e := newHeartbeatEnv(t, pgtest.Private())
+	e := newHeartbeatEnv(t, pgtest.Alone())
 	defer e.HoldSnapshot(t)()
 	conn := e.Session(t, ReadCommitted)
 	e.RepeatCommitted(t, conn, e.lease, 50, "perform pgqueue.enqueue('t', namespace => ns); "+RunOneTask)

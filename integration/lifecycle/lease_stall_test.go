@@ -88,7 +88,7 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 // schema version 13 can contain such orphaned tasks.
 func TestL26_OrphanedTasks(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	var leases, ids []uuid.UUID
 	for i := range 5 {
 		leases, ids = append(leases, e.Lease(t, time.Hour)), append(ids, e.Add(t, gen.EnqueueParams{Queue: Ptr(string(rune('a' + i)))}))

@@ -66,8 +66,7 @@ func TestL15_TaskKeepsWorkerName(t *testing.T) {
 
 // reap_lost does not scan closed leases, so its cost does not grow with their number.
 func TestReaperSkipsClosedLeases(t *testing.T) {
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Alone())
 	const ended = 5000
 	Exec(t, e.Pool, `insert into pgqueue.lease (namespace, id, worker, length, opened_at, renewed_at, closed_at)
 		select $1::text, gen_random_uuid(), 'w', '1 minute', now(), now(), now() from generate_series(1, $2::integer)`, e.NS, ended)

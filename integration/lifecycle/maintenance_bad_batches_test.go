@@ -18,6 +18,7 @@ func TestM6_BadBatches(t *testing.T) {
 	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	e, clock := NewClockEnv(t)
+	clock.Run(t)
 	Exec(t, e.Pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
 	const (
 		finish  = "perform pgqueue.discard((pgqueue.enqueue(name, namespace => ns)).task_id, ns);"

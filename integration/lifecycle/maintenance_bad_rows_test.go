@@ -21,6 +21,7 @@ func TestM6_BadRow(t *testing.T) {
 	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	e, clock := NewClockEnv(t, pgtest.Private())
+	clock.Run(t)
 	Exec(t, e.Pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
 	// Each case's setup runs five times, with n from 1 to 5 as the payload. The field pending is a SQL condition that selects the tasks
 	// that maintenance has not processed yet.

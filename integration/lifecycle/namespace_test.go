@@ -18,7 +18,7 @@ import (
 func TestDeleteNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	role := e.Role(t, "tenant")
 	for _, ns := range []string{"a", "b"} {
 		e.NewBystander(t, ns, "party of "+ns, role)

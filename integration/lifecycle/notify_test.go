@@ -177,7 +177,7 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 			StartWorker(t, w)
 			h.AwaitWaiting(t)
-			conn := h.Conn(t)
+			conn := h.DB.Conn(t)
 			for deadline := time.Now().Add(time.Minute); Value[bool](t, conn, "select (waiters[1]).polling is false from pgqueue.queue"); {
 				if time.Now().After(deadline) {
 					t.Fatal("notifications stay on")

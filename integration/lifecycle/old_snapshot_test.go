@@ -31,8 +31,7 @@ func backlogUnderSnapshot(t testing.TB, e *Env, n int) (conn *pgx.Conn, lease uu
 func TestM7_ResourceKey(t *testing.T) {
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Long(t)
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon)
 	e.Limit(t, gen.DeclareScopeParams{Key: "k", Capacity: Ptr(1), Rate: Ptr(1000), Per: Ptr(time.Second)})
 	conn, lease := backlogUnderSnapshot(t, e, 1000)
@@ -145,8 +144,7 @@ func TestM7_BusyKeyKeepsItsLimit(t *testing.T) {
 func TestM7_RewrittenRows(t *testing.T) {
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	e.HoldSnapshot(t)
 	e.RepeatCommitted(t, conn, lease, 1000, `perform pgqueue.claim(lease, wait_for => '1 hour', namespace => ns);
@@ -170,8 +168,7 @@ func TestM7_RewrittenRows(t *testing.T) {
 // tasks regardless.
 func TestM7_CleanupWaits(t *testing.T) {
 	slow.Long(t)
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
 	clock.Stop(t, Noon)
 	conn := e.Session(t, ReadCommitted)
 	lease := Value[uuid.UUID](t, conn, "select pgqueue.open_lease('w', '1 day', task_names => '{work}', namespace => $1::text)", e.NS)

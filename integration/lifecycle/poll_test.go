@@ -280,8 +280,7 @@ func TestL35_WaiterLastsWhileAPeerPolls(t *testing.T) {
 }
 
 func TestL36_ManyQueues(t *testing.T) {
-	t.Parallel()
-	f := emptyFleet(t, pgtest.Private())
+	f := emptyFleet(t, pgtest.Alone())
 	queues := make([]string, OrOnCitus(200, 20))
 	for i := range queues {
 		queues[i] = fmt.Sprint("q", len(queues)-i)

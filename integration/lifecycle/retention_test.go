@@ -82,8 +82,7 @@ func TestM1_OneAtATime(t *testing.T) {
 // M1: prune_step finds the tasks whose retention has ended without reading the tasks that it must keep, even if those are older.
 func TestM1_ManyKeptTasks(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private()) // the dead rows of earlier tests would count as reads
+	e := NewEnv(t, pgtest.Alone())
 	e.AddFinishedTasks(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)
 	e.AddFinishedTasks(t, 3000, gen.TaskStatusSuccessful, 6*24*time.Hour)
 	e.AddFinishedTasks(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)

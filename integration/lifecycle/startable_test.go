@@ -200,8 +200,7 @@ func TestQ4_Startable(t *testing.T) {
 
 func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	q := OldSnapshotEnv{FairnessEnv: NewFairnessEnv(t, pgtest.Private()).InNewNamespace(t)} // OldSnapshotEnv is needed only for its reads method
+	q := OldSnapshotEnv{FairnessEnv: NewFairnessEnv(t, pgtest.Alone()).InNewNamespace(t)} // OldSnapshotEnv is needed only for its reads method
 	perform(t, q.FairnessEnv, "close_scope('closed', delay => '1 hour'")
 	q.Load(t, "a", 5000, `"resource_keys": ["closed"]`)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // a function's planner settings do not apply on other Citus nodes, so a good plan needs statistics
@@ -225,8 +224,7 @@ func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 
 func TestQ4_StartableUnderAnOldSnapshot(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Private()), `'{}'`)
+	q := newOldSnapshotEnv(t, NewQuietFairnessEnv(t, pgtest.Alone()), `'{}'`)
 	q.Load(t, "-", 3)
 	take(t, q.FairnessEnv, 1)
 	count := func(want int, arguments ...string) int64 {
@@ -263,8 +261,7 @@ func TestQ4_StartableUnderAnOldSnapshot(t *testing.T) {
 func TestQ4_StartableWhileCleanupWaits(t *testing.T) {
 	slow.Long(t)
 	NotOnCitus(t, "the index statistics are on the other nodes")
-	t.Parallel()
-	q := NewFairnessEnv(t, pgtest.Private())
+	q := NewFairnessEnv(t, pgtest.Alone())
 	conn, lease := backlogUnderSnapshot(t, q.Env, 310)
 	Exec(t, conn, `insert into pgqueue.chore (namespace, name, due_at, position) values ($1::text, 'snapshot', now(), '{"waiting": true}')`, q.NS)
 	Exec(t, conn, "select pgqueue.close_lease($1, namespace => $2::text)", q.Worker, q.NS)

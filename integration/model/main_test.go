@@ -14,6 +14,7 @@ package model_test
 import (
 	"flag"
 	"slices"
+	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -29,7 +30,9 @@ var (
 
 func TestMain(m *testing.M) {
 	// Defaults, which the command line overrides.
-	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": slow.Size("3", "40"), "rapid.steps": "130", "rapid.nofailfile": "true"} {
+	for name, value := range map[string]string{
+		"rapid.seed": strconv.FormatUint(slow.BaseSeed(), 10), "rapid.checks": slow.Size("3", "40"), "rapid.steps": "130", "rapid.nofailfile": "true",
+	} {
 		must(flag.Set(name, value))
 	}
 	pgtest.Main(m, pgtest.Options{})

@@ -17,8 +17,8 @@ import (
 // cannot tamper with the entries.
 func TestQ8_BulkActions(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
+	clock.Run(t)
 	runInNamespaces(t, e, map[string]func(*testing.T, *Env){
 		"one statement":     auditOneStatement,
 		"open transactions": auditOpenTransactions,

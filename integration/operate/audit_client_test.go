@@ -20,7 +20,7 @@ import (
 func TestQ6_Client(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	runInNamespaces(t, NewEnv(t), map[string]func(*testing.T, *Env){
+	runInNamespaces(t, NewEnv(t, RealClock), map[string]func(*testing.T, *Env){
 		"methods": auditClientMethods,
 		"errors":  auditClientErrors,
 		"bulk": func(t *testing.T, e *Env) {

@@ -20,7 +20,7 @@ import (
 func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	runInNamespaces(t, NewEnv(t, pgtest.Private()), map[string]func(*testing.T, *Env){
+	runInNamespaces(t, NewEnv(t, RealClock, pgtest.Private()), map[string]func(*testing.T, *Env){
 		"every action":        auditEveryAction,
 		"repeated cancel":     auditRepeatedCancel,
 		"rollback":            auditRollback,
@@ -243,6 +243,7 @@ func TestQ11_Retention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t, pgtest.Private())
+	clock.Run(t)
 	const day = 24 * time.Hour
 	deleted, database := e.NewNamespace(), e.NewNamespace()
 	database.NS = ""

@@ -117,5 +117,5 @@ func TestQ50_PreviewOfKeys(t *testing.T) {
 			applyAsPreviewed(t, e, replaceWith(`{"expires_at": "2000-01-01T00:00:00Z"}`), 0, ids...)
 			applyAsPreviewed(t, e, bulk.Copy(pgqueue.CopyOptions{DiscardOriginal: true, Patch: []byte(`{"a": 1}`)}), 1, ids...)
 		},
-	})
+	}, RealClock)
 }

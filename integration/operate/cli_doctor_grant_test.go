@@ -11,7 +11,7 @@ import (
 func TestDoctorNamesItsGrant(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	role := e.Role(t, "monitor")
 	cli := CLIWithURL(CLIBinary(t), e.DB.URL("user", role, "password", RolePassword))
 	cli.Fails(t, 1, "", "grant_reader", "doctor")

@@ -111,6 +111,7 @@ func cliNotes(t *testing.T, bin string) {
 
 func cliWideStats(t *testing.T, bin string) {
 	e, clock := NewClockEnv(t)
+	clock.Run(t)
 	e.NS = "default"
 	s := CLIWithURL(bin, e.DB.URL())
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusDiscarded} {

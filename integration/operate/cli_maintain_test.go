@@ -80,7 +80,7 @@ func cliAsRole(t *testing.T, e *Env, kinds ...gen.RoleKind) (CLIEnv, string) {
 func TestMaintain_Jobs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	s, role := cliAsRole(t, e, gen.RoleKindWorker, gen.RoleKindReader)
 	Exec(t, e.Pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.NS)
 	Exec(t, e.Pool, "select pgqueue.claim($1, namespace => $2::text)", e.Lease(t, time.Hour), e.NS)
@@ -111,7 +111,7 @@ func TestMaintain_Jobs(t *testing.T) {
 func TestMaintain_CannotStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	reader, _ := cliAsRole(t, e, gen.RoleKindReader)
 	reader.Fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
 	worker, _ := cliAsRole(t, e, gen.RoleKindWorker)
@@ -129,7 +129,7 @@ func TestMaintain_CannotStart(t *testing.T) {
 func TestQ5_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	s, role := cliAsRole(t, e, gen.RoleKindWorker, gen.RoleKindReader)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // on Citus, reading a view also requires SELECT on its tables
 		Exec(t, e.Pool, "grant pg_read_all_data to "+Quoted(role))

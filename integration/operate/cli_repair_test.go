@@ -227,6 +227,7 @@ func cliSignalRepairs(t *testing.T, bin string) {
 // cliRetryPreview checks that retry --dry-run counts the tasks that it can retry separately from those that it would reject.
 func cliRetryPreview(t *testing.T, bin string) {
 	e, clock := NewClockEnv(t)
+	clock.Run(t)
 	e.NS = "default"
 	s := CLIWithURL(bin, e.DB.URL())
 	e.DeclareRefund(t, true)

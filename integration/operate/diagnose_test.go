@@ -19,7 +19,7 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
-	healthy, _ := NewClockEnv(t, pgtest.Private())
+	healthy := NewEnv(t, RealClock, pgtest.Private())
 	if findings := Problems(t, healthy.Pool, gen.DiagnoseParams{Thorough: Ptr(true)}); len(findings) > 0 {
 		t.Fatalf("a new database has problems: %s", Show(findings))
 	}
@@ -30,6 +30,7 @@ func TestDiagnose_ProblemsAndRemedies(t *testing.T) {
 			}
 			t.Parallel()
 			e, clock := NewClockEnv(t, pgtest.Private())
+			clock.Run(t)
 			sick.cause(t, e, clock)
 			var found *gen.Finding
 			for _, f := range awaitFindings(t, e.Pool, sick.check) {

@@ -172,7 +172,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const update = "update pgqueue.task set %s where namespace = $1::text and id = $2::uuid"
 	const overRefunded = "no more of a rate is refunded than was charged"
 	broken := map[string][]string{

@@ -97,7 +97,7 @@ func TestZ11_HaltsInCLI(t *testing.T) {
 func TestZ11_HaltsInUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	haltSequences(t, e, 51)
 	e.Sequence(t, 1)
 	ui := e.UI(t, pgqueueui.Options{AllowWrite: true})

@@ -65,7 +65,7 @@ func TestInspect_ExpandID(t *testing.T) {
 func TestInspect_FindTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	c := e.Client(t)
 	byStatus := map[pgqueue.TaskStatus]uuid.UUID{}
 	for _, status := range []pgqueue.TaskStatus{pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded} {
@@ -133,7 +133,7 @@ func TestInspect_FindTasks(t *testing.T) {
 // contain that task.
 func TestInspect_FindTasksIsBounded(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	rare := e.Create(t, Request{TaskName: "rare", Namespace: &e.NS})
 	Exec(t, e.Pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select $1::text, pgqueue._new_id(now() + interval '1 minute'), 'common', 'default', 'READY', true, 0, 1, now(), now(), '1'
@@ -162,7 +162,7 @@ func TestInspect_FindTasksIsBounded(t *testing.T) {
 
 func TestInspect_WindowsAndWorkers(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	c := e.Client(t)
 	later := e.Create(t, e.Window("later", time.Hour))
 	sooner := e.Create(t, e.Window("sooner", time.Minute))

@@ -20,7 +20,7 @@ import (
 func TestInspect_FindByCreationTime(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	c := e.Client(t)
 	Exec(t, e.Pool, "create sequence public.ticks")
 	// split reports whether the task is found by a search with CreatedFrom set to bound, and by one with CreatedBefore set to bound.

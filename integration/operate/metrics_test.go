@@ -24,7 +24,7 @@ type metrics struct {
 func TestInspect_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {
 		e.Settle(t, e.Create(t, e.Active(string(status))), status)
 	}

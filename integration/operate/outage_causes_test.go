@@ -3,7 +3,6 @@ package operate_test
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -69,7 +68,7 @@ func TestCauses_Patterns(t *testing.T) {
 		{"", " "},
 	}
 	const alphabet = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-	random := rand.New(rand.NewPCG(1, 2))
+	random := slow.Rand(t, 2)
 	customers := slices.Repeat([]string{"no such customer: cus_"}, 545)
 	for i := range 14 * len(customers) {
 		customers[i/14] += string(alphabet[random.IntN(len(alphabet))])
@@ -90,7 +89,7 @@ func TestCauses_Patterns(t *testing.T) {
 func TestCauses_List(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	c := e.Client(t)
 	failed := failWith(t, e, 1, "HTTP 503 for order 1", "HTTP 401", "HTTP 401")
 	e.ToHistory(t)

@@ -18,9 +18,8 @@ const (
 // The lists of errors read neither the tasks that have never run nor the successful ones that are kept past their retention.
 func TestCauses_SkipOtherTasks(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	NotOnCitus(t, "the counters are those of one node")
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, pgtest.Alone())
 	failWith(t, e, 1, "down")
 	e.AddFinishedTasks(t, 1000, gen.TaskStatusSuccessful, time.Hour)
 	e.ArchiveAll(t)
@@ -48,7 +47,7 @@ func TestCauses_SkipOtherTasks(t *testing.T) {
 func TestCauses_SearchIsLimited(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	e.Items(t, []map[string]any{{"task_name": "call", "queue": "calls", "payload": "down"}})
 	Exec(t, e.Pool, "select count(*) from pgqueue.enqueue_arrays(array_fill('t'::text, '{21000}'), namespace => $1)", e.NS)
 	failCalls(t, e) // after the batch, whose tasks also count as requeued if it is slow

@@ -96,8 +96,7 @@ func insertTasks(t *testing.T, e *Env, tasks int, status string) {
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "it counts the pages that the coordinator reads")
-	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Alone())
 	c, conn := e.Client(t), e.Session(t, ReadCommitted)
 	failed := failWith(t, e, 1, slices.Repeat([]string{"HTTP 503"}, 20)...)
 	failWith(t, e, 2, "HTTP 429")

@@ -244,7 +244,7 @@ func TestD10_KeepLimitsAndSettingsOfSchema26(t *testing.T) {
 		"a current program removes the released one": {[]string{released + both, current}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := NewEnv(t)
+			e := NewEnv(t, RealClock)
 			for _, call := range c.calls {
 				Exec(t, e.Pool, inNamespace(e, "declare_task('x', window_key_required => true, window_length => '1h', "+call+")"))
 			}
@@ -256,7 +256,7 @@ func TestD10_KeepLimitsAndSettingsOfSchema26(t *testing.T) {
 		})
 	}
 	t.Run("equal declarations of both programs are no change", func(t *testing.T) {
-		e := NewEnv(t)
+		e := NewEnv(t, RealClock)
 		for _, call := range []string{released, current, released} {
 			Exec(t, e.Pool, inNamespace(e, "declare_task('x', "+call+expiry+")"))
 		}

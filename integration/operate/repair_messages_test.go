@@ -52,7 +52,7 @@ func TestZ11_HaltCausedByAMember(t *testing.T) {
 func TestQ33_PictureFollowsEveryLink(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	e.DeclareRefund(t, false)
 	ids := e.EnqueueItems(t, `[{"task_name": "reserve"}, {"task_name": "order", "after": [1]}]`)
 	Exec(t, e.Pool, "select pgqueue.complete($2, $3, namespace => $1)", e.NS, ids[0], e.WantDue(t, ids[0])[0].LeaseNumber)

@@ -84,7 +84,7 @@ func newIncident(t *testing.T, seed uint64) *incident {
 	t.Helper()
 	e, clock := NewClockEnv(t)
 	m := &incident{
-		Env: e, t: t, random: rand.New(rand.NewPCG(seed, 0)), client: e.Client(t), clock: clock, now: Noon,
+		Env: e, t: t, random: slow.Rand(t, int(seed)), client: e.Client(t), clock: clock, now: Noon,
 		features: map[string]bool{}, byID: map[uuid.UUID]*incidentTask{},
 	}
 	m.failureRate = oneOf(m, 10, 40, 90)

@@ -147,7 +147,7 @@ func TestQ12_MovesWhileWorkersRun(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const tasks = 300
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	c := e.Client(t)
 	ids := Value[[]uuid.UUID](t, e.Pool, `select array_agg(task_id) from pgqueue.enqueue_many((
 		select jsonb_agg(jsonb_build_object('task_name', 't', 'fairness_key', nullif(i % 3, 0)::text)) from generate_series(1, $1::integer) i),

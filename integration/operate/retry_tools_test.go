@@ -88,7 +88,7 @@ func cliRetrySuperseded(t *testing.T, bin string) {
 func TestUI_RetryGraph(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	for ignore, unblocked := range map[string]int{"false": 1, "true": 3} {
 		chain := failedChain(t, e, "chosen "+ignore)
@@ -112,7 +112,7 @@ func TestUI_RetryGraph(t *testing.T) {
 func TestUI_Superseded(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	running, follower := runningWithUnsealedFollower(t, e)
 	old := running.ID.String()

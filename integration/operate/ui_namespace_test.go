@@ -71,7 +71,7 @@ func populate(t *testing.T, e *Env, word, marker string) string {
 func TestUI_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	other := e.NewNamespace()
 	populate(t, other, "classified", "classified")
 	foreign := populate(t, other, "shared", "classified")
@@ -163,7 +163,7 @@ func visit(t *testing.T, s UIEnv, route string, ids ...string) (all []UIResponse
 func TestUI_MountedWithTrailingSlash(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	id := e.Create(t, e.Active("k"))
 	ui := pgqueueui.New(e.Client(t), pgqueueui.Options{})
 	defer ui.Close()

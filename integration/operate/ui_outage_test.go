@@ -17,7 +17,7 @@ import (
 func TestUI_Outage(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	var texts []string
 	for i := range 30 {
 		texts = append(texts, fmt.Sprintf("\x1b[31mHTTP\x1b[0m %d", 500+i))
@@ -55,7 +55,7 @@ func TestUI_Outage(t *testing.T) {
 func TestUI_Limits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	task := "/tasks/" + e.Keyed(t, "api:acme").String()
 	change := func(site UIEnv, fields string, texts ...string) {
@@ -86,7 +86,7 @@ func TestUI_Limits(t *testing.T) {
 func TestUI_Graph(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{})
 	ids := e.EnqueueItems(t, `[{"task_name": "<b>a"}, {"task_name": "b", "after": [1]}, {"task_name": "c", "after": [1]}, {"task_name": "d", "after": [1, 2, 3]}]`)
 	for _, id := range ids {

@@ -16,7 +16,7 @@ import (
 func TestUI_Periods(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for n, ago := range map[int]time.Duration{1: 10 * time.Minute, 10: 5 * time.Hour, 100: 3 * 24 * time.Hour, 200: 20 * 24 * time.Hour} {
 		e.AddFinishedTasks(t, n, gen.TaskStatusSuccessful, ago)
 	}

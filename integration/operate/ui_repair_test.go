@@ -30,7 +30,7 @@ func withHeaders(pairs ...string) func(*http.Request) {
 func TestUI_Identify(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true, Identify: func(r *http.Request) (pgqueueui.User, error) {
 		if name := r.Header.Get("User"); name != "" {
 			return pgqueueui.User{Name: name, AllowWrite: name == "ada"}, nil
@@ -67,7 +67,7 @@ func TestUI_Identify(t *testing.T) {
 func TestUI_StaleCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	e.Create(t, Request{TaskName: "send", Queue: Ptr("mail"), FairnessKey: Ptr("t"), Namespace: &e.NS})
 	Exec(t, e.Pool, "select pgqueue.pause_queue('mail', $1)", e.NS)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
@@ -89,7 +89,7 @@ func TestUI_StaleCounts(t *testing.T) {
 func TestUI_NoEffect(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	id := e.Create(t, e.Active("k")).String()
 	post := func(path, fields string) UIResponse {
@@ -171,7 +171,7 @@ func cliUIBehindProxy(t *testing.T, s CLIEnv) {
 func TestUI_StaleFindings(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	Exec(t, e.Pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.NS)
 	Exec(t, e.Pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.Lease(t, time.Minute), e.NS)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
@@ -189,7 +189,7 @@ func TestUI_StaleFindings(t *testing.T) {
 func TestUI_CloseKeyWithoutEffect(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	site := NewEnv(t).UI(t, pgqueueui.Options{AllowWrite: true})
+	site := NewEnv(t, RealClock).UI(t, pgqueueui.Options{AllowWrite: true})
 	for _, step := range []struct{ do, duration, want string }{
 		{"open", "", "was not closed"}, {"close", "1h", "The key was closed."}, {"close", "1m", "already closed for longer"},
 		{"close", "2h", "The key was closed."}, {"open", "", "The key was reopened."},

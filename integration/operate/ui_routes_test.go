@@ -37,7 +37,7 @@ func asMultipart(t *testing.T, fields map[string]string) func(*http.Request) {
 func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	Exec(t, e.Pool, `select pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily', namespace => $1)`, e.NS)
 	for _, c := range []struct {
@@ -62,7 +62,7 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 func TestUI_ReleasedOperateStatuses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	id := e.Create(t, e.Active("k"))
 	e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)

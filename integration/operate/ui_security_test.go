@@ -17,7 +17,7 @@ import (
 func TestUI_ReadsOnly(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{})
 	id := e.Create(t, e.Active("k"))
 	for _, path := range []string{"/tasks", "/tasks/" + id.String()} {
@@ -38,7 +38,7 @@ func TestUI_ReadsOnly(t *testing.T) {
 func TestUI_CrossSiteRequests(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	id := e.Create(t, e.Active("k"))
 	for name, header := range map[string][2]string{
@@ -70,7 +70,7 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 func TestUI_Host(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	open, guarded := e.UI(t, pgqueueui.Options{}), e.UI(t, pgqueueui.Options{}, "0123456789abcdef")
 	for host, status := range map[string]int{
 		"localhost": 200, "LocalHost:7432": 200, "127.0.0.1:1": 200, "127.8.9.10": 200, "[::1]:7432": 200, "[::1]": 200,
@@ -89,7 +89,7 @@ func TestUI_Host(t *testing.T) {
 func TestUI_Token(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const token = "correct horse battery staple"
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true}, token)
 	id := e.Create(t, e.Active("k"))
@@ -148,7 +148,7 @@ func TestUI_Token(t *testing.T) {
 func TestUI_Sessions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const token = "0123456789abcdef"
 	site, restarted := e.UI(t, pgqueueui.Options{}, token), e.UI(t, pgqueueui.Options{}, token)
 	signIn := func(change func(*http.Request)) *http.Cookie {
@@ -198,7 +198,7 @@ func TestUI_Sessions(t *testing.T) {
 func TestUI_Headers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	id := e.Create(t, e.Active("k"))
 	for _, path := range []string{"/", "/tasks", "/tasks/" + id.String(), "/tasks/" + id.String() + "/payload", "/keys", "/workers", "/nowhere", "/static/x"} {
@@ -223,7 +223,7 @@ func TestUI_Headers(t *testing.T) {
 func TestUI_Reader(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	id := e.Create(t, e.Active("k"))
 	name := e.Role(t, "reader")
 	e.Grant(t, gen.RoleKindReader, name, e.NS)

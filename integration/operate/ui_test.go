@@ -26,7 +26,7 @@ import (
 func TestUI_Escapes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const evil = `"><script>alert('x')</script><img src=x onerror=alert(1)> {{.}}`
 	payload, err := json.Marshal(map[string]string{evil: "line\n</pre><script>alert(2)</script>"})
 	if err != nil {
@@ -90,7 +90,7 @@ func TestUI_Escapes(t *testing.T) {
 func TestUI_TaskPage(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{})
 	id := e.Create(t, e.Active("order:42"))
 	path := "/tasks/" + id.String()
@@ -120,7 +120,7 @@ func TestUI_TaskPage(t *testing.T) {
 func TestUI_Schedules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	site.Get(t, "/schedules", http.StatusOK, "No schedules.")
 	e.Schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: Ptr("0 9 * * *"), Zone: Ptr("Europe/Berlin"), Owner: Ptr("reports")})
@@ -152,7 +152,7 @@ func TestUI_Schedules(t *testing.T) {
 func TestUI_Groups(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{})
 	ids := e.Items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
 	running := e.ClaimAllDue(t)
@@ -167,7 +167,7 @@ func TestUI_Groups(t *testing.T) {
 func TestUI_ResourceKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{})
 	site.Get(t, "/keys", http.StatusOK, "No resource key blocks a task or has its own limits.")
 	e.BlockOnResourceKey(t, 1, "tenant:42")
@@ -189,7 +189,7 @@ var nextPageLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
 func TestUI_Search(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	want := map[string]bool{}
 	for i := range 120 {
 		r := Request{TaskName: "send", Queue: Ptr([]string{"a", "b"}[i%2]), Payload: fmt.Append(nil, i), Namespace: &e.NS}
@@ -224,7 +224,7 @@ func TestUI_Search(t *testing.T) {
 func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	id := e.Create(t, e.Active("k"))
 	site := e.UI(t, pgqueueui.Options{})
 	slow := e.Session(t, ReadCommitted)
@@ -250,7 +250,7 @@ func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 func TestUI_Operate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	id := e.Create(t, e.Active("k"))
 	path := "/tasks/" + id.String()
@@ -293,7 +293,7 @@ func TestUI_Operate(t *testing.T) {
 func TestUI_Rates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	minute := func() time.Time { return Value[time.Time](t, e.Pool, "select date_trunc('minute', now())") }
 	body := ""
 	for begun := minute(); body == "" || !minute().Equal(begun); { // start over if the clock's minute changed, because the expected rates would be wrong
@@ -327,7 +327,7 @@ func TestUI_Rates(t *testing.T) {
 func TestUI_Errors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	const each = 20
 	causes := []string{"dial tcp 10.0.%d.7:5432: refused", "order %d: no such customer 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "card %d declined"}
 	lease := e.Lease(t, time.Hour)
@@ -393,7 +393,7 @@ func TestUI_Errors(t *testing.T) {
 func TestUI_Queues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	openWorkerLease(t, e, []string{"mail", "other"}, nil)
 	e.Create(t, Request{TaskName: "send", Queue: Ptr("mail"), Namespace: &e.NS})
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})

@@ -25,8 +25,10 @@ type DB struct {
 // kind describes how a database differs from the template.
 type kind struct {
 	isolation string
+	clock     string
 	setup     string
 	private   bool
+	alone     bool
 }
 
 // Option configures a database.
@@ -41,30 +43,29 @@ func WithSetup(statements ...string) Option {
 	return func(k *kind) { k.setup += strings.Join(statements, ";\n") + ";\n" }
 }
 
+// WithClock is like WithSetup, for the statements that replace the database's clock. It overrides an earlier WithClock.
+func WithClock(statements string) Option { return func(k *kind) { k.clock = statements } }
+
 // Private asks for a database that no other test has used, and in which every connection is a new session that ends when it is closed. Use
-// it if the test counts sessions, reads the server's statistics, or is about a session's first call of a function. Also use it if the test
+// it if the test counts sessions, or is about a session's first call of a function. Also use it if the test
 // changes the catalog, for example with a grant or ANALYZE, or writes megabytes: a reused database would be dropped, with its warm sessions.
 func Private() Option { return func(k *kind) { k.private = true } }
 
 // New returns a database for one test, with the contents of the template that Options.Migrate has prepared. No other test uses it at the
 // same time. Unless it is [Private] or on Citus, earlier tests may have used it and its sessions, which have been reset since.
-func New(t testing.TB, options ...Option) (db *DB) {
+func New(t testing.TB, options ...Option) *DB {
 	t.Helper()
-	if k := kindOf(options); k.private || os.Getenv(CitusURLEnv) != "" {
-		db = privateDB(t, pgqueuetest.URL(t), k)
-	} else {
-		db = borrow(t, k)
+	k := kindOf(options)
+	if k.private || os.Getenv(CitusURLEnv) != "" {
+		return privateDB(t, pgqueuetest.URL(t), k)
 	}
-	watch(t)
-	return db
+	return borrow(t, k)
 }
 
 // Empty creates an empty, private database, for tests of the migrations themselves.
 func Empty(t testing.TB) *DB {
 	t.Helper()
-	db := privateDB(t, pgqueuetest.EmptyURL(t), kindOf(nil))
-	watch(t)
-	return db
+	return privateDB(t, pgqueuetest.EmptyURL(t), kindOf(nil))
 }
 
 func kindOf(options []Option) kind {
@@ -81,20 +82,24 @@ func privateDB(t testing.TB, address string, k kind) *DB {
 		t.Fatalf("pgtest: prepare the database: %v", err)
 	}
 	parsed := parse(t, address)
+	if k.alone {
+		markAlone(t, parsed.Path[1:])
+	}
 	return &DB{Name: parsed.Path[1:], address: parsed}
 }
 
 // prepare makes the new database at address one of this kind.
 func (k kind) prepare(ctx context.Context, address string) error {
-	if k.isolation == "" && k.setup == "" {
+	setup := k.clock + k.setup
+	if k.isolation == "" && setup == "" {
 		return nil
 	}
 	conn, err := pgx.Connect(ctx, address)
 	if err != nil {
 		return err
 	}
-	if k.setup != "" {
-		_, err = conn.Exec(ctx, k.setup)
+	if setup != "" {
+		_, err = conn.Exec(ctx, setup)
 	}
 	if err == nil && k.isolation != "" {
 		_, err = conn.Exec(ctx, fmt.Sprintf("alter database %s set default_transaction_isolation = '%s'", conn.Config().Database, k.isolation))
@@ -203,8 +208,11 @@ func (db *DB) open(t testing.TB, pooler string, options []ConnOption) *pgxpool.P
 }
 
 // Conn opens a connection that is closed when the test ends. It bypasses the pooler, because callers rely on having one session.
+// It is for a test's own statements, so it uses READ COMMITTED whatever the database's default, unless an option sets another level. At a
+// stricter level, a statement would fail whenever a worker updated the same row concurrently.
 func (db *DB) Conn(t testing.TB, options ...ConnOption) *pgx.Conn {
 	t.Helper()
+	options = append([]ConnOption{RuntimeParam("default_transaction_isolation", "read committed")}, options...)
 	conn, err := pgx.ConnectConfig(t.Context(), db.config(t, "", options).ConnConfig)
 	if err != nil {
 		t.Fatalf("pgtest: %v", err)

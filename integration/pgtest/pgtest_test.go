@@ -42,7 +42,7 @@ func TestSessionSettings(t *testing.T) {
 	conn := db.Conn(t, RuntimeParam("application_name", "me"), ExecMode(pgx.QueryExecModeExec),
 		Configure(func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["work_mem"] = "5MB" }))
 	for name, want := range map[string]string{
-		"search_path": "", "default_transaction_isolation": "serializable", "application_name": "me", "work_mem": "5MB",
+		"search_path": "", "default_transaction_isolation": "read committed", "application_name": "me", "work_mem": "5MB",
 	} {
 		if got := value[string](t, conn, "select current_setting($1)", name); got != want {
 			t.Errorf("%s is %q, not %q", name, got, want)
@@ -53,6 +53,9 @@ func TestSessionSettings(t *testing.T) {
 	}
 	if got := value[string](t, db.Pool(t), "show search_path"); got != "" {
 		t.Errorf("the pool's search_path is %q", got)
+	}
+	if got := value[string](t, db.Pool(t), "show transaction_isolation"); got != "serializable" {
+		t.Errorf("the pool's isolation level is %q", got)
 	}
 	other, err := pgx.Connect(t.Context(), db.URL("application_name", "a b"))
 	if err != nil {
@@ -71,14 +74,15 @@ func TestEnvironment(t *testing.T) {
 	slow.Test(t)
 	t.Setenv(IsolationEnv, "repeatable read")
 	t.Setenv(ExecModeEnv, "simple_protocol")
-	conn := New(t).Conn(t)
-	if got := value[string](t, conn, "show default_transaction_isolation"); got != "repeatable read" {
+	db := New(t)
+	conn := db.Conn(t)
+	if got := value[string](t, db.Pool(t), "show default_transaction_isolation"); got != "repeatable read" {
 		t.Error(got)
 	}
 	if conn.Config().DefaultQueryExecMode != pgx.QueryExecModeSimpleProtocol {
 		t.Error("the exec mode does not come from the environment")
 	}
-	if got := value[string](t, New(t, WithIsolation("read committed")).Conn(t), "show transaction_isolation"); got != "read committed" {
+	if got := value[string](t, New(t, WithIsolation("read committed")).Pool(t), "show transaction_isolation"); got != "read committed" {
 		t.Errorf("the test's own isolation lost: %s", got)
 	}
 }

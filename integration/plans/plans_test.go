@@ -132,8 +132,7 @@ func TestPlans(t *testing.T) {
 			if name != "empty" {
 				slow.Long(t)
 			}
-			t.Parallel()
-			db := pgtest.New(t, pgtest.Private(), pgtest.WithIsolation("read committed"))
+			db := pgtest.New(t, pgtest.Alone(), pgtest.WithIsolation("read committed"))
 			admin := connect(t, db)
 			scenarios := scenario.All(t, admin)
 			names := scenario.Names{"ns": namespace}

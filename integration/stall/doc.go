@@ -7,6 +7,6 @@
 // By default both run a seeded sample, and with PGQUEUE_TEST_LONG=1 every case. To run other cases:
 //
 //	go test ./integration/stall -all
-//	go test ./integration/stall -seed 7
+//	PGQUEUE_TEST_SEED=7 go test ./integration/stall
 //	go test ./integration/stall -all -run 'OpenTransaction/claim'
 package stall

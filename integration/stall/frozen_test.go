@@ -22,7 +22,7 @@ import (
 func TestL29_FrozenWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, level := range sample([]string{readCommitted, repeatableRead}, 1) {
+	for _, level := range sample(t, []string{readCommitted, repeatableRead}, 1) {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
 			pool := newDatabase(t, level, pgtest.Private()).DirectPool(t, atLevel(readCommitted))
@@ -44,7 +44,7 @@ func TestL29_FrozenWorker(t *testing.T) {
 							t.Errorf("the worker did not reach %d of %d points", missed.Load(), len(points))
 						}
 					})
-					for _, point := range sample(points, 1) {
+					for _, point := range sample(t, points, 1) {
 						t.Run(point, func(t *testing.T) {
 							t.Parallel()
 							if !slices.Contains((&frozenCase{pool: pool, bytes: bytes}).run(t, point), point) {

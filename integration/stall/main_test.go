@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -22,7 +21,6 @@ import (
 
 var (
 	all         = flag.Bool("all", slow.IsLong(), "run every case instead of a sample")
-	seed        = flag.Uint64("seed", 1, "selects the sample")
 	waitTimeout = flag.Duration("patience", pgtest.WaitTimeout, "how long to wait for something that must happen")
 )
 
@@ -55,12 +53,12 @@ func newDatabase(t *testing.T, level string, options ...pgtest.Option) *pgtest.D
 }
 
 // sample returns n of the cases, or all of them with -all.
-func sample[T any](cases []T, n int) []T {
+func sample[T any](t *testing.T, cases []T, n int) []T {
 	if *all || len(cases) <= n {
 		return cases
 	}
 	picked := make([]T, n)
-	for i, j := range rand.New(rand.NewPCG(*seed, 0)).Perm(len(cases))[:n] {
+	for i, j := range slow.Rand(t, 0).Perm(len(cases))[:n] {
 		picked[i] = cases[j]
 	}
 	return picked

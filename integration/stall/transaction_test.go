@@ -24,7 +24,7 @@ func TestA21_OpenTransaction(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	writers := slices.DeleteFunc(scenario.All(t, r.other), func(s scenario.Scenario) bool { return !s.Writes })
-	for _, s := range sample(writers, 1) {
+	for _, s := range sample(t, writers, 1) {
 		t.Run(s.Name, func(t *testing.T) {
 			var sites []string
 			t.Run("alone", func(t *testing.T) {

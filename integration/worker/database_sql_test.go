@@ -84,7 +84,7 @@ func TestSQLClient(t *testing.T) {
 			WantInOutput(t, page.Body.String(), text)
 		}
 
-		blocker := h.Conn(t)
+		blocker := h.DB.Conn(t)
 		Exec(t, blocker, "begin; select pgqueue.enqueue('order', '40', active_key => '40')")
 		limited, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 		defer cancel()

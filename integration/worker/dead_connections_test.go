@@ -86,7 +86,7 @@ func TestWorkerCutConnections(t *testing.T) {
 	pgqueue.Handle(worker, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	StartWorker(t, worker)
 	h.AwaitStatus(t, h.EnqueueJob(t, 1), pgqueue.Successful)
-	admin := h.Conn(t)
+	admin := h.DB.Conn(t)
 	for n := range 3 {
 		if _, err := admin.Exec(t.Context(), `select pg_terminate_backend(pid) from pg_stat_activity
 			where datname = current_database() and pid <> pg_backend_pid()`); err != nil {

@@ -84,7 +84,7 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 	type key struct{}
 	var claimed, written atomic.Int64
 	var results SyncBuffer
-	c := hookedClient(t, NewEnv(t), pgqueue.Hooks{
+	c := hookedClient(t, NewEnv(t, RealClock), pgqueue.Hooks{
 		Execute: func(ctx context.Context, x pgqueue.Execution) (context.Context, func(pgqueue.ExecutionResult)) {
 			return context.WithValue(ctx, key{}, x.ID), func(r pgqueue.ExecutionResult) {
 				fmt.Fprintf(&results, "%s %s %d/%d: %v, %t\n", x.Worker, x.Name, x.Attempt, x.MaxAttempts, r.Err, r.BrokenOff)

@@ -57,7 +57,7 @@ func TestL35_TasksReachAllIdleWorkers(t *testing.T) {
 			}
 		},
 		"committed after their worker has filled up": func(t *testing.T, h *ClientEnv, started func()) {
-			late := h.Conn(t)
+			late := h.DB.Conn(t)
 			Exec(t, late, "begin; select pgqueue.enqueue('job', '{}')")
 			h.EnqueueJob(t, 1)
 			started()

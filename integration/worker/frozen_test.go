@@ -202,7 +202,7 @@ func TestL29_FrozenTransactionIsTerminated(t *testing.T) {
 			h.Exec(t, "create table public.counter as select 0 as n")
 			id := h.EnqueueJob(t, 1)
 			runUntilFrozen(t, h, &freezer{trigger: "freeze here"}, handler)
-			db := h.Conn(t)
+			db := h.DB.Conn(t)
 			Eventually(t, func() bool {
 				Exec(t, db, "select pgqueue.reap_lost(namespace => 'default')")
 				return Value[bool](t, db, "select status = 'READY' from pgqueue.get_task($1::uuid)", id.String()) &&
@@ -217,7 +217,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	NotOnCitus(t, "it changes a function's owner")
 	t.Parallel()
 	h := NewClientEnv(t, pgtest.Private())
-	owner := Quoted((&Env{DB: h.DB, Pool: h.DB.DirectPool(t)}).Role(t, "owner"))
+	owner := Quoted((&Env{DB: h.DB, Pool: h.Admin}).Role(t, "owner"))
 	// Give reap_lost an owner that is not a superuser. reap_lost then cannot terminate the frozen worker's superuser session, so the
 	// healthy worker has to terminate the session with its own role.
 	h.Exec(t, "create table public.counter as select 0 as n; grant pg_read_all_data, pg_write_all_data to "+owner+
@@ -282,7 +282,7 @@ func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 // it is idle. The test simulates this with an idle session that holds a session-level advisory lock.
 func TestL29_IdleSessionIsNotAbandoned(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	lease := e.Lease(t, 100*time.Millisecond)
 	key := int64(binary.BigEndian.Uint64(lease[8:]))
 	idle, open := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)

@@ -175,7 +175,7 @@ func TestY3_BatchOutcomes(t *testing.T) {
 			}).drain(t, "[[1 2 3] [4 5 6]]")
 			wantTally(t, e, "DISCARDED/1: 2, FAILED/1: 2, SUCCESSFUL/1: 2")
 		},
-	})
+	}, RealClock)
 }
 
 // Y4, Y5: when one task interrupts its batch by a panic, crash, cancellation or timeout, the other tasks do not use up an attempt.
@@ -289,5 +289,5 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 				t.Errorf("the log has:\n%s", text)
 			}
 		},
-	})
+	}, RealClock)
 }

@@ -140,7 +140,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				}
 			}
 		},
-	})
+	}, RealClock)
 }
 
 // Y6: the metrics count each task of a batch, although the handler is called only once for the whole batch.

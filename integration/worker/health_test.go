@@ -36,7 +36,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 			// Repeatedly terminate the sessions whose latest statement is a claim, until the worker has to reconnect and hits the
 			// connection limit. Doing this once may not be enough: the worker's pool for claims can have a spare connection, and this query
 			// matches that connection only after the worker has used it for a claim.
-			admin := h.Conn(t)
+			admin := h.DB.Conn(t)
 			Eventually(t, func() bool {
 				Exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
 					where datname = current_database() and query like '%pgqueue.' || 'poll(%'`)
@@ -48,7 +48,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h, log := NewClientEnv(t, pgtest.Private()), &SyncBuffer{}
-			role := (&Env{DB: h.DB, Pool: h.DB.DirectPool(t)}).Role(t, "worker")
+			role := (&Env{DB: h.DB, Pool: h.Admin}).Role(t, "worker")
 			h.Exec(t, "select pgqueue.grant_worker($1::text)", role)
 			w := noopWorker((&ClientEnv{Client: directClient(t, h, LoginAs(role)), DB: h.DB}), LogTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 			StartWorker(t, w)
@@ -127,7 +127,7 @@ func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	db := h.Conn(t)
+	db := h.DB.Conn(t)
 	Eventually(t, func() bool {
 		Exec(t, db, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
 			where datname = current_database() and query like '%pgqueue.' || 'poll(%'`)

@@ -20,7 +20,7 @@ import (
 // openTx begins a transaction on a session of its own.
 func openTx(t *testing.T, h *ClientEnv) pgx.Tx {
 	t.Helper()
-	tx, err := h.Conn(t).Begin(t.Context())
+	tx, err := h.DB.Conn(t).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

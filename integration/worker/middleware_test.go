@@ -82,7 +82,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 	if requests[0].Queue != "" {
 		t.Errorf("the caller's request was changed: %q", requests[0].Queue)
 	}
-	if n := Value[int](t, h.DB.Pool(t), "select count(*) from pgqueue.task where queue = 'ab'"); n != 4 {
+	if n := Value[int](t, h.Admin, "select count(*) from pgqueue.task where queue = 'ab'"); n != 4 {
 		t.Errorf("%d tasks, want 4", n)
 	}
 }
@@ -185,10 +185,10 @@ func TestSQLTx(t *testing.T) {
 			}
 		})
 		if !commit {
-			pgqueuetest.RequireNotEnqueued(t, h.DB.Pool(t), PlainJob)
+			pgqueuetest.RequireNotEnqueued(t, h.Admin, PlainJob)
 		}
 	}
-	pgqueuetest.RequireNotEnqueued(t, h.DB.Pool(t), PlainJob, Job{N: 4})
+	pgqueuetest.RequireNotEnqueued(t, h.Admin, PlainJob, Job{N: 4})
 	w := pgqueue.NewWorker(h.Client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
 		var err error
@@ -196,7 +196,7 @@ func TestSQLTx(t *testing.T) {
 		return err
 	})
 	pgqueuetest.Drain(t, w)
-	if n := Value[int](t, h.DB.Pool(t), "select count(*) from pgqueue.task where status = 'SUCCESSFUL'"); n != 2 {
+	if n := Value[int](t, h.Admin, "select count(*) from pgqueue.task where status = 'SUCCESSFUL'"); n != 2 {
 		t.Errorf("%d tasks are complete, want 2", n)
 	}
 	pgqueuetest.Drain(t, w)

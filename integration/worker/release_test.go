@@ -50,7 +50,7 @@ func TestD8_ClientPassesItsRelease(t *testing.T) {
 
 func TestD8_OldWorkerStartsWithoutItsFailureTask(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	newer, _ := releaseClient(t, e, 2)
 	older, _ := releaseClient(t, e, 1)
 	job := pgqueue.Define("job", pgqueue.TaskOptions[int]{OnFailure: pgqueue.Define("undo", pgqueue.TaskOptions[int]{})})
@@ -64,7 +64,7 @@ func TestD8_OldWorkerStartsWithoutItsFailureTask(t *testing.T) {
 func TestD11_WorkerNoticesOtherDeclarations(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e, ctx := NewEnv(t), t.Context()
+	e, ctx := NewEnv(t, RealClock), t.Context()
 	key := func(int) string { return "k" }
 	job := pgqueue.Define("job", pgqueue.TaskOptions[int]{})
 	unchanged := pgqueue.Define("unchanged", pgqueue.TaskOptions[int]{
@@ -101,7 +101,7 @@ func TestD11_WorkerNoticesOtherDeclarations(t *testing.T) {
 func TestQ4_WorkerReportsItsBatches(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	Exec(t, e.Pool, "select pgqueue.enqueue('index', namespace => $1::text) from generate_series(1, 4)", e.NS)
 	w := pgqueue.NewWorker(e.Client(t), pgqueue.WorkerConfig{})
 	pgqueue.HandleBatch(w, pgqueue.Define("index", pgqueue.TaskOptions[int]{}), pgqueue.BatchConfig{Size: 5, Wait: time.Hour},

@@ -1,7 +1,6 @@
 package worker_test
 
 import (
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -14,8 +13,6 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-var rolloutSeed = flag.Uint64("rollout-seed", 1, "the order in which TestD12_Rollout restarts replicas")
-
 // Each release of the shop is rolled out, rolled back and rolled out again, while replicas of both releases restart in random order.
 func TestD12_Rollout(t *testing.T) {
 	slow.Test(t)
@@ -23,7 +20,7 @@ func TestD12_Rollout(t *testing.T) {
 	e, clock := NewClockEnv(t)
 	first, last := slow.Size(prepared, original), slow.Size(switched, cleaned)
 	r := &rollout{
-		e: e, clock: clock, random: rand.New(rand.NewPCG(*rolloutSeed, 0)), now: time.Now().Truncate(time.Minute), inForce: first,
+		e: e, clock: clock, random: slow.Rand(t, 0), now: time.Now().Truncate(time.Minute), inForce: first,
 	}
 	clock.Stop(t, r.now)
 	for range 3 {

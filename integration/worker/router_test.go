@@ -22,7 +22,7 @@ func TestN3_Router(t *testing.T) {
 	NotOnCitus(t, "it replaces namespace_node")
 	t.Parallel()
 	const unreachable = 3
-	e, nodes := NewEnv(t), map[uint16]*Env{1: NewEnv(t), 2: NewEnv(t)}
+	e, nodes := NewEnv(t, RealClock), map[uint16]*Env{1: NewEnv(t, RealClock), 2: NewEnv(t, RealClock)}
 	client, router := e.Routed(t, pgqueue.RouterConfig{RefreshInterval: time.Millisecond, ConfigureNode: func(c *pgxpool.Config) {
 		if node := nodes[c.ConnConfig.Port]; node != nil {
 			c.ConnConfig = node.Pool.Config().ConnConfig

@@ -32,7 +32,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tx, err := h.Conn(t).Begin(t.Context())
+	tx, err := h.DB.Conn(t).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +225,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 // the number of tasks.
 func reapAll(t *testing.T, h *ClientEnv) (tx pgx.Tx, reaped int64) {
 	t.Helper()
-	tx, err := h.Conn(t).Begin(t.Context())
+	tx, err := h.DB.Conn(t).Begin(t.Context())
 	if err == nil {
 		// Lock the leases to block claims, because a claim in progress would prevent its lease from being reaped.
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
@@ -362,7 +362,7 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 		return ctx.Err()
 	})
 	id := h.EnqueueJob(t, 1)
-	conn := h.Conn(t)
+	conn := h.DB.Conn(t)
 	StartWorker(t, w)
 	Receive(t, running, "the start of the task")
 	cut := func(cut bool) {

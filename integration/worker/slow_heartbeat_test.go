@@ -29,7 +29,7 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 			return null;
 		end $$;
 		create trigger delay_heartbeat before insert or update of renewed_at on pgqueue.lease execute function public.delay_heartbeat()`)
-	holder := h.Conn(t)
+	holder := h.DB.Conn(t)
 	Exec(t, holder, "select pg_advisory_lock(1)")
 	w := noopWorker(h, func(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second })
 	StartWorker(t, w)

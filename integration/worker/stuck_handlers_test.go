@@ -80,8 +80,8 @@ func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
 func TestL23_SearchIsBounded(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "it counts the pages that the coordinator reads")
-	t.Parallel()
-	e, clock := NewClockEnv(t, pgtest.Private())
+	e, clock := NewClockEnv(t, pgtest.Alone())
+	clock.Run(t)
 	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
 	pagesAfter := func(finished int) int64 {
 		Exec(t, conn, `insert into pgqueue.task (namespace, id, name, queue, priority, max_attempts, run_after, created_at, status, claimable, payload,

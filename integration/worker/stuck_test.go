@@ -192,7 +192,7 @@ func TestL25_UnhealthyWithoutHeartbeat(t *testing.T) {
 	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 	StartWorker(t, w)
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Healthy })
-	conn := h.Conn(t)
+	conn := h.DB.Conn(t)
 	Exec(t, conn, "begin")
 	Exec(t, conn, "lock table pgqueue.lease in share mode")
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Running && !h.LeaseValid && !h.Healthy })

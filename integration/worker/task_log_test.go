@@ -22,7 +22,7 @@ func TestL40_TaskLogger(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for _, limit := range []int{0, 300} {
-		e := NewEnv(t)
+		e := NewEnv(t, RealClock)
 		ctx, client := t.Context(), e.Client(t)
 		var log SyncBuffer
 		config := pgqueue.WorkerConfig{LogTailBytes: limit}

@@ -154,7 +154,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 	busy := h.EnqueueJob(t, 1)
 	StartWorker(t, w)
 	Receive(t, running, "the start of the task")
-	conn := h.Conn(t)
+	conn := h.DB.Conn(t)
 	tx, err := conn.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)

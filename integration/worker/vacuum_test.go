@@ -21,12 +21,20 @@ type vacuumEnv struct {
 	admin *pgx.Conn
 }
 
-const liveStatistics = " from pg_stat_user_tables where relid = 'pgqueue.task_live'::regclass"
+// statistic evaluates an expression of task_live's statistics. No other test affects them, because the server is this test's own.
+func statistic[T any](t *testing.T, r vacuumEnv, expression string) (value T) {
+	t.Helper()
+	query := "select " + expression + " from pg_stat_user_tables where relid = 'pgqueue.task_live'::regclass"
+	if err := r.admin.QueryRow(t.Context(), query).Scan(&value); err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
 
 // churn leaves dead rows in task_live, and waits until the statistics include them.
 func (r vacuumEnv) churn(t *testing.T, rows int) {
 	t.Helper()
-	want := Value[int](t, r.admin, "select n_tup_del"+liveStatistics) + rows
+	want := statistic[int](t, r, "n_tup_del") + rows
 	session := ConnectPlain(t, r.url)
 	Exec(t, session, `insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select 'churn', gen_random_uuid(), 't', 'q', 'SUCCESSFUL', false, 0, 1, now(), now(), '1' from generate_series(1, $1)`, rows)
@@ -37,7 +45,7 @@ func (r vacuumEnv) churn(t *testing.T, rows int) {
 
 func (r vacuumEnv) await(t *testing.T, condition string) {
 	t.Helper()
-	Eventually(t, func() bool { return Value[bool](t, r.admin, "select "+condition+liveStatistics) }, func() string { return "not true: " + condition })
+	Eventually(t, func() bool { return statistic[bool](t, r, condition) }, func() string { return "not true: " + condition })
 }
 
 func (r vacuumEnv) pool(t *testing.T, role string) *pgxpool.Pool {

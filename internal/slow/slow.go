@@ -2,7 +2,9 @@
 //
 //	go test -short ./...                           skips the tests that call Test or Long
 //	go test ./...                                  skips those that call Long, and runs fewer generated cases (see Size)
-//	PGQUEUE_TEST_LONG=1 go test -count=1 ./...     runs everything at full size, as CI does
+//	PGQUEUE_TEST_LONG=1 go test -count=1 ./...     runs everything at full size
+//
+// It also gives the random tests their seed (see Rand).
 package slow
 
 import (

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -113,7 +112,7 @@ func TestGeneratedHandlers(t *testing.T) {
 	t.Parallel()
 	for seed := range *programs {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			want, worlds := variants(t, generate(rand.New(rand.NewPCG(uint64(seed), 0)), 2))
+			want, worlds := variants(t, generate(slow.Rand(t, 2*seed), 2))
 			for _, w := range worlds {
 				last, elapsed := w.runInMemory(t)
 				w.check(t, last, want)
@@ -137,7 +136,7 @@ func TestGeneratedHandlersWithWorker(t *testing.T) {
 	var worlds []*world
 	var wants []string
 	for seed := range *databasePrograms {
-		random := rand.New(rand.NewPCG(uint64(seed), 1))
+		random := slow.Rand(t, 2*seed+1)
 		want, more := variants(t, sequence(fallback(outages[seed%len(outages)], generate(random, 0)), parallel(generate(random, 0), generate(random, 1)),
 			families[(3*seed+1)%len(families)]))
 		worlds, wants = append(worlds, more...), append(wants, slices.Repeat([]string{want}, len(more))...)

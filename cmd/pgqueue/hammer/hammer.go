@@ -44,6 +44,8 @@ type Options struct {
 	// enqueuing them. Keys is then the number of resource keys that many tasks share. The test keeps about Backlog tasks pending.
 	Limits  bool
 	Backlog int
+	// Random chooses the keys and outcomes, unless Limits is set. It must be safe for concurrent use. If it is nil, each run differs.
+	Random interface{ IntN(n int) int }
 	// FailFast ends the run at the first violation.
 	FailFast bool
 	// JSON makes the test write its summary to Out as JSON, and all other output to Log. Without JSON, the text report goes to Out.

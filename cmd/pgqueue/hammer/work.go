@@ -15,7 +15,14 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Keys)) }
+func (r *run) anyKey() string { return fmt.Sprint("key ", r.intN(r.options.Keys)) }
+
+func (r *run) intN(n int) int {
+	if r.options.Random != nil {
+		return r.options.Random.IntN(n)
+	}
+	return rand.IntN(n)
+}
 
 // declared is a task type whose active key the server derives from the payload. produceBatches includes tasks of this type, so that it also
 // tests requests in which the client sends no key.
@@ -164,7 +171,7 @@ func (r *run) settle(ctx context.Context, task gen.ClaimedTask) error {
 	r.held.CompareAndDelete(string(task.Payload), task.ID)
 	var result gen.WriteResult
 	var err error
-	switch rand.IntN(3) {
+	switch r.intN(3) {
 	case 0, 1:
 		result, err = gen.Complete(ctx, r.pool, gen.CompleteParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &r.namespace})
 	default:
