@@ -113,7 +113,7 @@ func TestL18_PoisonTask(t *testing.T) {
 // number of them (here one) at a time, even over several claims. The limit delays neither other tasks nor other workers.
 func TestL18_Suspects(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	ids := e.Graph(t, nil, nil, nil)
 	for range 2 {
 		e.WantDue(t, ids...)

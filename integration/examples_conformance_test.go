@@ -13,7 +13,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/internal/relay"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -108,7 +111,7 @@ type conformanceEnv struct {
 	exampleEnv
 
 	command, role, gates string
-	proxy                *faultProxy
+	proxy                *relay.Relay
 	p                    *Process
 }
 
@@ -119,8 +122,9 @@ func newConformanceEnv(t *testing.T, programs, command string, settings []string
 	Exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
 	Exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+Quoted(c.role))
 	server := &c.pool.Config().ConnConfig.Config
-	c.proxy = newFaultProxy(t, server)
-	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: c.proxy.address, Path: server.Database}
+	network, target := pgconn.NetworkAddress(server.Host, server.Port)
+	c.proxy = relay.Start(t, network, target)
+	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: c.proxy.Address, Path: server.Database}
 	// The worker polls only every 600 seconds, so a missed notification makes the test time out.
 	c.Environ = append(c.Environ, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
 		"CONCURRENCY=2", "LEASE_SECONDS=30", "POLL_SECONDS=600", "SHUTDOWN_SECONDS=600", "GRACE_SECONDS=600")
@@ -294,12 +298,12 @@ func (c *conformanceEnv) reconnect(t *testing.T) {
 	Exec(t, c.pool, "select pg_terminate_backend(pid) from pg_stat_activity where usename = $1", c.role)
 	c.add(t, "echo", "b")
 	c.reaches(t, "b", "SUCCESSFUL 1 b")
-	c.proxy.dropRequest.Store(Ptr("marker"))
+	c.proxy.DropRequest.Store(Ptr("marker"))
 	c.add(t, "echo", "marker")
 	c.reaches(t, "marker", "SUCCESSFUL 1 marker")
 	c.release(t, "a")
 	c.reaches(t, "a", "SUCCESSFUL 1")
-	if c.proxy.dropRequest.Load() != nil || strings.Count(c.p.Stdout.String(), "started a") != 1 {
+	if c.proxy.DropRequest.Load() != nil || strings.Count(c.p.Stdout.String(), "started a") != 1 {
 		t.Error("want one dropped outcome and one run of task a")
 	}
 }
@@ -307,10 +311,10 @@ func (c *conformanceEnv) reconnect(t *testing.T) {
 func (c *conformanceEnv) lostClaimReply(t *testing.T) {
 	c.launch(t)
 	lose := func(payload string) {
-		c.proxy.dropReply.Store(&payload)
+		c.proxy.DropReply.Store(&payload)
 		c.add(t, "echo", payload, "max_attempts => 1")
 		c.reaches(t, payload, "SUCCESSFUL 1 "+payload)
-		if c.proxy.dropReply.Load() != nil {
+		if c.proxy.DropReply.Load() != nil {
 			t.Error("no reply was dropped")
 		}
 	}
@@ -369,11 +373,11 @@ func (c *conformanceEnv) lostLease(t *testing.T) {
 func (c *conformanceEnv) silentServer(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	c.proxy.silent.Store(true)
+	c.proxy.Silent.Store(true)
 	c.p.Stdout.Await(t, "ended a", 1)
 	c.reports(t, pgqueue.Health{Problem: "the worker has no valid lease", Running: true})
 	c.release(t, "a")
-	c.proxy.silent.Store(false)
+	c.proxy.Silent.Store(false)
 	c.reaches(t, "a", "SUCCESSFUL%")
 }
 

@@ -83,10 +83,10 @@ func (c *conformanceEnv) orderWorkflow(t *testing.T) {
 	const id = "order"
 	c.add(t, "order", id, "delay => '1 hour'")
 	key := uuid.NewSHA1(uuid.MustParse(c.taskID(t, id)), []byte("charge")).String()
-	c.proxy.dropReply.Store(&key)
+	c.proxy.DropReply.Store(&key)
 	Exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, id))
 	c.suspendsAt(t, id, "cool off")
-	if c.proxy.dropReply.Load() != nil || c.rows(t, "pgqueue.task where run_after > now() + interval '29 days'") != 1 {
+	if c.proxy.DropReply.Load() != nil || c.rows(t, "pgqueue.task where run_after > now() + interval '29 days'") != 1 {
 		t.Error("want one dropped reply and a sleep of 30 days")
 	}
 	c.skipWait(t, id, "cool off")

@@ -5,75 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/integration/internal/relay"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
-
-// relay is a TCP proxy. Once silent is set, it still accepts connections, but forwards no data and does not propagate a close.
-type relay struct {
-	net.Listener
-
-	silent atomic.Bool
-	stop   context.CancelFunc
-}
-
-func startRelay(t *testing.T, target string) *relay {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	noError(t, err)
-	ctx, stop := context.WithCancel(t.Context())
-	r := &relay{Listener: listener, stop: stop}
-	context.AfterFunc(ctx, func() { _ = listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			context.AfterFunc(ctx, func() { _ = client.Close() })
-			if r.silent.Load() {
-				continue
-			}
-			server, err := net.Dial("tcp", target)
-			if err != nil {
-				_ = client.Close()
-				continue
-			}
-			context.AfterFunc(ctx, func() { _ = server.Close() })
-			go r.forward(client, server)
-			go r.forward(server, client)
-		}
-	}()
-	return r
-}
-
-func (r *relay) forward(from, to net.Conn) {
-	buffer := make([]byte, 8192)
-	for {
-		n, err := from.Read(buffer)
-		if r.silent.Load() {
-			return
-		}
-		if _, writeErr := to.Write(buffer[:n]); err != nil || writeErr != nil {
-			_ = to.Close()
-			return
-		}
-	}
-}
 
 // pair is a primary behind a relay, and its asynchronous standby.
 type pair struct {
 	*cluster
 
 	t           *testing.T
-	relay       *relay
+	relay       *relay.Relay
 	old, future *pgxpool.Pool // superuser pools for the primary (old) and the standby (future), which bypass the relay
 }
 
@@ -89,14 +36,14 @@ func startPair(t *testing.T) *pair {
 	future, err := pgxpool.New(t.Context(), c.standby.URL)
 	noError(t, err)
 	t.Cleanup(future.Close)
-	return &pair{cluster: c, t: t, relay: startRelay(t, c.address()), old: c.admin(), future: future}
+	return &pair{cluster: c, t: t, relay: relay.Start(t, "tcp", c.address()), old: c.admin(), future: future}
 }
 
 // appPool returns a pool for the role "app". Its connection string lists the relay to the primary and then the standby, and sets no
 // timeouts. The functions in changes can modify the pool's configuration.
 func (p *pair) appPool(changes ...func(*pgxpool.Config)) *pgxpool.Pool {
 	p.t.Helper()
-	config, err := pgxpool.ParseConfig(fmt.Sprintf("postgres://app@%s,%s/postgres?target_session_attrs=read-write", p.relay.Addr(), addressOf(p.standby)))
+	config, err := pgxpool.ParseConfig(fmt.Sprintf("postgres://app@%s,%s/postgres?target_session_attrs=read-write", p.relay.Address, addressOf(p.standby)))
 	noError(p.t, err)
 	for _, change := range changes {
 		change(config)

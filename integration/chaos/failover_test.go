@@ -63,11 +63,11 @@ func (p *pair) client(pool *pgxpool.Pool, middleware ...pgqueue.Middleware) *pgq
 }
 
 func (p *pair) refuse() {
-	p.relay.stop()
+	p.relay.Stop()
 	noError(p.t, p.primary.Halt(p.t.Context(), devserver.Immediate))
 }
 
-func (p *pair) silence() { p.relay.silent.Store(true) }
+func (p *pair) silence() { p.relay.Partitioned.Store(true) }
 
 func (p *pair) demote() { p.set(p.old, "default_transaction_read_only", "on") }
 

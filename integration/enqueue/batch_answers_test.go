@@ -22,7 +22,7 @@ import (
 func TestB1_InputOrder(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, path := range []string{"set-based", "reserved", "exact"} {
 		t.Run(path, func(t *testing.T) {
 			e := e.NewNamespace()

@@ -22,7 +22,7 @@ import (
 func TestB4_Case45_OppositeOrders(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	Exec(t, e.Pool, "select pgqueue.declare_task('declared', active_key_selector => '$.id', namespace => $1::text)", e.NS)
 	const sessions, keys = 8, 6
 	rounds := slow.Size(20, 100)
@@ -185,7 +185,7 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 // at the same time.
 func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	keys := keysInOrder(t, e.Pool, 2)
 	first := e.Session(t, ReadCommitted)
 	Exec(t, first, "begin")

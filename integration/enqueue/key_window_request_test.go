@@ -141,7 +141,7 @@ func TestW5_Fingerprint(t *testing.T) {
 // units, omitted and explicit defaults, and JSON object keys in a different order.
 func TestW5_EquivalentRequests(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for name, pair := range map[string][2]string{
 		"time zones":        {"run_after => '2040-01-01 12:00+00'", "run_after => '2040-01-01 14:30+02:30'"},
 		"units of a delay":  {"delay => '90 seconds'", "delay => '00:01:30'"},

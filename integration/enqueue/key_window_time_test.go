@@ -14,7 +14,7 @@ import (
 func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, status := range settled {
 		t.Run(string(status), func(t *testing.T) {
 			e := e.NewNamespace()

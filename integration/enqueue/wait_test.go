@@ -251,7 +251,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 func TestA16_CreatedAfterTheWait(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for name, r := range map[string]Request{"active": e.Active("k"), "both": both(e, "k", "w")} {
 		t.Run(name, func(t *testing.T) {
 			lease := e.Lease(t, time.Hour)

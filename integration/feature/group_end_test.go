@@ -92,7 +92,7 @@ func TestG8_RetryRestoresDiscardedDependents(t *testing.T) {
 func TestG9_Results(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	lease := e.Lease(t, time.Hour)
 	ids := e.Graph(t, nil, nil, []int{2, 1})
 	running := e.ClaimAllDue(t)

@@ -165,7 +165,7 @@ func TestT8_CronWarnings(t *testing.T) {
 // Declaring a schedule again with another spelling of its zone or interval must not drop a run that is due.
 func TestT8_RespellingKeepsTheNextRun(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for before, after := range map[string]string{
 		`every => '90 minutes'`:             `'@every 1h30m'`,
 		`'0 9 * * *', zone => 'Asia/Tokyo'`: `'CRON_TZ=asia/tokyo 0 9 * * *'`,

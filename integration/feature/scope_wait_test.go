@@ -38,7 +38,7 @@ func TestS2_OnlyRunningTasksUseSlots(t *testing.T) {
 func TestS6_WaitingUsesNoAttempt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	lease := e.Lease(t, time.Hour)
 	waiting := e.Keyed(t, "k")
 	first := e.WantStarts(t, e.Pool, lease, waiting)[0]

@@ -67,7 +67,7 @@ func TestZ6_OpenTransactions(t *testing.T) {
 			e.Wake(t)
 			e.RunInOrder(t, ids[2])
 		},
-	})
+	}, RealClock)
 }
 
 // Z1, Z9: an enqueue waits for an uncommitted enqueue with the same sequence key, so the tasks run in commit order.

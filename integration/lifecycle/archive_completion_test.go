@@ -65,7 +65,7 @@ func wantPlaces(t *testing.T, e *Env, want string) {
 // M4, M5, L15: tasks that are archived as they complete look like any others, and are counted once.
 func TestM9_CompletionArchives(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	p := runningBatch(t, e)
 	Exec(t, e.Pool, "update pgqueue.task set progress = '1' where namespace = $1::text", e.NS)
 	const tasks = `select jsonb_agg(to_jsonb(v) - '{status,finished_at,result,lease_expires_at}'::text[] order by id)::text
@@ -103,7 +103,7 @@ func TestM9_CompletionArchives(t *testing.T) {
 // L2, L6, M3: each task of a batch gets the outcome that it would get without archive.
 func TestM9_TasksThatAreNotArchived(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	Exec(t, e.Pool, "select pgqueue.set_retention('0', task_name => 'unkept', namespace => $1::text)", e.NS)
 	var items []string
 	for _, name := range []string{"member", "large", "outdated", "lost", "discarded", "oversized", "unkept"} {

@@ -30,7 +30,7 @@ func finishOneOfEach(t testing.TB, e *Env) map[gen.TaskStatus]uuid.UUID {
 func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	finishOneOfEach(t, e)
 	Exec(t, e.Pool, "update pgqueue.task set progress = '1', metadata = '{}', result = '2' where namespace = $1::text", e.NS)
 	const tasks = "select jsonb_agg(to_jsonb(v) - 'lease_expires_at' order by id)::text from pgqueue.task_view v"

@@ -295,7 +295,7 @@ func TestL1_B1_OrderOfBatch(t *testing.T) {
 // run_after, and is null for a task that was enqueued to run immediately.
 func TestL9_ScheduledAt(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	past := time.Date(2010, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
 		request Request

@@ -40,7 +40,7 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for name, end := range Endings {
 		t.Run(name, func(t *testing.T) {
 			e := e.NewNamespace()

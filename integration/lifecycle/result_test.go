@@ -20,7 +20,7 @@ import (
 func TestV1_Result(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := NewEnv(t, pgtest.Private())
+	e := NewEnv(t, RealClock, pgtest.Private())
 	id := e.Add(t, gen.EnqueueParams{Payload: []byte(`"secret"`)})
 	asked := map[gen.RoleKind]gen.DB{}
 	for _, kind := range []gen.RoleKind{gen.RoleKindProducer, gen.RoleKindWorker} {

@@ -274,7 +274,7 @@ func orEmpty(text *string) string {
 // included.
 func TestInspect_Errors(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for _, c := range []struct{ words, kind string }{
 		{"order 42: no such customer 0197E2C4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "order #: no such customer #"},
 		{"order 43: no such customer a1b2c3d4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "order #: no such customer #"},

@@ -117,5 +117,5 @@ func TestRunNow_Combined(t *testing.T) {
 				}
 			}
 		},
-	})
+	}, RealClock)
 }

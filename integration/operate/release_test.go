@@ -180,7 +180,7 @@ func TestD12_NewTimesKeepEachTick(t *testing.T) {
 
 func TestD9_D10_EverySettingOfAType(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	stored := func(call string) string {
 		t.Helper()
 		Exec(t, e.Pool, inNamespace(e, call))

@@ -25,62 +25,64 @@ import (
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := NewClientEnv(t, pgtest.Private())
-	log := &SyncBuffer{}
-	// Bypass the connection pooler. The handlers could occupy all of its few server sessions, which would block the worker's own
-	// connections too.
-	pool := h.DB.DirectPool(t, pgtest.MaxConns(2))
-	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
-		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil)),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	small := &ClientEnv{Client: client, DB: h.DB, Listen: h.Listen, Admin: h.Admin}
-	w := small.NewWorker(WithShortLease)
-	holding, finish := make(chan struct{}, 100), make(chan struct{})
-	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
-		if task.Args.N == 0 {
-			return nil
-		}
-		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-			holding <- struct{}{}
-			select {
-			case <-finish:
-				return task.CompleteTx(ctx, tx)
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		log := &SyncBuffer{}
+		// Bypass the connection pooler. The handlers could occupy all of its few server sessions, which would block the worker's own
+		// connections too.
+		pool := h.DB.DirectPool(t, pgtest.MaxConns(2))
+		client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
+			Logger: slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil)),
 		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		small := *h
+		small.Client = client
+		w := small.NewWorker(WithShortLease)
+		holding, finish := make(chan struct{}, 100), make(chan struct{})
+		pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
+			if task.Args.N == 0 {
+				return nil
+			}
+			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+				holding <- struct{}{}
+				select {
+				case <-finish:
+					return task.CompleteTx(ctx, tx)
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
+			})
+		})
+		held, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
+		StartWorker(t, w)
+		Receive(t, holding, "the first transaction")
+		Receive(t, holding, "the second")
+		log.Await(t, "pool_max_conns=2 concurrency=4", 1)
+
+		waiting, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer stop()
+		_, err = client.Task(waiting, held)
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "timed out waiting for a connection, all 2 of the pool are in use") {
+			t.Errorf("a call without a free connection: %v", err)
+		}
+
+		h.AwaitStatus(t, h.EnqueueJob(t, 0), pgqueue.Successful)
+		h.Exec(t, "select pgqueue.enqueue('job', '{\"n\": 0}', queue => 'lost')")
+		var lost pgqueue.TaskID
+		h.AwaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
+		h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
+		h.AwaitStatus(t, lost, pgqueue.Ready)
+		// The worker learns of a cancellation only when it renews its lease, so this checks that it can still renew the lease.
+		if _, err := h.Cancel(t.Context(), cancelled); err != nil {
+			t.Fatal(err)
+		}
+		h.AwaitStatus(t, cancelled, pgqueue.Discarded)
+		close(finish)
+		if task := h.AwaitStatus(t, held, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber != 1 {
+			t.Errorf("the task whose handler held a connection: %+v", task)
+		}
 	})
-	held, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
-	StartWorker(t, w)
-	Receive(t, holding, "the first transaction")
-	Receive(t, holding, "the second")
-	log.Await(t, "pool_max_conns=2 concurrency=4", 1)
-
-	waiting, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer stop()
-	_, err = client.Task(waiting, held)
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "timed out waiting for a connection, all 2 of the pool are in use") {
-		t.Errorf("a call without a free connection: %v", err)
-	}
-
-	h.AwaitStatus(t, h.EnqueueJob(t, 0), pgqueue.Successful)
-	h.Exec(t, "select pgqueue.enqueue('job', '{\"n\": 0}', queue => 'lost')")
-	var lost pgqueue.TaskID
-	h.AwaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
-	h.Exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
-	h.AwaitStatus(t, lost, pgqueue.Ready)
-	// The worker learns of a cancellation only when it renews its lease, so this checks that it can still renew the lease.
-	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
-		t.Fatal(err)
-	}
-	h.AwaitStatus(t, cancelled, pgqueue.Discarded)
-	close(finish)
-	if task := h.AwaitStatus(t, held, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber != 1 {
-		t.Errorf("the task whose handler held a connection: %+v", task)
-	}
 }
 
 // claimSessions is a tracer that records which sessions run claims, and which run maintenance.

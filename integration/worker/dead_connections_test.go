@@ -15,7 +15,7 @@ import (
 
 // A worker whose connections all die silently continues on new ones.
 func TestWorkerDeadConnections(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	h := NewClientEnv(t, pgtest.Private())
 	w := &LossyNetwork{}

@@ -240,7 +240,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 // The connection of a StepTx dies silently at COMMIT, while the worker keeps its lease. The open transaction must still end, so that a
 // later attempt can succeed.
 func TestL29_CutOffStepTxEnds(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	h := NewClientEnv(t, pgtest.Private())
 	network := &LossyNetwork{}

@@ -46,6 +46,9 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "lock" { // a real timeout must end the wait
+				slow.Long(t)
+			}
 			t.Parallel()
 			h, log := NewClientEnv(t, pgtest.Private()), &SyncBuffer{}
 			role := (&Env{DB: h.DB, Pool: h.Admin}).Role(t, "worker")

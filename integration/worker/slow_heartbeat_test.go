@@ -13,7 +13,7 @@ import (
 // When a heartbeat is slow, the worker leaves it running and sends the next one on another connection. If the slow heartbeat succeeds
 // later, the worker accepts it as a renewal.
 func TestSlowHeartbeatStillCounts(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	h := NewClientEnv(t, pgtest.Private())
@@ -42,7 +42,7 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 // If a shutdown does not have to wait for handlers, it can spend the time reserved for them on closing the lease. Here, closing takes 4.1
 // seconds, which exceeds the worker's closeTimeout of 4 seconds, and must still succeed.
 func TestSlowCloseSucceeds(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the test adds a trigger")
 	t.Parallel()
 	h := NewClientEnv(t, pgtest.Private())

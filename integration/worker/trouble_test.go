@@ -20,80 +20,82 @@ import (
 func TestWorkerDrains(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := NewClientEnv(t)
-	log := &SyncBuffer{}
-	w := h.NewWorker(WithShortLease, LogTo(t, log))
-	running, finish := make(chan struct{}, 2), make(chan struct{})
-	pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
-		running <- struct{}{}
-		if task.Args.N == 2 {
-			<-ctx.Done()
-			return context.Cause(ctx)
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		log := &SyncBuffer{}
+		w := h.NewWorker(WithShortLease, LogTo(t, log))
+		running, finish := make(chan struct{}, 2), make(chan struct{})
+		pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
+			running <- struct{}{}
+			if task.Args.N == 2 {
+				<-ctx.Done()
+				return context.Cause(ctx)
+			}
+			<-finish
+			return ctx.Err()
+		})
+		id, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- w.Run(ctx) }()
+		Receive(t, running, "the start of a task")
+		Receive(t, running, "the start of the other")
+		cancel()
+		log.Await(t, "msg=draining", 1) // Wait until the worker has stopped claiming. Otherwise a claim that is still in flight could take the task enqueued below.
+		later := h.EnqueueJob(t, 3)
+		// A worker learns of a cancellation only when it renews its lease, so this checks that the draining worker still renews it.
+		if _, err := h.Cancel(t.Context(), cancelled); err != nil {
+			t.Fatal(err)
 		}
-		<-finish
-		return ctx.Err()
+		h.AwaitStatus(t, cancelled, pgqueue.Discarded)
+		select {
+		case err := <-ended:
+			t.Fatalf("Run ended with a task running: %v", err)
+		default:
+		}
+		close(finish)
+		if err := Receive(t, ended, "the end of Run"); err != nil {
+			t.Fatal(err)
+		}
+		h.AwaitStatus(t, id, pgqueue.Successful)
+		if task := h.AwaitStatus(t, later, pgqueue.Ready); task.Attempt != 0 {
+			t.Errorf("a draining worker claimed a task: %+v", task)
+		}
+		wantNoLease(t, h)
 	})
-	id, cancelled := h.EnqueueJob(t, 1), h.EnqueueJob(t, 2)
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- w.Run(ctx) }()
-	Receive(t, running, "the start of a task")
-	Receive(t, running, "the start of the other")
-	cancel()
-	log.Await(t, "msg=draining", 1) // Wait until the worker has stopped claiming. Otherwise a claim that is still in flight could take the task enqueued below.
-	later := h.EnqueueJob(t, 3)
-	// A worker learns of a cancellation only when it renews its lease, so this checks that the draining worker still renews it.
-	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
-		t.Fatal(err)
-	}
-	h.AwaitStatus(t, cancelled, pgqueue.Discarded)
-	select {
-	case err := <-ended:
-		t.Fatalf("Run ended with a task running: %v", err)
-	default:
-	}
-	close(finish)
-	if err := Receive(t, ended, "the end of Run"); err != nil {
-		t.Fatal(err)
-	}
-	h.AwaitStatus(t, id, pgqueue.Successful)
-	if task := h.AwaitStatus(t, later, pgqueue.Ready); task.Attempt != 0 {
-		t.Errorf("a draining worker claimed a task: %+v", task)
-	}
-	wantNoLease(t, h)
 }
 
 // Worker.Abandon cancels the running handlers. Their tasks are requeued, and the interrupted run does not count as an attempt.
 func TestWorkerAbandons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := NewClientEnv(t)
-	w := h.NewWorker()
-	running := make(chan struct{}, 1)
-	cause := make(chan error, 1)
-	pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
-		running <- struct{}{}
-		<-ctx.Done()
-		cause <- context.Cause(ctx)
-		return ctx.Err()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		w := h.NewWorker()
+		running := make(chan struct{}, 1)
+		cause := make(chan error, 1)
+		pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
+			running <- struct{}{}
+			<-ctx.Done()
+			cause <- context.Cause(ctx)
+			return ctx.Err()
+		})
+		id := h.EnqueueJob(t, 1)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- w.Run(ctx) }()
+		Receive(t, running, "the start of the task")
+		cancel()
+		w.Abandon()
+		if err := Receive(t, ended, "the end of Run"); err != nil {
+			t.Fatal(err)
+		}
+		if err := Receive(t, cause, "the end of the handler"); !errors.Is(err, pgqueue.ErrShutdown) {
+			t.Errorf("cause is %v", err)
+		}
+		if task := h.AwaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 2 {
+			t.Errorf("task is %+v", task)
+		}
+		wantNoLease(t, h)
 	})
-	id := h.EnqueueJob(t, 1)
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- w.Run(ctx) }()
-	Receive(t, running, "the start of the task")
-	cancel()
-	w.Abandon()
-	if err := Receive(t, ended, "the end of Run"); err != nil {
-		t.Fatal(err)
-	}
-	if err := Receive(t, cause, "the end of the handler"); !errors.Is(err, pgqueue.ErrShutdown) {
-		t.Errorf("cause is %v", err)
-	}
-	if task := h.AwaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 2 {
-		t.Errorf("task is %+v", task)
-	}
-	wantNoLease(t, h)
 }
 
 // L2: a worker whose lease was reclaimed cancels its tasks, and their outcomes are rejected.
@@ -198,25 +200,26 @@ func TestWorkerLosesClaim(t *testing.T) {
 func TestWorkerAbandonsHandlerThatIgnoresContext(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := NewClientEnv(t)
-	w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
-	running, finish, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
-		defer close(done)
-		close(running)
-		<-finish
-		return nil
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
+		running, finish, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+		pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
+			defer close(done)
+			close(running)
+			<-finish
+			return nil
+		})
+		id := h.EnqueueJob(t, 1)
+		stop := StartWorker(t, w)
+		Receive(t, running, "the start of the task")
+		stop()
+		task := h.AwaitStatus(t, id, pgqueue.Ready)
+		close(finish)
+		Receive(t, done, "the end of the handler")
+		if again, err := h.Task(t.Context(), id); err != nil || again.Status != pgqueue.Ready || again.LeaseNumber != task.LeaseNumber {
+			t.Errorf("task is %+v, %v", again, err)
+		}
 	})
-	id := h.EnqueueJob(t, 1)
-	stop := StartWorker(t, w)
-	Receive(t, running, "the start of the task")
-	stop()
-	task := h.AwaitStatus(t, id, pgqueue.Ready)
-	close(finish)
-	Receive(t, done, "the end of the handler")
-	if again, err := h.Task(t.Context(), id); err != nil || again.Status != pgqueue.Ready || again.LeaseNumber != task.LeaseNumber {
-		t.Errorf("task is %+v, %v", again, err)
-	}
 }
 
 // A4, L5: a dead worker's tasks are requeued when its lease expires. On their last attempt they become LOST.

@@ -140,22 +140,23 @@ func TestWorkerTimeout(t *testing.T) {
 func TestWorkerCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := NewClientEnv(t)
-	w := h.NewWorker(WithShortLease)
-	running := make(chan struct{})
-	pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
-		close(running)
-		<-ctx.Done()
-		return context.Cause(ctx)
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		w := h.NewWorker(WithShortLease)
+		running := make(chan struct{})
+		pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
+			close(running)
+			<-ctx.Done()
+			return context.Cause(ctx)
+		})
+		id := h.EnqueueJob(t, 1)
+		StartWorker(t, w)
+		Receive(t, running, "the start of the task")
+		status, err := h.Cancel(t.Context(), id)
+		if err != nil || status != pgqueue.Running {
+			t.Fatalf("Cancel: %s, %v", status, err)
+		}
+		h.AwaitStatus(t, id, pgqueue.Discarded)
 	})
-	id := h.EnqueueJob(t, 1)
-	StartWorker(t, w)
-	Receive(t, running, "the start of the task")
-	status, err := h.Cancel(t.Context(), id)
-	if err != nil || status != pgqueue.Running {
-		t.Fatalf("Cancel: %s, %v", status, err)
-	}
-	h.AwaitStatus(t, id, pgqueue.Discarded)
 }
 
 // L13: in a rolling deployment, an old worker does not claim tasks of a type that only the new release handles, so they wait for a new
