@@ -143,6 +143,7 @@
 {{ template "core/wait/_reachable_tasks.sql" . }}
 {{ template "core/wait/_lock_idle_tasks.sql" . }}
 {{ template "core/wait/_count_waiting.sql" . }}
+{{ template "core/wait/_blocked_by.sql" . }}
 
 -- core/key
 {{ template "core/key/_window_key.sql" . }}
@@ -288,6 +289,8 @@
 {{ template "core/poll/poll.sql" . }}
 {{ template "core/poll/_changing_queues.sql" . }}
 {{ template "core/poll/_waiter_of.sql" . }}
+{{ template "core/poll/_await_gate.sql" . }}
+{{ template "core/poll/_close_gate.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}
@@ -457,30 +460,20 @@
 {{ template "feature/scope/_type_cost.sql" . }}
 {{ template "feature/scope/_resolve_costs.sql" . }}
 {{ template "feature/scope/_copied_costs.sql" . }}
-{{ template "feature/scope/_claimed_costs.sql" . }}
 {{ template "feature/scope/_oversized_wait.sql" . }}
 {{ template "feature/scope/_choose_wait.sql" . }}
 {{ template "feature/scope/_rate_bucket.sql" . }}
 {{ template "feature/scope/_delete_charges.sql" . }}
 {{ template "feature/scope/_record_charges.sql" . }}
 {{ template "feature/scope/_adjust_charge.sql" . }}
-{{ template "feature/scope/_waiting_lines.sql" . }}
 {{ template "feature/scope/_wake_tasks.sql" . }}
-{{ template "feature/scope/_wake_within_rates.sql" . }}
-{{ template "feature/scope/_first_waiters.sql" . }}
-{{ template "feature/scope/_first_floors.sql" . }}
-{{ template "feature/scope/_check_floors.sql" . }}
-{{ template "feature/scope/_move_floors.sql" . }}
-{{ template "feature/scope/_wake_first.sql" . }}
 {{ template "feature/scope/_wake.sql" . }}
 {{ template "feature/scope/_no_slot_requests.sql" . }}
 {{ template "feature/scope/_save_holders.sql" . }}
 {{ template "feature/scope/_resource_capacity.sql" . }}
 {{ template "feature/scope/_add_resource_keys.sql" . }}
 {{ template "feature/scope/_take_resource_keys.sql" . }}
-{{ template "feature/scope/_blocking_keys.sql" . }}
 {{ template "feature/scope/_reserve_slots.sql" . }}
-{{ template "feature/scope/_wake_for_spare_slots.sql" . }}
 {{ template "feature/scope/_record_starts.sql" . }}
 {{ template "feature/scope/_admit.sql" . }}
 {{ template "feature/scope/declare_scope.sql" . }}
@@ -499,7 +492,6 @@
 {{ template "feature/scope/_valid_resource_keys.sql" . }}
 {{ template "feature/scope/_delete_resource_keys.sql" . }}
 {{ template "feature/scope/_sweep_resource_keys.sql" . }}
-{{ template "feature/scope/_wake_free_keys.sql" . }}
 {{ template "feature/scope/_oversized_keys.sql" . }}
 {{ template "feature/scope/_count_oversized.sql" . }}
 {{ template "feature/scope/_release_oversized.sql" . }}
@@ -508,6 +500,32 @@
 {{ template "feature/scope/_cost_violations.sql" . }}
 {{ template "feature/scope/report_usage.sql" . }}
 {{ template "feature/scope/explain_rate.sql" . }}
+{{ template "feature/scope/_advance_lines.sql" . }}
+{{ template "feature/scope/_assign_slots.sql" . }}
+{{ template "feature/scope/_await_resource_keys.sql" . }}
+{{ template "feature/scope/_block_contenders.sql" . }}
+{{ template "feature/scope/_check_lines.sql" . }}
+{{ template "feature/scope/_find_lines.sql" . }}
+{{ template "feature/scope/_join_lines.sql" . }}
+{{ template "feature/scope/_line_heads.sql" . }}
+{{ template "feature/scope/_merge_lines.sql" . }}
+{{ template "feature/scope/_neglected_heads.sql" . }}
+{{ template "feature/scope/_next_opening.sql" . }}
+{{ template "feature/scope/_only_asking.sql" . }}
+{{ template "feature/scope/_pick_limited.sql" . }}
+{{ template "feature/scope/_read_rooms.sql" . }}
+{{ template "feature/scope/_record_stalls.sql" . }}
+{{ template "feature/scope/_save_rooms.sql" . }}
+{{ template "feature/scope/_serve_keys.sql" . }}
+{{ template "feature/scope/_tasks_to_wake.sql" . }}
+{{ template "feature/scope/_stray_tasks.sql" . }}
+{{ template "feature/scope/_complete_lines.sql" . }}
+{{ template "feature/scope/_read_rates.sql" . }}
+{{ template "feature/scope/_read_reservations.sql" . }}
+{{ template "feature/scope/_wake_fitting.sql" . }}
+{{ template "feature/scope/_holds_up_others.sql" . }}
+{{ template "feature/scope/_block_backlog.sql" . }}
+{{ template "feature/scope/_key_lockers.sql" . }}
 
 -- feature/failure
 {{ template "feature/failure/_check_on_failure.sql" . }}
@@ -616,6 +634,7 @@
 {{ template "hook/_wait_edges.sql" . }}
 {{ template "hook/_on_revived.sql" . }}
 {{ template "hook/_on_reviving.sql" . }}
+{{ template "hook/_on_deferred.sql" . }}
 
 -- operate/task
 {{ template "operate/task/_raise_invalid_state.sql" . }}

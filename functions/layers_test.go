@@ -19,6 +19,7 @@ var hookCallers = map[string][]string{
 	"_on_enqueued":   {"enqueue_arrays", "enqueue_many"},
 	"_on_replaced":   {"_replace_tasks"},
 	"_on_claiming":   {"_claim"},
+	"_on_deferred":   {"_start_tasks"},
 	"_on_claimed":    {"_screen_claim"},
 	"_on_polled":     {"poll"},
 	"_on_attempted":  {"fail_many"},

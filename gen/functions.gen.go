@@ -2497,9 +2497,9 @@ type ClaimParams struct {
 //
 // Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
 // by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of
-// each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused
-// queues, types and fairness keys, and task types that the lease does not list are skipped too. A worker that waits for tasks
-// should call poll instead, which wakes only one worker for a task.
+// each key. Locked rows are skipped, so no two callers get the same task. The call waits only briefly, for a concurrent claim
+// of the same resource key. Expired tasks, paused queues, types and fairness keys, and task types that the lease does not list
+// are skipped too. A worker that waits for tasks should call poll instead, which wakes only one worker for a task.
 //
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these

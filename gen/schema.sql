@@ -1427,9 +1427,9 @@ create function pgqueue.check_invariants(namespace text default null) returns se
 
 -- Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority
 -- (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows
--- are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues, types and fairness keys, and
--- task types that the lease does not list are skipped too. A worker that waits for tasks should call poll instead, which wakes only one
--- worker for a task.
+-- are skipped, so no two callers get the same task. The call waits only briefly, for a concurrent claim of the same resource key. Expired
+-- tasks, paused queues, types and fairness keys, and task types that the lease does not list are skipped too. A worker that waits for tasks
+-- should call poll instead, which wakes only one worker for a task.
 create function pgqueue.claim(
 	lease_id uuid,
 	queues text[] default null,
@@ -2741,6 +2741,22 @@ create table pgqueue._lane_head ( -- type
 	id uuid
 );
 
+-- Where the tasks of one queue and priority that wait for a resource key begin in task_wait_idx.
+create table pgqueue._line ( -- type
+	queue text,
+	priority integer,
+	-- With id, a lower bound of the line's tasks. Scans start there, past the dead entries.
+	due timestamptz,
+	id uuid,
+	-- Another key that has blocked a task of this line.
+	other_key text,
+	-- That task. While other_key blocks it, scans skip the tasks that have other_key too.
+	scout uuid,
+	-- With other_id, a lower bound of the line's tasks that do not have other_key.
+	other_due timestamptz,
+	other_id uuid
+);
+
 -- A change to add to task_count and statistic. kept is the change in the number of archived tasks. The entry counts a task's creation if
 -- created_at is set, and its outcome if finished_at is set.
 create table pgqueue._tally ( -- type
@@ -2754,8 +2770,7 @@ create table pgqueue._tally ( -- type
 	started_at timestamptz
 );
 
--- The due time (due) at which to start scanning task_wait_idx for the tasks of one queue and priority that wait for a resource key.
--- Starting there skips dead index entries. next_due is the value that due will be raised to; see _move_floors.
+-- The type of the unused column resource_state.floors.
 create table pgqueue._wait_floor ( -- type
 	queue text,
 	priority smallint,
@@ -3113,7 +3128,23 @@ create table pgqueue.resource_key ( -- table
 	fence bigint not null,
 	-- How many claims have updated the row. The eighth update moves the key's state to resource_state. From then on, this row is only locked,
 	-- not updated.
-	writes bigint not null
+	writes bigint not null,
+	-- The key's lines, or null if no claim has recorded them.
+	lines pgqueue._line[],
+	-- Whether the last claim left more slots free than the key's rate can fill, so that an outcome need not wake a task.
+	rate_bound boolean
+);
+
+-- The lines that tasks have joined while a stalled transaction had their resource key locked. The next claim that locks the key moves them
+-- into its state.
+create table pgqueue.resource_stall ( -- table
+	namespace text not null,
+	key text not null,
+	id uuid not null,
+	-- The stalled transaction, for which no other claim waits; null if it is inserting the key.
+	locker bigint,
+	lines pgqueue._line[] not null,
+	created_at timestamptz not null
 );
 
 -- Counts task starts for resource keys that have a rate limit. Each row covers one hundredth of the rate's period (scope.per), and
@@ -3142,11 +3173,12 @@ create table pgqueue.resource_state ( -- table
 	first_id uuid,
 	first_until timestamptz,
 	fence bigint not null,
-	-- The transaction that last checked whether an old snapshot prevents vacuuming; see _check_floors.
+	-- Unused. A publisher with an older schema still sends it.
 	checked_xid bigint,
-	-- Where to start scanning task_wait_idx for the tasks that wait for this key; see _move_floors. Null unless an old snapshot keeps dead
-	-- entries in that index.
-	floors pgqueue._wait_floor[]
+	-- Unused. A publisher with an older schema still sends it.
+	floors pgqueue._wait_floor[],
+	lines pgqueue._line[],
+	rate_bound boolean
 );
 
 -- Overrides of how long finished tasks are kept. Write it with set_retention. A row applies to a task type (queue is empty), to a queue

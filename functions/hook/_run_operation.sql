@@ -6,10 +6,10 @@
 --
 -- Each operation sets only some of the outputs.
 -- woken: the queues to notify. more: whether work remains. deleted: the IDs of deleted tasks. changed: the number of changed rows.
--- opens_at: the earliest time at which one of the resource keys in p_items stops being blocked by its rate limit or by close_scope.
+-- openings: when each item needs its next visit, as a JSON object.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
-	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
+	out woken text[], out more boolean, out deleted uuid[], out openings jsonb, out changed bigint)
 returns record
 language plpgsql
 volatile
@@ -47,9 +47,9 @@ begin
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
 	elsif p_operation = 'check sequences' then -- items: ctids in sequence_entry
 		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
-	elsif p_operation in ('wake', 'wake from floors') then -- items: resource keys
-		select w.woken, w.any_free, w.opens_at into woken, more, opens_at
-		from pgqueue._wake_free_keys(p_namespace, p_items, p_operation = 'wake', p_now) w;
+	elsif p_operation in ('wake', 'check lines') then -- items: resource keys
+		select w.woken, w.more, w.openings into woken, more, openings
+		from pgqueue._check_lines(p_namespace, p_items, p_operation = 'check lines', p_now) w;
 	elsif p_operation = 'release oversized' then -- items: resource keys
 		select r.woken, r.more into woken, more from pgqueue._release_oversized(p_namespace, p_items, p_now) r;
 	elsif p_operation = 'delete resource keys' then

@@ -118,8 +118,8 @@ func TestHammerFindsFaults(t *testing.T) {
 			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
 		"no rate": {limits, `do $$ begin
 			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
-		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false) returns setof text
-			language sql as $$ select null::text where false $$`, "have had free capacity for|never start"},
+		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[]) returns text[]
+			language sql as $$ select null::text[] $$`, "have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if strings.Contains(fault.sql, "create trigger") {

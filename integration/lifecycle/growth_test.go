@@ -124,14 +124,14 @@ func TestX5_ExpiredArrivalsCountTowardTheLimit(t *testing.T) {
 }
 
 // L1: a claim that has set aside ten rounds of blocked tasks leaves the rest to the next claim, and every kind of worker makes that claim
-// immediately.
+// immediately. Each task has its own priority, so that they are not blocked in bulk.
 func TestL1_TenRoundsOfBlockedTasks(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)
 	e.Limit(t, gen.DeclareScopeParams{Key: "full", Capacity: Ptr(0)})
 	lease := e.Lease(t, time.Hour)
 	Exec(t, e.Pool, "select from pgqueue.claim($1, '{*}', wait_for => '1 hour', namespace => $2)", lease, e.NS)
-	Exec(t, e.Pool, "select pgqueue.enqueue('blocked', resource_keys => '{full}', priority => 1, namespace => $1) from generate_series(1, 25)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.enqueue('blocked', resource_keys => '{full}', priority => i, namespace => $1) from generate_series(1, 25) i", e.NS)
 	Exec(t, e.Pool, "select pgqueue.enqueue('free', namespace => $1)", e.NS)
 	listener := e.Session(t, ReadCommitted)
 	Exec(t, listener, "listen "+Quoted("pgqueue:"+e.NS))

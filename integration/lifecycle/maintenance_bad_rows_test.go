@@ -32,7 +32,7 @@ func TestM6_BadRow(t *testing.T) {
 			perform pgqueue.set_retention(failed_retention => '1 minute', namespace => ns)`, "task_history", "true"},
 		"resource keys": {`perform pgqueue.close_scope(n::text, delay => '1 minute', namespace => ns);
 			perform pgqueue.enqueue('t', to_jsonb(n), resource_keys => array[n::text], namespace => ns);
-			perform pgqueue.claim(lease, namespace => ns)`, "task_live", "waits_for is not null"},
+			perform pgqueue.claim(lease, namespace => ns)`, "task_live", "not claimable"},
 		"groups": {`id := (pgqueue.open_group(jsonb_build_object('task_name', 't', 'payload', n), ns)).task_id;
 			member := (pgqueue.enqueue('member', active_key => 'k', namespace => ns)).task_id;
 			perform pgqueue.enqueue('member', active_key => 'k', group_id => id, namespace => ns);

@@ -54,10 +54,10 @@ func TestM7_ResourceKey(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
-// M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at a saved due time, called a floor
-// (see _move_floors). A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start
+// M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at the saved bounds of its lines
+// (see _advance_lines). A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start
 // next. In the case "contended", another transaction has locked the resource key, so the claim that blocks the task cannot update the
-// floors. wake_step must then wake the task.
+// bounds. The outcome must wake the task all the same.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -89,9 +89,6 @@ func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {
 			t.Fatalf("%s: the task waits for %q, want key k", c.name, reason)
 		}
 		e.Complete(t, conn, running)
-		if c.contended {
-			e.Sweep(t)
-		}
 		e.Complete(t, conn, e.Claim(t, conn, lease, id, "other", "default"))
 	}
 	CheckInvariants(t, e.Pool)

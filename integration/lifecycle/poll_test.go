@@ -333,3 +333,14 @@ func TestPollRejectsBadArguments(t *testing.T) {
 		WantInOutput(t, WantError(t, err, "22023").Message, message)
 	}
 }
+
+// L35, S22: tasks with resource keys wake one worker after another, instead of all at once.
+func TestL35_LimitedTasksWakeWorkersInTurn(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	Exec(t, f.Pool, "select pgqueue.enqueue('work', resource_keys => array[i::text], namespace => $1::text) from generate_series(1, 3) i", f.NS)
+	for _, worker := range []string{"c", "b", "a"} {
+		f.wantWoken("the next task", worker)
+		f.poll(worker, 1, 1)
+	}
+}

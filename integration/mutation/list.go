@@ -300,22 +300,22 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_resource_capacity", "where t.status = 'RUNNING' and", "where"}},
+		Edits: []Edit{{"_read_rooms", "o.status = 'RUNNING' and", ""}},
 		Tests: "TestS3_",
 	},
 	{
 		Name:  "two claims that decide about one resource key",
-		Edits: []Edit{{"_take_resource_keys", "for no key update skip locked", ""}},
+		Edits: []Edit{{"_take_resource_keys", "for no key update skip locked", ""}, {"_await_resource_keys", "for no key update", ""}},
 		Tests: "TestS1_ManyWorkers",
 	},
 	{
 		Name:  "limits of the class forgotten",
-		Edits: []Edit{{"_resource_capacity", "coalesce(s.capacity, c.capacity,", "coalesce(s.capacity,"}},
+		Edits: []Edit{{"_read_rooms", "pgqueue._key_class(a.key)", "null"}},
 		Tests: "TestS11_",
 	},
 	{
 		Name:  "waiting counted as an attempt",
-		Edits: []Edit{{"_unclaim", "attempt = t.attempt - 1", "attempt = t.attempt"}},
+		Edits: []Edit{{"_join_lines", "set claimable = false,", "set attempt = t.attempt + 1, claimable = false,"}},
 		Tests: "TestS6_",
 	},
 	{
@@ -325,22 +325,22 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiting tasks woken in no order",
-		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\t\tlimit l.slots", "order by t.id desc\n\t\t\tlimit l.slots"}},
+		Edits: []Edit{{"_wake", "order by t.run_after, t.id", "order by t.run_after desc, t.id desc"}},
 		Tests: "TestS8_",
 	},
 	{
 		Name:  "outcome that waits for who has locked a waiting task",
-		Edits: []Edit{{"_wake_first", "for no key update skip locked", "for no key update"}},
+		Edits: []Edit{{"_wake", "for no key update skip locked", "for no key update"}},
 		Tests: "TestS5_OutcomesNeverWaitForLocks",
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
-		Edits: []Edit{{"_admit", "woken := pgqueue._wake_for_spare_slots(p_namespace, v_capacities, v_max_woken, p_now);", ""}},
+		Edits: []Edit{{"_serve_keys", "r where cardinality(r.lines) > 0", "r where false"}},
 		Tests: "TestS9_",
 	},
 	{
 		Name:  "sweep that begins anew at each step",
-		Edits: []Edit{{"_sweep_resource_keys", "v_keys[1000]", "null"}},
+		Edits: []Edit{{"_sweep_resource_keys", "v_listed[1000]", "null"}},
 		Tests: "TestS5_ManyKeys",
 	},
 	{
@@ -355,7 +355,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "fence that follows the clock alone",
-		Edits: []Edit{{"_take_resource_keys", "greatest(max(l.fence), ", "greatest("}},
+		Edits: []Edit{{"_await_resource_keys", "greatest(fence, ", "greatest("}},
 		Tests: "TestS13_Fence",
 	},
 	{
@@ -380,16 +380,16 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "place given to two tasks of one claim",
-		Edits: []Edit{{"_blocking_keys", "v_free[v_index] - 1;", "v_free[v_index];"}},
+		Edits: []Edit{{"_assign_slots", "v_free[v_index] - 1;", "v_free[v_index];"}},
 		Tests: "TestS1_Capacity",
 	},
 	{
 		Name:  "no precedence for a task with several busy keys",
-		Edits: []Edit{{"_blocking_keys", "then 1 else 0 end", "then 0 else 0 end"}},
+		Edits: []Edit{{"_assign_slots", "num_nonnulls(v_reserved)", "0"}},
 		Tests: "TestS9_",
 	}, {
 		Name:  "precedence at a resource key over tasks of higher priorities",
-		Edits: []Edit{{"_blocking_keys", "(-v_first_priority[v_index], v_first_due", "(-100, v_first_due"}},
+		Edits: []Edit{{"_assign_slots", "-(p_rooms[v_index]).first_priority", "-100"}},
 		Tests: "TestS9_",
 	},
 	{
@@ -399,7 +399,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "newcomer that pushes in",
-		Edits: []Edit{{"_first_waiters", "where r.waiting", "where false"}},
+		Edits: []Edit{{"_serve_keys", "if v_lines and", "if false and"}},
 		Tests: "TestS8_",
 	},
 	{
@@ -462,4 +462,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(costs, releases, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)
+}, slices.Concat(costs, lines, releases, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)

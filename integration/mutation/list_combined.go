@@ -44,7 +44,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "starts dated by an earlier period",
-		Edits: []Edit{{"_resource_capacity", "and e.at > p_now - p.length\n) r", ") r"}},
+		Edits: []Edit{{"_read_rates", " and least(o.started_at, o.last_at) > p.start", ""}},
 		Tests: "TestS14_Shortened",
 	},
 	{

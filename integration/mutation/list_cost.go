@@ -3,12 +3,12 @@ package mutation
 var costs = []Mutation{
 	{
 		Name:  "costs that do not add up within a claim",
-		Edits: []Edit{{"_blocking_keys", "- pgqueue._cost(v_costs, v_keys[v_index])", "- 1"}},
+		Edits: []Edit{{"_assign_slots", "- pgqueue._cost(v_task.costs, v_keys[v_index])", "- 1"}},
 		Tests: "TestS17_Charges",
 	},
 	{
 		Name:  "cheap tasks that use up a reserved cost",
-		Edits: []Edit{{"_blocking_keys", "then v_first_cost[v_index] else", "then 0 else"}},
+		Edits: []Edit{{"_assign_slots", "coalesce(v_reserved, 0)", "0"}},
 		Tests: "TestS18_",
 	},
 	{

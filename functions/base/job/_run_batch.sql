@@ -10,7 +10,7 @@
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
 	p_numbers integer[] default null, p_isolate boolean default true,
-	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint, out failed text[])
+	out woken text[], out more boolean, out deleted uuid[], out openings jsonb, out changed bigint, out failed text[])
 returns record
 language plpgsql
 volatile
@@ -27,7 +27,7 @@ begin
 	changed := bigint '0';
 	failed := array[]::text[];
 	if v_count > 0 and not p_isolate then
-		select j.woken, j.more is true, j.deleted, j.opens_at, coalesce(j.changed, 0) into woken, more, deleted, opens_at, changed
+		select j.woken, j.more is true, j.deleted, j.openings, coalesce(j.changed, 0) into woken, more, deleted, openings, changed
 		from pgqueue._run_operation(p_namespace, p_operation, p_items, p_numbers, p_now, p_substitute) j;
 		return;
 	end if;
@@ -39,7 +39,7 @@ begin
 			woken := woken || v_part.woken;
 			more := more or v_part.more is true;
 			deleted := deleted || v_part.deleted;
-			opens_at := least(opens_at, v_part.opens_at);
+			openings := coalesce(openings || v_part.openings, openings, v_part.openings);
 			changed := changed + coalesce(v_part.changed, 0);
 			v_first := v_last + 1;
 			v_size := v_size * 2;

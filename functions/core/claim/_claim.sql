@@ -2,17 +2,18 @@
 {{- define "few queues" }}8{{ end -}}
 -- Claims up to p_max tasks for claim or poll, whose comments describe the other arguments. Each step takes and returns the claim's state, a
 -- _claiming record, whose fields gen/schema.sql describes. The result has the tasks in its field "tasks". A claim that finds no task locks
--- nothing, and writes nothing but a position.
+-- nothing, and writes nothing but a position. p_gated: whether it lets its peers go first (see _await_gate).
 create or replace function pgqueue._claim(
 	p_namespace text, p_lease_id uuid, p_queues text[], p_shuffle boolean, p_max integer, p_prefetch integer, p_prefetch_bytes bigint,
-	p_batch_of text, p_batch_wait interval, p_queue_slots jsonb)
+	p_batch_of text, p_batch_wait interval, p_queue_slots jsonb, p_gated boolean)
 returns pgqueue._claiming
 language plpgsql
 volatile
 as $$
 declare
 	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), p_max, p_max, 0, p_prefetch, p_prefetch_bytes, null, null,
-		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null)::pgqueue._claiming;
+		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
+		null, null)::pgqueue._claiming;
 	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];
@@ -40,9 +41,16 @@ begin
 	-- version usually comes last, so a backward scan finds it without visiting the dead ones.
 	order by l.id desc
 	limit 1;
+	c.gate := case when p_gated then {{ template "gate" }} end;
 	if not found then
 		perform pgqueue._reject_lease(p_lease_id);
-	elsif num_nonnulls(c.suspects, c.batch_names, p_batch_of, p_batch_wait, p_queue_slots) > 0 then
+	elsif not (pg_try_advisory_lock_shared(c.gate) and pg_advisory_unlock_shared(c.gate)) then
+		c := pgqueue._await_gate(c, p_batch_of);
+		if not c.queued then
+			return c;
+		end if;
+	end if;
+	if num_nonnulls(c.suspects, c.batch_names, p_batch_of, p_batch_wait, p_queue_slots) > 0 then
 		c := pgqueue._on_claiming(c, p_batch_of, p_batch_wait, p_queue_slots);
 	end if;
 
@@ -94,7 +102,7 @@ begin
 		if v_wasted > 50 + coalesce(cardinality(c.ranges), 0)
 			or v_position.searched_from < c.now - interval '0.25 ms' * (160 + coalesce(cardinality(c.ranges), 0)) then
 			perform pgqueue._save_position(p_namespace, c.queues, c.task_names, c.now, case when v_has_positions then v_position
-				else pgqueue._load_position(p_namespace, c.queues, c.task_names, c.now) end, v_wasted);
+				else pgqueue._load_position(p_namespace, c.queues, c.task_names, c.now) end, v_wasted, c.exclusive);
 		end if;
 	end if;
 	return c;

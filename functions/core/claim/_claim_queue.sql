@@ -84,10 +84,10 @@ begin
 					for no key update skip locked);
 			else
 				v_ctids := (pgqueue._lock_round(p_namespace, p_queue, p_task_names, p_suspect_floor, v_remaining, p_now, v_priority,
-					pgqueue._lane_heads(p_ranges, p_queue, v_priority, p_now), v_lane, v_remaining, 0, false)).ctids;
+					pgqueue._lane_heads(p_ranges, p_queue, v_priority, p_now), v_lane, v_remaining, 0, false, null)).ctids;
 			end if;
 			if v_ctids <> '{}' then
-				v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_ctids, v_claimed);
+				v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_ctids, v_claimed, false);
 			end if;
 		end if;
 		v_remaining := p_limit - coalesce(cardinality(v_claimed.tasks), 0);

@@ -7,7 +7,7 @@ coalesce(
 {{- end -}}
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
-					and pgqueue._is_capable(p_task_names, t.policy)
+					and pgqueue._is_capable(p_task_names, t.policy) and nullif(t.ctid = any (p_deferred) is true, true) is not null
 					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
 -- Locks up to p_limit due tasks of one queue and priority, in one round of weighted round robin over the lanes (see _lane). The round
 -- starts with the lane after p_lane. In one turn, a lane contributes as many tasks as its weight, so in this round it contributes up to
@@ -19,6 +19,7 @@ coalesce(
 -- every visited lane's share, so when resuming, p_heads must contain only that lane.
 -- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
 -- p_task_names, p_suspect_floor: restrict which tasks may be claimed (see _claim_queue).
+-- p_deferred: rows to skip, which earlier rounds have locked but not written (see _start_tasks).
 --
 -- The results are:
 -- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
@@ -28,7 +29,7 @@ coalesce(
 -- total_weight: the sum of the weights of the lanes in heads.
 create or replace function pgqueue._lock_round(
 	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,
-	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean,
+	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean, p_deferred tid[],
 	out ctids tid[], out lane text, out served integer, out heads pgqueue._lane_start[], out total_weight integer)
 returns record
 language plpgsql

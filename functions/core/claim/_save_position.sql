@@ -7,10 +7,13 @@
 	which limits the total delay to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
+{{- /* Below this cost, a scan from the front is cheaper than ranges behind which woken tasks keep landing. */ -}}
+{{- $wakingCost := 5000 -}}
 {{- define "max ranges" }}2000{{ end -}}
 -- Saves a position (see "Positions" in README.md) as a new row of claim_position, and deletes the row that it replaces. p_position is the
 -- result of _load_position. p_cost is the number of index reads that the claim wasted, that is, those beyond the reads expected for the
--- tasks that it claimed (see _claim_reads).
+-- tasks that it claimed (see _claim_reads). p_waking: whether it has met tasks that are blocked and woken, which keep landing behind the
+-- ranges.
 --
 -- The saved ranges depend on the position's state:
 --   - If the position has not expired, its ranges are advanced past their dead index entries.
@@ -22,7 +25,8 @@
 -- The function writes nothing if the isolation level is above READ COMMITTED, or if the position is already suspended. It also writes
 -- nothing if the ranges must be rebuilt while an upgrade is still building task_requeued_idx.
 create or replace function pgqueue._save_position(
-	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
+	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint,
+	p_waking boolean default null)
 returns void
 language plpgsql
 volatile
@@ -34,6 +38,7 @@ declare
 	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3,
 		{{ template "max ranges" }});
 	v_oldest bigint := p.version;
+	v_reconsider constant boolean := p_waking and p.ranges is not null and p.version % 4 = 1; -- finding old snapshots is slow
 	v_costly boolean;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
@@ -48,6 +53,11 @@ begin
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
 		end if;
+	elsif v_reconsider and p.scan_cost < {{ $wakingCost }} then
+		v_costly := not pgqueue._old_snapshot_exists(p.scan_xid);
+	elsif v_reconsider and p.expires_at < p_now + 0.9 * {{ $lifetimePerEntry }} * least(p.scan_cost, {{ $maxLifetimeCost }})
+			and not pgqueue._old_snapshot_exists(p.scan_xid) then
+		p.expires_at := p_now; -- measure again: blocking a backlog makes scans dear only until its entries are marked dead
 	elsif cardinality(p.ranges) * {{ $singleRangeCost }} > p.scan_cost then
 		-- A task that becomes claimable long after its due time, for example after waiting in a sequence, gets a range of its own (see
 		-- _add_arrivals). If there are many such ranges, scanning the index from the front is cheaper than reading them. Keep the ranges
@@ -57,7 +67,7 @@ begin
 	end if;
 	if v_costly then
 		p.ranges := null;
-		p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
+		p.expires_at := p_now + {{ $lifetimePerEntry }} * greatest(p.scan_cost, case when p_waking then 2000 end);
 	elsif p.ranges is not null and p.expires_at > p_now then
 		p.ranges := pgqueue._advance_ranges(p_namespace, p_task_names, p.ranges, p_now);
 	elsif p.expires_at > p_now or not exists (
@@ -74,7 +84,8 @@ begin
 		p.scan_xid := pg_current_xact_id()::text::bigint;
 		p.scan_cost := pgqueue._claim_reads(p_namespace);
 		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_max_ranges + 1, true);
-		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
+		p.scan_cost := pgqueue._claim_reads(p_namespace) - p.scan_cost;
+		p.scan_cost := greatest(p.scan_cost, least(p_cost, case when p_waking then 2 * p.scan_cost end)); -- each of its rounds has scanned
 		p.expires_at := p_now + {{ $lifetimePerEntry }} * least(p.scan_cost, {{ $maxLifetimeCost }});
 		if cardinality(p.ranges) > v_max_ranges or p.scan_cost < {{ template "min position cost" }} then
 			p.ranges := null;

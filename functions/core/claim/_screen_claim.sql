@@ -1,7 +1,7 @@
 {{- /* The most times that one call claims from the same queue, when it has to unclaim tasks and looks for replacements. */ -}}
 {{- $maxTries := 10 -}}
--- Unclaims the tasks of p_found that may not start after all, and claims replacements from the same queue. Such tasks are rare, so the
--- checks come after the update that started them. Returns the claim with the tasks that it keeps in its field "tasks".
+-- Unclaims the tasks of p_found that may not start after all, and claims replacements from the same queue. Each attempt is a round.
+-- Returns the claim with the tasks that it keeps in its field "tasks".
 create or replace function pgqueue._screen_claim(p_claim pgqueue._claiming, p_queue text, p_found pgqueue._claimed)
 returns pgqueue._claiming
 language plpgsql
@@ -28,9 +28,11 @@ begin
 				c.notify := c.notify || p_queue;
 			end if;
 		end if;
+		c.unblocked := false;
+		c.yielding := false;
 		if {{ template "guard of _on_claimed" "p_found" }} then
 			c.tasks := v_tasks;
-			c := pgqueue._on_claimed(c, p_queue, p_found.promoted, p_found.suspects, p_found.limited);
+			c := pgqueue._on_claimed(c, p_queue, p_found, v_try);
 			v_tasks := c.tasks;
 		end if;
 		v_kept := v_kept || v_tasks;
@@ -41,16 +43,16 @@ begin
 		--   - Tasks were unclaimed because they could not be prefetched or run with the others (stop_at > 0), and are claimable again.
 		--   - This claim has unblocked waiting tasks.
 		v_unclaimed := cardinality(p_found.tasks) - cardinality(v_tasks);
-		exit when (v_unclaimed > 0) is not true;
+		exit when (v_unclaimed > 0 or c.unblocked and v_unclaimed = 0) is not true or c.yielding;
 		v_wanted := least(c.remaining, (c.queue_limits -> p_queue)::integer - cardinality(v_kept));
-		exit when (v_unclaimed = v_wanted or c.stop_at > 0 or c.unblocked) is not true;
+		exit when v_wanted = 0 or (v_unclaimed = v_wanted or c.stop_at > 0 or c.unblocked) is not true;
 		if c.unblocked or p_found.promoted or c.stop_at > 0 then
 			-- This claim may have made tasks claimable outside the parts of the index that it reads.
 			c.ranges := pgqueue._add_arrivals(c.namespace, c.queues, c.task_names, c.ranges, c.now, c.now, null);
 		end if;
 		if v_try = {{ $maxTries }} then
 			c.notify := c.notify || p_queue; -- so that another claim takes the remaining tasks
-			c.cut_short := true;
+			c.next_poll := interval '0';
 			exit;
 		end if;
 		exit when c.remaining <= c.stop_at;

@@ -40,11 +40,10 @@ begin
 		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, {{ template "unkeyed lane" }}, {{ template "turn complete" }},
 			null, null, null, null, null)::pgqueue.rotation;
 	elsif v_cursor.limited_task_id is not null then
-		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id
-			limit 1) is not null then
+		if (select pgqueue._blocked_by(t.claimable, t.waits_for) from pgqueue.task_live t
+			where t.namespace = p_namespace and t.id = v_cursor.limited_task_id limit 1) is not null then
 			-- The last task that was claimed with this cursor is now blocked. Usually one of its resource keys was at its limit, so the
-			-- claim returned the task to READY (see _admit). End the turn of that task's lane, so that this claim starts with the next
-			-- lane.
+			-- claim did not start it (see _admit). End the turn of that task's lane, so that this claim starts with the next lane.
 			v_cursor.served := {{ template "turn complete" }};
 		end if;
 	end if;

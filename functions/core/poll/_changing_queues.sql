@@ -19,7 +19,7 @@ begin
 		from unnest(p_queues) n (name)
 	loop
 		w := pgqueue._waiter_of(v_queue.waiters, p_me.peer_key);
-		if pgqueue._waiter_change(w, p_me, p_state, false, v_first) is not null and (p_state <> 'busy' or w.polling) then
+		if pgqueue._waiter_change(w, p_me, p_state, false, v_first, null) is not null and (p_state <> 'busy' or w.polling) then
 			v_changing := v_changing || v_queue.name;
 		end if;
 	end loop;

@@ -39,7 +39,7 @@ begin
 				select true from pgqueue.task_live t where t.namespace = c.namespace and t.queue = v_queue and t.claimable limit 1)
 		into v_waiters, v_has_tasks;
 		w := pgqueue._waiter_of(v_waiters, v_me.peer_key);
-		v_change := pgqueue._waiter_change(w, v_me, p_state, v_queue = any (c.served), c.poll_state is null);
+		v_change := pgqueue._waiter_change(w, v_me, p_state, v_queue = any (c.served), c.poll_state is null, c.exclusive);
 		if v_change is not null then
 			v_new := v_me;
 			if v_change = 'extend' then

@@ -38,7 +38,7 @@ begin
 
 	-- 1. Claim. The worker has no room for more if it got a task for each free slot, or a batch, which fills its one slot.
 	c := pgqueue._claim(v_namespace, poll.lease_id, null, poll.shuffle, coalesce(poll.max_tasks, 1), poll.prefetch, poll.prefetch_bytes,
-		poll.batch_of, poll.batch_wait, poll.queue_slots);
+		poll.batch_of, poll.batch_wait, poll.queue_slots, poll.wait_for is not null);
 	v_has_room := c.remaining > coalesce(poll.prefetch, 0) and (c.together is null or c.served is null);
 	if c.served is not null then
 		return query select t.*, null::interval, null::text[] from unnest(c.tasks) t;
@@ -51,11 +51,17 @@ begin
 	v_waiting := pgqueue._update_waiters(c, case when poll.wait_for is null then 'away' when not v_has_room then 'busy'
 		when poll.wait_for = interval '0' then 'polling' else 'waiting' end, poll.wait_for, poll.routine);
 	if c.notify is not null or v_waiting.notify is not null then
+		if not c.queued then -- it has not looked for delayed tasks either
+			c.next_poll := case when v_waiting.timed is not null then interval '0.25 seconds' end;
+		elsif c.queued and (not v_has_room or poll.queue_slots is not null) then -- peers have left their tasks to this poll
+			c.notify := c.notify || array(
+				select q from unnest(c.served) n cross join lateral pgqueue._queues_to_notify(v_namespace, n, c.now, c.now) q);
+		end if;
 		perform pgqueue._notify(v_namespace, q) from unnest(c.notify || v_waiting.notify) q;
 	end if;
 
 	-- 3. Tell the worker when to poll again, and which maintenance to take over.
-	v_last.next_poll := case when c.cut_short and v_has_room then interval '0' else v_waiting.next_poll end;
+	v_last.next_poll := least(case when v_has_room then c.next_poll end, v_waiting.next_poll);
 	if v_has_room and v_waiting.timed is not null then
 		v_due := pgqueue._next_due(v_namespace, v_waiting.timed, coalesce(c.lease_names, c.task_names), c.now, c.ranges);
 		v_last.next_poll := least(v_last.next_poll, v_due - c.now);

@@ -10,7 +10,7 @@ select count(*)
 from (
 	select
 	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
+	where t.namespace = p_namespace and not t.claimable and t.waits_for >= 'key ' || rtrim(p_key, '*')
 		-- ';' is the character after ':', so every key that matches the pattern tenant:* sorts before 'tenant;'.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- This ORDER BY makes the planner use task_wait_idx.

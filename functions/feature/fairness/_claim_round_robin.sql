@@ -54,9 +54,10 @@ begin
 	end if;
 	loop
 		v_round := pgqueue._lock_round(p_namespace, p_queue, p_task_names, p_suspect_floor, v_remaining, p_now, p_priority,
-			coalesce(v_current, v_heads), v_cursor.lane, v_turns, case when v_current is null then 0 else v_cursor.served end, v_weighted);
+			coalesce(v_current, v_heads), v_cursor.lane, v_turns, case when v_current is null then 0 else v_cursor.served end, v_weighted,
+			v_claimed.deferred);
 		if v_round.ctids is not null then
-			v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_round.ctids, v_claimed);
+			v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_round.ctids, v_claimed, false);
 			v_remaining := v_remaining - cardinality(v_round.ctids);
 			v_cursor.lane := v_round.lane;
 			v_cursor.served := coalesce(case when v_remaining = 0 then v_round.served end, {{ template "turn complete" }});
@@ -71,7 +72,7 @@ begin
 	if v_remaining < p_limit then
 		v_last := v_claimed.tasks[cardinality(v_claimed.tasks)];
 		-- If this claim reached p_limit and its last task has resource keys, store that task's ID in the cursor. Later in this claim,
-		-- _admit may return the task to READY because one of its keys is full. If the next claim finds the task blocked, it moves on to the
+		-- _admit may block the task because one of its keys is full. If the next claim finds the task blocked, it moves on to the
 		-- next lane instead of finishing this lane's turn (see _take_rotation).
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);

@@ -26,7 +26,7 @@ begin
 	with pending as (
 		select t.queue, t.fairness_key,
 			count(*) filter (where t.status = 'READY' and t.run_after <= v_now) as ready,
-			count(*) filter (where t.status = 'READY' and t.run_after <= v_now and t.waits_for is not null) as blocked,
+			count(*) filter (where t.status = 'READY' and t.run_after <= v_now and not t.claimable) as blocked,
 			count(*) filter (where t.status = 'READY' and t.run_after > v_now) as scheduled,
 			count(*) filter (where t.status = 'RUNNING') as running,
 			min(t.run_after) filter (where t.status = 'READY' and t.run_after <= v_now

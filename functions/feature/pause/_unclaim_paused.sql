@@ -22,12 +22,12 @@ begin
 		tasks := p_tasks;
 		return;
 	end if;
-	perform pgqueue._unclaim(p_namespace, v_ids, null, v_reasons);
+	perform pgqueue._unclaim(p_namespace, v_ids, v_reasons);
 	tasks := array(select t from unnest(p_tasks) t where t.id not in (select i from unnest(v_ids) i));
 	-- A paused task may have been woken to take a free slot of its resource key. It will not use the slot, so wake the next waiting task.
 	v_keys := array(select distinct k from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k where t.id = any (v_ids));
 	if v_keys <> '{}' then
-		woken := array(select distinct q from pgqueue._wake(p_namespace, v_keys) q);
+		woken := pgqueue._wake_fitting(p_namespace, v_keys, {{ template "line lookahead" "cardinality(v_ids)" }}, pgqueue._now());
 	end if;
 end
 $$;

@@ -1,13 +1,12 @@
--- Inserts rows in resource_key for keys that have none. Each element of p_requests is a key and the claimed tasks that need it. Returns the
--- elements whose keys were inserted. The new rows store p_fence as their fencing token (see _take_resource_keys).
+-- Inserts rows in resource_key for keys that have none. Each element of p_requests is a key and the picked tasks that need it. Returns the
+-- elements whose keys were inserted. The new rows store p_fence as their fencing token.
 --
 -- The tasks are recorded as the key's holders before _admit has decided which of them may start. This is harmless, because only RUNNING
--- holders count against the key's limit, and _admit returns the others to READY.
+-- holders count against the key's limit.
 --
 -- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. After a timeout, the function
 -- calls itself for each half of p_requests, so that in the end only the contended keys are omitted.
-create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint,
-	p_lock_timeout text default '50ms')
+create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint, p_lock_timeout text)
 returns pgqueue._asking[]
 language plpgsql
 volatile
@@ -19,8 +18,8 @@ declare
 begin
 	perform pgqueue._set_lock_timeout(p_lock_timeout);
 	with added as (
-		insert into pgqueue.resource_key (namespace, key, holders, fence)
-		select p_namespace, a.key, a.tasks, p_fence from unnest(p_requests) a
+		insert into pgqueue.resource_key (namespace, key, holders, fence, lines)
+		select p_namespace, a.key, a.tasks, p_fence, '{}' from unnest(p_requests) a
 		on conflict do nothing
 		returning key, holders
 	)

@@ -23,7 +23,6 @@ begin
 	from pgqueue.resource_charge c
 	where c.namespace = p_namespace and c.key = v_key and c.task_id = p_task_id and c.lease_number = p_lease_number;
 	if not found then
-		perform pgqueue._delete_charges(p_namespace, array[p_capacity]);
 		v_charged := num_nonnulls(p_default_start); -- a task with a cost and no row started before the key had a rate
 		v_buckets := array[pgqueue._rate_bucket(p_capacity.per, p_default_start)];
 		v_amounts := array[v_charged];

@@ -1,111 +1,69 @@
--- Applies the limits of resource keys to the tasks that a claim has just marked RUNNING. A task starts if each of its keys has a free slot,
--- and is then recorded as a holder of those keys. Otherwise it returns to READY, waits for one of its full keys and takes no slot of any
--- key. A key that another claim has locked counts as full, so that claims do not wait for each other.
---
--- OUT tasks: the tasks that may start, with their fencing tokens (see _take_resource_keys).
--- OUT woken: the queues of the waiting tasks that this function woke because their keys still had free slots (see _wake_for_spare_slots).
-create or replace function pgqueue._admit(
-	p_namespace text, p_tasks pgqueue.claimed_task[], p_now timestamptz, out tasks pgqueue.claimed_task[], out woken text[])
-returns record
+-- Applies the limits of resource keys to p_tasks, which a claim has picked from p_queue but not started (see README.md). It starts those
+-- that fit, and returns the claim with only started tasks in its field "tasks". p_round: see _screen_claim.
+create or replace function pgqueue._admit(p_claim pgqueue._claiming, p_queue text, p_tasks pgqueue._contender[], p_round integer)
+returns pgqueue._claiming
 language plpgsql
 volatile
 as $$
 declare
-	v_requests constant pgqueue._asking[] := array(
-		select row(k, array_agg(distinct t.id))::pgqueue._asking
-		from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k
-		group by k
-		order by k);
-	v_keys constant record := pgqueue._take_resource_keys(p_namespace, v_requests, cardinality(p_tasks), p_now);
-	v_capacities pgqueue._room[];
-	-- A copy of v_capacities in which each key's list of requesting tasks (the field "asking") still includes the tasks that must wait.
-	v_before_admission pgqueue._room[];
-	v_costs jsonb;
-	v_decision record;
-	v_blocking text[];
-	v_waiting jsonb; -- a JSON object whose keys are the IDs of the tasks that must wait
-	v_waiting_ids uuid[];
-	v_waiting_keys text[];
-	v_reasons text[];
-	v_contended boolean;
-	v_rate_limited boolean;
-	v_locked pgqueue._asking[];
-	v_max_woken integer;
-	v_fence bigint;
-	v_min_writes bigint;
-	v_max_writes bigint;
-	v_floored boolean;
-	v_raise_floors boolean;
-	v_check_floors boolean;
+	c alias for p_claim;
+	v_only_limited constant boolean := cardinality(p_tasks) = cardinality(c.tasks);
+	v_more constant boolean := cardinality(c.tasks) + coalesce(c.prefetch, 0) >= c.remaining or c.queue_limits is not null;
+	v_alone boolean;
+	v_result record;
+	v_limit integer;
+	v_task pgqueue.claimed_task;
+	v_started pgqueue.claimed_task[];
+	v_tasks pgqueue.claimed_task[] := array[]::pgqueue.claimed_task[];
+	v_next integer := 1;
 begin
-	-- _take_resource_keys has locked the keys. Read their state in a separate statement, whose new snapshot includes the changes of the
-	-- claims that held the locks before.
-	--
-	-- r.writes counts how often claims have written a key's state. From the 8th write on, the state is kept in resource_state instead of
-	-- resource_key (see _save_holders). The counter also triggers periodic work on the key's floors, which are the due times at which index
-	-- scans for its waiting tasks start. Every 4th write advances the floors (_move_floors). Every 128th write decides whether the key
-	-- needs floors at all (_check_floors).
-	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
-		bool_or(r.per is not null),
-		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),
-		bool_or(r.floors is not null), bool_or(r.writes % 4 = 3), bool_or(r.writes % 128 = 127)
-	into v_capacities, v_contended, v_rate_limited, v_fence, v_min_writes, v_max_writes, v_floored, v_raise_floors, v_check_floors
-	from pgqueue._resource_capacity(p_namespace, v_keys.taken, p_now) r;
-	if v_rate_limited then
-		select c.costs, v_contended or c.exceeded into v_costs, v_contended
-		from pgqueue._claimed_costs(p_namespace, p_tasks, v_capacities) c;
+	-- Close the gate (see _await_gate) if the tasks come from lines, or if claims are piling up on a key that they share.
+	if v_only_limited and (p_tasks[1 + cardinality(p_tasks) / 2]).line_key is not null then
+		v_alone := pgqueue._close_gate(c.gate);
 	end if;
-	-- Check the tasks one by one only if some may have to wait: a key has too few free slots, a reserved slot or waiting tasks
-	-- (v_contended), or a key could not be locked. Usually none of this applies, and all tasks start.
-	if v_contended or cardinality(v_keys.taken) < cardinality(v_requests) then
-		v_decision := pgqueue._blocking_keys(p_namespace, p_tasks, v_capacities, v_costs, p_now);
-		v_blocking := v_decision.blockers;
-		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(case when t.reason is null then t.full_key end),
-			array_agg(t.reason)
-		into v_waiting, v_waiting_ids, v_waiting_keys, v_reasons
-		from rows from (unnest(v_blocking), unnest(v_decision.reasons), unnest(p_tasks)) t (full_key, reason)
-		where t.full_key is not null;
-		perform pgqueue._unclaim(p_namespace, v_waiting_ids, v_waiting_keys, v_reasons);
-		v_before_admission := v_capacities;
-		v_capacities := array(
-			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i
-				where not v_waiting ? i::text),
-				r.first_priority, r.first_due, r.first_id, r.waiting, r.capacity, r.rate, r.closed_until, r.writes, r.fence,
-					r.floors, r.budget, r.first_cost)::pgqueue._room
-			from unnest(v_before_admission) r);
+	v_result := pgqueue._serve_keys(c, p_tasks, p_round);
+	if v_result.slow and v_only_limited and (p_tasks[1]).keys && (p_tasks[cardinality(p_tasks)]).keys then
+		v_alone := pgqueue._close_gate(c.gate);
 	end if;
-	perform pgqueue._save_holders(p_namespace, v_capacities, v_fence, v_min_writes, v_max_writes);
-	if v_floored and (v_raise_floors or v_waiting_ids is not null) then
-		perform pgqueue._move_floors(p_namespace, v_capacities, p_tasks, v_waiting_ids is not null, p_now);
+	v_started := v_result.started;
+	foreach v_task in array c.tasks loop
+		if v_task.resource_keys is not null then
+			continue when v_task.id is distinct from (v_started[v_next]).id;
+			v_task := v_started[v_next];
+			v_task.fence := case when v_task.resource_keys <> '{}' then v_result.fence + v_next end;
+			v_next := v_next + 1;
+		end if;
+		v_tasks := v_tasks || v_task;
+	end loop;
+	c.tasks := v_tasks;
+	c.exclusive := true;
+	c.yielding := v_result.skipped;
+	if v_result.woken is not null then
+		c.notify := c.notify || v_result.woken;
+		c.unblocked := true;
 	end if;
-	if v_check_floors then
-		perform pgqueue._check_floors(p_namespace, v_capacities);
-	end if;
-	if v_rate_limited then
-		perform pgqueue._record_starts(p_namespace, v_capacities, v_costs, p_now);
-		if v_costs is not null then
-			perform pgqueue._record_charges(p_namespace, p_tasks, v_capacities, v_costs, p_now);
+
+	-- A claim that keeps meeting blocked tasks has found a backlog, which it blocks in bulk. Of a fleet's polls, only the one that
+	-- has closed the gate does that. The others would have to step over all its rows, so they come back and wait for it.
+	if 2 * cardinality(v_result.blocked) > cardinality(p_tasks) and v_more then
+		v_limit := case when p_round = 2 then 50 when p_round = 3 then 700 end;
+		if v_only_limited then
+			v_alone := pgqueue._close_gate(c.gate);
+		end if;
+		if not v_alone then
+			c.yielding := true;
+		elsif v_limit is not null then
+			if pgqueue._block_backlog(c.namespace, c.task_names, v_result.rooms, v_result.blocked, v_result.keys, v_limit, c.now)
+					>= greatest(256, 10 * c.max_tasks) then -- commit, because others may be waiting for the keys
+				c.yielding := true;
+				c.notify := c.notify || case when c.gate is null then array[p_queue] end;
+			end if;
 		end if;
 	end if;
-	if v_blocking is not null then
-		if v_costs is not null or exists (select from unnest(p_tasks) t where cardinality(t.resource_keys) > 1) then
-			perform pgqueue._reserve_slots(p_namespace, v_before_admission, v_waiting_ids, v_decision.waits, p_now);
-		end if;
-		if v_costs is not null then
-			-- Read what the costs and reservations have left. Tasks that are already awake may need all of it, so wake only as many
-			-- others as keep the claims going.
-			v_locked := pgqueue._no_slot_requests(array(select r.key from unnest(v_capacities) r));
-			v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, v_locked, p_now) r where r.waiting);
-			v_max_woken := 2 * cardinality(p_tasks);
-		end if;
-		woken := pgqueue._wake_for_spare_slots(p_namespace, v_capacities, v_max_woken, p_now);
+	if c.yielding then -- other claims have passed the tasks that this one locked and left
+		c.next_poll := interval '0';
+		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, p_queue, c.now, c.now) q);
 	end if;
-	tasks := array(
-		select row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
-			t.timeout, t.run_after, t.scheduled_at, t.created_at, t.claimed_at,
-			case when t.resource_keys <> '{}' then v_fence - cardinality(p_tasks) + t.ordinality end)::pgqueue.claimed_task
-		from rows from (unnest(v_blocking), unnest(p_tasks)) with ordinality t (full_key)
-		where t.full_key is null
-		order by t.ordinality);
+	return c;
 end
 $$;

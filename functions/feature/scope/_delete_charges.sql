@@ -1,5 +1,4 @@
--- Deletes the rows of resource_charge whose tasks no longer hold the keys p_capacities, which the caller has locked. Like _record_starts,
--- it leaves them while a key has floors.
+-- Deletes the rows of resource_charge whose tasks no longer hold the keys p_capacities, which the caller has locked.
 create or replace function pgqueue._delete_charges(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql
@@ -10,13 +9,11 @@ begin
 	where c.namespace = p_namespace and c.ctid = any (array(
 		select k.row_id
 		from unnest(p_capacities) r
+		cross join lateral unnest(r.ended) e (id)
 		cross join lateral (
-			select o.ctid as row_id
-			from pgqueue.resource_charge o
-			where o.namespace = p_namespace and o.key = r.key and o.task_id <> all (r.holders)
-			order by o.task_id
-			limit 2000
+			select o.ctid as row_id from pgqueue.resource_charge o where o.namespace = p_namespace and o.key = r.key and o.task_id = e.id
+			limit 1
 		) k
-		where r.per is not null and r.floors is null));
+		where r.per is not null));
 end
 $$;

@@ -25,7 +25,7 @@ begin
 			cross join lateral (
 				select o.run_after
 				from pgqueue.task_live o
-				where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(k.key)
+				where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(k.key) and not o.claimable
 				order by o.queue, o.priority desc, o.run_after, o.id
 				limit 1000
 			) t

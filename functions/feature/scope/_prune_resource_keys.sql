@@ -11,6 +11,7 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
+	v_hour_ago constant timestamptz := v_now - interval '1 hour';
 	v_chore pgqueue.chore;
 	v_keys text[];
 	v_unused text[];
@@ -23,7 +24,7 @@ begin
 	if v_chore.name is null then
 		return;
 	end if;
-	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_now - interval '1 hour') * 1000000)
+	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_hour_ago) * 1000000)
 	into v_keys, v_unused
 	from (
 		select s.key, s.fence
@@ -51,6 +52,14 @@ begin
 		join pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_unused), v_now) r on r.key = k.key
 		where r.fence = k.fence and r.holders = '{}');
 	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_ctids::text[], v_now);
+	-- A stall has no key if the transaction that was inserting the key rolled back.
+	delete from pgqueue.resource_stall s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select o.ctid from pgqueue.resource_stall o
+		where o.namespace = p_namespace and o.locker is null and o.created_at < v_hour_ago
+			and (select true from pgqueue.resource_key k where k.namespace = p_namespace and k.key = o.key limit 1) is null
+		limit p_limit
+		for update skip locked));
 	v_chore.position := v_keys[p_limit];
 	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;
 end

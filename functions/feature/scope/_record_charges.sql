@@ -1,5 +1,5 @@
 -- Records in resource_charge what _record_starts has charged the starting tasks that have costs, so that report_usage can refund exactly
--- that, even if the key's limits change meanwhile. p_costs: see _claimed_costs.
+-- that, even if the key's limits change meanwhile. p_costs: see _save_rooms.
 create or replace function pgqueue._record_charges(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._room[], p_costs jsonb, p_now timestamptz)
 returns void
@@ -23,7 +23,6 @@ begin
 	if v_keys is null then
 		return;
 	end if;
-	perform pgqueue._delete_charges(p_namespace, p_capacities);
 	insert into pgqueue.resource_charge (namespace, key, task_id, lease_number, total, buckets, amounts)
 	select p_namespace, n.key, n.id, n.number, n.cost, array[n.bucket], array[n.cost]
 	from unnest(v_keys, v_ids, v_numbers, v_costs, v_buckets) n (key, id, number, cost, bucket)

@@ -9,25 +9,24 @@ as $$
 declare
 	v_lowest text[];
 	v_highest text[];
-	v_ids uuid[];
-	v_reasons text[];
+	v_rows tid[];
 begin
 	select array_agg(pgqueue._oversized_wait(r.key, 0)),
 		array_agg(pgqueue._oversized_wait(r.key, coalesce(r.rate, {{ template "max rate" }})))
 	into v_lowest, v_highest
 	from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(p_keys), p_now) r;
-	select array_agg(f.id), array_agg(f.waits_for) into v_ids, v_reasons
+	select array_agg(f.row_id) into v_rows
 	from (
-		select t.id, t.waits_for
+		select t.row_id
 		from unnest(v_lowest, v_highest) k (lowest, highest)
 		cross join lateral (
-			select o.id, o.waits_for from pgqueue.task_live o
+			select o.ctid as row_id from pgqueue.task_live o
 			where o.namespace = p_namespace and o.waits_for between k.lowest and k.highest
 			order by o.waits_for limit 1000
 		) t
 		limit 1000
 	) f;
-	woken := pgqueue._wake_tasks(p_namespace, v_ids, v_reasons);
-	more := cardinality(v_ids) = 1000;
+	woken := pgqueue._wake_tasks(p_namespace, v_rows, false);
+	more := cardinality(v_rows) = 1000;
 end
 $$;

@@ -13,7 +13,7 @@
 --   - It does not reserve a key while it waits for a rate whose period is longer than both that key's and a minute. So a tenant that has
 --     used up its daily rate takes nothing from a shared one.
 --   - Its reservations last longer by the period that it may have to wait, but end when a claim finds that it no longer qualifies.
--- p_blocked: all tasks that the claim has blocked.
+-- p_blocked: all tasks that the claim has picked but not started.
 create or replace function pgqueue._reserve_slots(
 	p_namespace text, p_capacities pgqueue._room[], p_blocked uuid[], p_waits pgqueue._cost_wait[], p_now timestamptz)
 returns void

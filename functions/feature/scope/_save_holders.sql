@@ -1,5 +1,8 @@
--- Adds the tasks that are starting to the holders of their resource keys, and stores the fencing token p_fence. p_capacities has one
--- element per resource key, whose field "asking" lists those tasks. The caller has locked the keys' rows.
+{{- $rateBound := `rate_bound = r.rate is not null and (r.budget <= r.capacity - cardinality(r.holders)
+				or 2 * (cardinality(r.holders) + cardinality(r.asking)) < r.capacity)
+				and cardinality(r.holders) + cardinality(r.asking) < r.capacity` -}}
+-- Adds the tasks that are starting to the holders of their resource keys, and stores their lines and the token p_fence. p_capacities has
+-- one element per resource key, whose field "asking" lists those tasks. The caller has locked the keys' rows.
 --
 -- A key's state starts out in resource_key. The eighth write of that state moves it to resource_state, which holds the state of frequently
 -- used keys. That write also updates the row in resource_key. Above READ COMMITTED, a transaction whose snapshot predates the move
@@ -16,21 +19,23 @@ as $$
 begin
 	if p_max_writes >= 8 then
 		update pgqueue.resource_state s
-		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1, epoch = (r.writes + 1) / 8
+		set holders = r.holders || r.asking, lines = r.lines, fence = p_fence, writes = r.writes + 1, epoch = (r.writes + 1) / 8,
+			{{ $rateBound }}
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes >= 8;
 	end if;
 	if p_min_writes < 8 then
 		update pgqueue.resource_key s
-		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
+		set holders = r.holders || r.asking, lines = r.lines, fence = p_fence, writes = r.writes + 1,
+			{{ $rateBound }}
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
 			-- Skip the row of a new resource key if _add_resource_keys has already inserted it with the holders r.asking and the fencing
 			-- token p_fence.
-			and (s.fence <> p_fence or s.holders <> r.asking);
+			and (s.fence <> p_fence or s.holders <> r.asking or cardinality(r.lines) > 0);
 		if p_max_writes >= 7 then
-			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence)
-			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence
+			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence, lines, rate_bound)
+			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence, k.lines, k.rate_bound
 			from pgqueue.resource_key k
 			where k.namespace = p_namespace and k.ctid = any (array(
 				select o.place

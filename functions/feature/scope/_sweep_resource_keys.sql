@@ -1,5 +1,8 @@
--- Unblocks the tasks that wait for a resource key which has free slots again. A searching step visits the next 1000 keys that have waiting
--- tasks. The other steps revisit the keys that the last search found, which _wake_step saves in the row 'search' of the table chore.
+-- Wakes the tasks whose resource key has got room without an outcome, or whose wake-up an outcome has missed.
+--
+-- A searching step visits the next 1000 keys that have lines. The other steps revisit the keys that the last search found, which _wake_step
+-- saves in the row 'search' of the table chore. For the 1000 keys that reopen soonest, the cursor "openings" has that time. A step that
+-- runs because of such a time visits only the keys that are due, so a rate costs the same however many other keys have lines.
 create or replace function pgqueue._sweep_resource_keys(p_sweep pgqueue._sweep)
 returns pgqueue._sweep
 language plpgsql
@@ -8,21 +11,40 @@ as $$
 declare
 	s alias for p_sweep;
 	v_namespace constant text := s.namespace;
-	v_keys text[];
+	v_openings jsonb := s.cursors -> 'openings';
+	v_keys text[] := array(select o.key from jsonb_each_text(v_openings) o where o.value::timestamptz <= s.now order by o.key);
+	v_visited_at constant timestamptz := (s.cursors ->> 'keys visited')::timestamptz;
+	v_visiting constant boolean := v_keys = '{}' or s.now - v_visited_at not between interval '0' and interval '0.5 seconds';
+	v_listed text[];
 	v_batch record;
+	v_next timestamptz;
 begin
-	if s.searching then
-		v_keys := array(select k from pgqueue._waiting_keys(v_namespace, s.cursors ->> 'resource keys', 1000) k);
-		s.cursors := s.cursors || jsonb_build_object('resource keys', v_keys[1000]);
-		s.found := v_keys;
+	if v_visiting and s.searching then
+		v_listed := array(select k from pgqueue._waiting_keys(v_namespace, s.cursors ->> 'resource keys', 1000) k);
+		s.cursors := s.cursors || jsonb_build_object('resource keys', v_listed[1000]);
 	else
-		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = v_namespace and c.name = 'search';
+		select c.position::text[] into v_listed from pgqueue.chore c where c.namespace = v_namespace and c.name = 'search';
 	end if;
-	v_batch := pgqueue._run_batch(v_namespace, case when s.searching then 'wake' else 'wake from floors' end, v_keys, s.now);
+	s.found := v_listed;
+	if v_visiting then
+		v_keys := array(select unnest(v_keys) union select unnest(v_listed) order by 1);
+	end if;
+	if v_keys = '{}' and v_openings is null then
+		return s;
+	end if;
+	v_batch := pgqueue._run_batch(v_namespace, case when v_visiting then 'check lines' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
-	-- opens_at: when a key that is blocked by its rate limit or by close_scope becomes available.
-	s.next_due := least(s.next_due, v_batch.opens_at - s.now);
-	if s.cursors ->> 'resource keys' is not null then
+	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
+	from (
+		select e.key, e.value::timestamptz as at
+		from jsonb_each_text(coalesce(v_openings - v_keys, '{}') || coalesce(v_batch.openings, '{}')) e
+		order by 2, 1
+		limit 1000
+	) o;
+	s.cursors := s.cursors - 'openings' || jsonb_strip_nulls(
+		jsonb_build_object('openings', v_openings, 'keys visited', case when v_visiting then s.now end));
+	s.next_due := least(s.next_due, v_next - s.now);
+	if not v_visiting or s.cursors ->> 'resource keys' is not null then
 		s.more := true;
 		s.next_due := least(s.next_due, interval '0.5 seconds');
 	elsif v_batch.more then

@@ -1,45 +1,63 @@
--- For each resource key in p_keys, wakes the first tasks that wait for that key in each queue. Returns the queues to notify. Waking only
--- makes a task claimable: the next claim checks the key's limits and decides whether the task starts. Tasks that another transaction has
--- locked are skipped, and maintenance wakes them later.
--- p_slots: for each element of p_keys, how many tasks to wake per queue. The default is 1.
--- p_exhaustive: if true, always scan a key's entries in task_wait_idx from the beginning. If false, start at the key's floors, if it has
--- any. Floors are saved due times that let a scan skip dead index entries (see _move_floors).
-create or replace function pgqueue._wake(
-	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
-returns setof text
+-- Passes on a slot for each element of p_keys, by waking the key's next task in each queue. Returns the queues to notify, or null if it
+-- woke none. It reads no limit, and skips locked tasks, so concurrent outcomes wake different ones. It leaves a key to the sweep if the
+-- last claim found that its rate, and not its capacity, holds tasks back.
+create or replace function pgqueue._wake(p_namespace text, p_keys text[])
+returns text[]
 language plpgsql
 volatile
 as $$
 declare
-	-- The clock is read into a variable, because a volatile argument would keep the planner from inlining _queues_to_notify.
-	v_now timestamptz := pgqueue._now();
-	v_reasons text[];
+	v_now constant timestamptz := pgqueue._now();
+	v_key record;
+	v_lines pgqueue._line[];
+	v_keys text[];
 	v_slots bigint[];
-	v_floored_keys text[];
-	v_floored_slots bigint[];
+	v_others text[];
 	v_queues text[];
 begin
-	select array_agg(k.name) filter (where s.floors is null), array_agg(k.slots) filter (where s.floors is null),
-		array_agg(k.key) filter (where s.floors is not null), array_agg(k.slots) filter (where s.floors is not null)
-	into v_reasons, v_slots, v_floored_keys, v_floored_slots
-	from (
-		select n.key, pgqueue._key_wait(n.key) as name, sum(coalesce(n.slots, 1)) as slots
-		from unnest(p_keys, p_slots) n (key, slots)
-		group by n.key
-	) k
-	left join lateral (
-		select o.floors from pgqueue.resource_state o where o.namespace = p_namespace and o.key = k.key order by o.epoch desc limit 1
-	) s on not p_exhaustive
-	where s.floors is not null or (
-		-- Skip keys that no task waits for. The ORDER BY makes the planner use task_wait_idx. With any other index, the query would have to
-		-- scan from the beginning and filter on waits_for.
-		select true from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = k.name
-		order by t.queue, t.priority desc, t.run_after, t.id limit 1);
-	if v_reasons is not null or v_floored_keys is not null then
-		-- _wake_first updates rows, so it is called in a separate statement. If the call were part of the join below, the executor might
-		-- skip it.
-		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_slots, v_floored_keys, v_floored_slots);
-		return query select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q;
+	for v_key in
+		select a.key, a.slots, k.lines, k.rate_bound,
+			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
+		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
+		left join lateral (
+			{{ template "key state" "a.key" }}
+		) k on true
+	loop
+		continue when v_key.rate_bound;
+		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).scout is null) is not true then
+			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one line
+		elsif cardinality(v_key.lines) = 1 then
+			v_lines := array_append(v_lines, v_key.lines[1]);
+			v_keys := array_append(v_keys, v_key.key);
+			v_slots := array_append(v_slots, v_key.slots);
+		end if;
+	end loop;
+	if v_lines is not null then
+		with woken as (
+			update pgqueue.task_live u
+			set claimable = true, requeued_at = v_now
+			where u.namespace = p_namespace and u.ctid = any (array(
+				select n.row_id
+				from rows from (unnest(v_keys), unnest(v_slots), unnest(v_lines)) l (key, slots)
+				cross join lateral (
+					select t.ctid as row_id
+					from pgqueue.task_live t
+					where {{ template "in line" "l.key" }}
+						and (t.run_after, t.id) >= (l.due, l.id) and case when not t.claimable and t.status = 'READY'
+							and not pgqueue._just_expired(t.expires_at, v_now)
+							then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end
+					order by t.run_after, t.id
+					limit l.slots
+					for no key update skip locked
+				) n))
+			returning u.queue
+		)
+		select array_agg(distinct w.queue) into v_queues from woken w;
+		if v_queues is not null then
+			v_queues := array(
+				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q);
+		end if;
 	end if;
+	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "line lookahead" "cardinality(p_keys)" }}, v_now);
 end
 $$;

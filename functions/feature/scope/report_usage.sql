@@ -23,6 +23,7 @@ declare
 	v_key text;
 	v_locked boolean;
 	v_capacity pgqueue._room;
+	v_waited text[];
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -54,7 +55,11 @@ begin
 		perform pgqueue._adjust_charge(v_namespace, v_capacity, report_usage.task_id, report_usage.lease_number,
 			case when v_task.costs -> v_capacity.key is null then v_task.started_at end, (report_usage.usage -> v_capacity.key)::integer,
 			v_now);
+		if cardinality(v_capacity.lines) > 0 then
+			v_waited := v_waited || v_capacity.key;
+		end if;
 	end loop;
+	perform pgqueue._notify(v_namespace, q) from unnest(pgqueue._wake_fitting(v_namespace, v_waited, 8, v_now)) q;
 end
 $$;
 comment on function pgqueue.report_usage is

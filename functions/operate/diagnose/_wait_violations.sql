@@ -11,7 +11,9 @@ begin
 		format('status %s, claimable %s, waits for %s', t.status, t.claimable, coalesce(t.waits_for, 'nothing'))
 	from pgqueue.task t
 	where t.namespace = p_namespace
-		and (t.claimable <> pgqueue._claimable(t.status, t.waits_for) or t.status = 'RUNNING' and t.waits_for is not null
+		and (t.claimable <> pgqueue._claimable(t.status, t.waits_for)
+			and (t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'key')) is not true
+		or t.status = 'RUNNING' and t.waits_for is not null
 		or t.waits_for is null and t.also_waits_for is not null)
 	union all
 	select p_namespace, 'a task is in the lane of its fairness key only if it is due', t.id,

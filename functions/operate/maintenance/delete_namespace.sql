@@ -60,6 +60,7 @@ begin
 	delete from pgqueue.pause p where p.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;
+	delete from pgqueue.resource_stall s where s.namespace = v_namespace;
 	delete from pgqueue.resource_state s where s.namespace = v_namespace;
 	delete from pgqueue.resource_charge c where c.namespace = v_namespace;
 	delete from pgqueue.resource_start s where s.namespace = v_namespace;

@@ -8,8 +8,8 @@ as $$
 declare
 	v_keys text[];
 	v_capacities pgqueue._room[];
-	v_queues text[] := p_queues;
-	v_queue text;
+	v_heads pgqueue._contender[];
+	v_queues text[];
 	v_ids uuid[];
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
@@ -37,22 +37,13 @@ begin
 		end if;
 	end if;
 	v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r
-		where r.waiting and r.free > 0);
+		where cardinality(r.lines) > 0 and r.free > 0);
 	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;
-	-- _first_waiters reads one task for each free slot, so cap each key's free slots at its share of p_limit.
-	v_capacities := array(
-		select jsonb_populate_record(r, jsonb_build_object('free', least(r.free, 1 + p_limit / cardinality(v_capacities))))
-		from unnest(v_capacities) r
-		order by r.key);
-	if v_queues is null then
-		v_queues := array(select distinct q from unnest((pgqueue._waiting_lines(p_namespace, v_capacities)).queues) q order by q);
-	end if;
-	foreach v_queue in array pgqueue._unpaused_queues(p_namespace, v_queues) loop
-		v_ids := v_ids || (pgqueue._first_waiters(p_namespace, array_fill(v_queue, array[cardinality(v_capacities)]), v_capacities)).ids;
-		exit when cardinality(v_ids) >= p_limit;
-	end loop;
+	v_heads := pgqueue._line_heads(p_namespace, v_capacities, 1 + p_limit / cardinality(v_capacities), p_now, null, null, null);
+	v_queues := pgqueue._unpaused_queues(p_namespace, coalesce(p_queues, array(select distinct h.queue::text from unnest(v_heads) h)));
+	v_ids := array(select h.id from unnest(v_heads) h where not h.awake and h.queue = any (v_queues) limit 2 * p_limit);
 	return (
 		select coalesce(jsonb_agg({{ template "limited task" "t" }} order by t.priority desc, t.run_after, t.id), '[]')
 		from unnest(v_ids) i (id)

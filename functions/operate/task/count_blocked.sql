@@ -15,7 +15,7 @@ begin
 	return query
 	select t.queue::text, count(*)
 	from pgqueue.task_live t
-	where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY' and t.run_after <= v_now
+	where t.namespace = v_namespace and t.waits_for is not null and not t.claimable and t.status = 'READY' and t.run_after <= v_now
 	group by t.queue
 	order by t.queue;
 end

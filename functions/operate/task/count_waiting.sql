@@ -15,11 +15,11 @@ begin
 	return query
 	select t.queue::text,
 		count(*) filter (where pgqueue._in_states('{RETRYING}', t.status, t.attempt + coalesce(t.earlier_failures, 0), t.run_after,
-			t.waits_for, t.suspended_in = t.lease_number, v_now)),
+			pgqueue._blocked_by(t.claimable, t.waits_for), t.suspended_in = t.lease_number, v_now)),
 		count(*) filter (where pgqueue._in_states('{SCHEDULED}', t.status, t.attempt + coalesce(t.earlier_failures, 0), t.run_after,
-			t.waits_for, t.suspended_in = t.lease_number, v_now)),
+			pgqueue._blocked_by(t.claimable, t.waits_for), t.suspended_in = t.lease_number, v_now)),
 		count(*) filter (where pgqueue._in_states('{BLOCKED}', t.status, t.attempt + coalesce(t.earlier_failures, 0), t.run_after,
-			t.waits_for, t.suspended_in = t.lease_number, v_now))
+			pgqueue._blocked_by(t.claimable, t.waits_for), t.suspended_in = t.lease_number, v_now))
 	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.status = 'READY'
 	group by t.queue

@@ -18,8 +18,8 @@ declare
 		where not w.decided and w.deadline > v_now);
 begin
 	return query
-	select t.id, pgqueue._waits(t.waits_for, t.also_waits_for) || v_suspended, coalesce(t.superseded_by, t.replaced_by),
-		t.fairness_key::text
+	select t.id, pgqueue._waits(pgqueue._blocked_by(t.claimable, t.waits_for), t.also_waits_for) || v_suspended,
+		coalesce(t.superseded_by, t.replaced_by), t.fairness_key::text
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = explain_task.task_id;
 end

@@ -1,6 +1,6 @@
-{{- $columns := `o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue,
+{{- $columns := `o.id, o.created_at, o.status, o.attempt, o.run_after, o.suspended_in, o.lease_number, o.name, o.queue,
 					o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key, o.earlier_failures, o.superseded_by, o.expired,
-					o.replaced_by, o.sequence_key` -}}
+					o.replaced_by, o.sequence_key, pgqueue._blocked_by(o.claimable, o.waits_for) as waits_for` -}}
 create or replace function pgqueue.find_tasks(
 	statuses text[] default null,
 	task_name text default null,

@@ -14,7 +14,8 @@ declare
 begin
 	return query
 	-- This query returns the same columns as task_view, but does not use that view, whose join may be planned as a scan of all leases.
-	select t.namespace, t.id, t.name, t.queue, t.status, t.waits_for, t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
+	select t.namespace, t.id, t.name, t.queue, t.status, pgqueue._blocked_by(t.claimable, t.waits_for),
+		t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, pgqueue._no_lease()), t.lease_number,
 		coalesce(l.worker, t.worker), l.expires_at,
 		coalesce(t.active_key, case when t.lock_key is not null then pgqueue._derived_key(t.namespace,

@@ -15,7 +15,8 @@ declare
 begin
 	return query
 	select t.id, t.name::text, t.queue::text, t.status,
-		coalesce(t.waits_for, case when t.status = 'READY' and t.suspended_in = t.lease_number and t.run_after > v_now then (
+		coalesce(pgqueue._blocked_by(t.claimable, t.waits_for),
+			case when t.status = 'READY' and t.suspended_in = t.lease_number and t.run_after > v_now then (
 			select max(pgqueue._step_wait(s.kind, coalesce(array_to_string(s.signals, ' or '), s.name))) from pgqueue.step s
 			where s.namespace = v_namespace and s.task_id = t.id and s.lease_number = t.lease_number and s.state = 'WAITING') end)::text,
 		t.priority::integer, t.attempt, t.max_attempts, t.run_after,

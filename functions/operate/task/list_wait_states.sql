@@ -27,7 +27,8 @@ begin
 				and (s.lease_number = t.lease_number and s.state = 'WAITING' and s.until <> 'ALL' and s.group_id is not null) is true)
 	from unnest(list_wait_states.task_ids) with ordinality i (id, ordinal)
 	cross join lateral (
-		select o.name, o.status, o.created_at, o.waits_for, o.also_waits_for, o.expires_at, o.sequence_key, o.sequence_number, o.policy,
+		select o.name, o.status, o.created_at, pgqueue._blocked_by(o.claimable, o.waits_for) as waits_for,
+			o.also_waits_for, o.expires_at, o.sequence_key, o.sequence_number, o.policy,
 			o.suspended_in, o.lease_number, o.status = 'READY' and o.suspended_in = o.lease_number and o.run_after > v_now as suspended
 		from pgqueue.task o
 		where o.namespace = v_namespace and o.id = i.id

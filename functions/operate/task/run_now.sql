@@ -34,6 +34,7 @@ declare
 	v_due timestamptz;
 	v_expires_at timestamptz;
 	v_suspended boolean;
+	v_in_line boolean;
 	v_signal text;
 	v_result pgqueue.run_now_result;
 begin
@@ -43,8 +44,9 @@ begin
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
 		v_due := pgqueue._add_delay(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
-		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number, t.expires_at
-		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at
+		select t.status, t.run_after, pgqueue._blocked_by(t.claimable, t.waits_for), t.queue,
+			t.suspended_in = t.lease_number, t.expires_at, pgqueue._is_wait(t.waits_for, 'key')
+		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at, v_in_line
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		for no key update skip locked;
@@ -63,7 +65,7 @@ begin
 			if v_suspended then
 				perform pgqueue._move_deadline(v_namespace, v_id, v_due, p_only_sleeps => true);
 			end if;
-			if pgqueue._is_wait(v_result.waits_for, 'key') then
+			if v_in_line then
 				-- The new due time may be in the future, and a task that is not due must not stay in line for a resource key, where it
 				-- could hold up tasks that are due. So remove the wait. The next claim of the task checks the key's limits again.
 				perform pgqueue._set_waits(v_namespace, v_id, null);

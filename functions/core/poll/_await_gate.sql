@@ -1,0 +1,33 @@
+{{- define "gate" -}}
+hashtextextended(coalesce(c.namespace || p_batch_of, c.namespace), coalesce(c.peer_key, 0) # date_part('epoch', c.now)::bigint)
+{{- end -}}
+-- For a poll whose gate, an advisory lock, is held by the poll of a peer. The first such poll waits, and then claims on behalf of all: the
+-- others claim nothing. It waits for a second at most, and the next second has another gate, so a stalled worker delays its peers once.
+--
+-- A subscriber of _on_claimed closes the gate while tasks become available a few at a time. Concurrent polls would divide them into ever
+-- smaller claims. One after another, each takes all that have accumulated, so claims get larger when the server is busy.
+create or replace function pgqueue._await_gate(p_claim pgqueue._claiming, p_batch_of text)
+returns pgqueue._claiming
+language plpgsql
+volatile
+as $$
+declare
+	c alias for p_claim;
+begin
+	if c.max_tasks = 0 then
+		return c;
+	end if;
+	c.notify := array[]::text[]; -- poll adds to it
+	c.queued := pg_try_advisory_xact_lock(~c.gate);
+	if not c.queued then
+		c.ranges := array[]::pgqueue._claim_range[];
+		return c;
+	end if;
+	perform set_config('lock_timeout', '1s', true), pg_advisory_xact_lock_shared(c.gate);
+	raise no_data_found; -- rolls back this block, which releases both locks
+exception when no_data_found or lock_not_available or deadlock_detected then
+	c.now := pgqueue._now();
+	c.gate := {{ template "gate" }};
+	return c;
+end
+$$;

@@ -1,0 +1,49 @@
+-- Like _take_resource_keys, but waits briefly for the keys, in byte order. So claims that share a key follow each other, and each gets all
+-- its tasks, instead of a few and another try. It does not wait for a transaction that another claim has found stalled.
+--
+-- A transaction counts as stalled if it keeps a key throughout the second of two waits. That one is longer if the claim has nothing else
+-- to do, because a slow commit can look the same, and setting the key's tasks aside for it would only add to the server's load.
+-- stalled: the keys that stalled transactions have locked.
+create or replace function pgqueue._await_resource_keys(
+	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._asking[], p_tasks integer,
+	out taken pgqueue._asking[], out fence bigint, out stalled text[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_limit text := '50ms';
+	v_lock_timeout text;
+	v_locked bigint;
+	v_lockers jsonb;
+begin
+	loop
+		begin
+			v_lock_timeout := pgqueue._swap_lock_timeout(v_limit);
+			select count(*), max(l.fence) into v_locked, fence
+			from unnest(p_requests) a
+			cross join lateral (
+				select k.fence from pgqueue.resource_key k
+				where k.namespace = p_namespace and k.key = a.key and not {{ template "locker has stalled" }}
+				limit 1
+				for no key update
+			) l;
+			v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
+			exit when v_locked < cardinality(p_requests);
+			taken := p_requests;
+			fence := greatest(fence, (extract(epoch from p_claim.now) * 1000000)::bigint) + p_tasks;
+			return;
+		exception when lock_not_available or deadlock_detected then
+			if v_lockers is not null then
+				stalled := array(
+					select l.key from jsonb_each(pgqueue._key_lockers(p_namespace, p_requests)) l where l.value = v_lockers -> l.key);
+				exit;
+			end if;
+			v_lockers := pgqueue._key_lockers(p_namespace, p_requests);
+			v_limit := case when pgqueue._holds_up_others(p_claim, array(select jsonb_object_keys(v_lockers)))
+				then '150ms' else '450ms' end;
+		end;
+	end loop;
+	select k.taken, k.fence into taken, fence from pgqueue._take_resource_keys(p_namespace, p_requests, p_tasks, p_claim.now) k;
+end
+$$;

@@ -1,0 +1,84 @@
+package mutation
+
+var lines = []Mutation{
+	{
+		Name:  "scouts that wait for each other",
+		Edits: []Edit{{"_join_lines", "p_rooms[v_index].lines[i].scout := null;", ""}, {"_line_heads", "count(*) = 0", "true"}},
+		Tests: "TestS9_LinesDoNot",
+	},
+	{
+		Name:  "poll that forgets the peers who left their tasks to it",
+		Edits: []Edit{{"poll", "elsif c.queued", "elsif false"}},
+		Tests: "TestS22_PollsFollow",
+	},
+	{
+		Name:  "woken tasks that leave their line",
+		Edits: []Edit{{"_wake_tasks", "p_in_line and", "false and"}},
+		Tests: "TestS22_OverlappingClaims",
+	},
+	{
+		Name:  "collision that blocks the tasks",
+		Edits: []Edit{{"_record_stalls", "where n.key = any (p_stalled) or l.known is not false", ""}},
+		Tests: "TestS22_CollisionWritesNothing",
+	},
+	{
+		Name:  "sweep that wakes the tasks of a stalled key",
+		Edits: []Edit{{"_check_lines", " except select unnest(v_stalled)", ""}},
+		Tests: "TestS23_",
+	},
+	{
+		Name:  "lines of a stall forgotten",
+		Edits: []Edit{{"_complete_lines", "where r.stalls <> '{}'", "where false"}},
+		Tests: "TestS23_",
+	},
+	{
+		Name:  "lines without scouts",
+		Edits: []Edit{{"_join_lines", "v_line.scout := v_task.id;", ""}},
+		Tests: "TestS22_KeysThatAreFullInTurn",
+	},
+	{
+		Name:  "backlog set aside task by task",
+		Edits: []Edit{{"_admit", "if v_limit is not null", "if false"}},
+		Tests: "TestS7_BacklogIsSetAsideInBulk",
+	},
+	{
+		Name:  "woken task shown as blocked",
+		Edits: []Edit{{"_blocked_by", "p_claimable is not true", "true"}},
+		Tests: "TestS6_WokenTask",
+	},
+	{
+		Name:  "woken task of another type that holds up its line",
+		Edits: []Edit{{"_neglected_heads", "where h.awake", "where false"}},
+		Tests: "TestS2_WokenTask",
+	},
+	{
+		Name:  "woken task that loses its slot to a new one",
+		Edits: []Edit{{"_line_heads", "p_now - interval '1 second'", "p_now"}},
+		Tests: "TestS8_WokenTask",
+	},
+	{
+		Name:  "unrecorded lines not searched",
+		Edits: []Edit{{"_read_rooms", "if v_unknown is not null", "if false"}},
+		Tests: "TestS8_UnrecordedLines",
+	},
+	{
+		Name:  "stray tasks not searched",
+		Edits: []Edit{{"_stray_tasks", "where not exists", "where false and not exists"}},
+		Tests: "TestS8_UnrecordedLines",
+	},
+	{
+		Name:  "unchecked holders dropped",
+		Edits: []Edit{{"_read_rooms", "k.holders[n.checked + 1:] || ", ""}},
+		Tests: "TestS1_ManyHolders",
+	},
+	{
+		Name:  "rates that reopen only in a search",
+		Edits: []Edit{{"_sweep_resource_keys", "s.cursors -> 'openings'", "null"}},
+		Tests: "TestS14_BesideMany",
+	},
+	{
+		Name:  "limited tasks that wake all workers",
+		Edits: []Edit{{"_wake_peers", "and c.exclusive is null", ""}},
+		Tests: "TestL35_LimitedTasks",
+	},
+}
