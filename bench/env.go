@@ -23,7 +23,7 @@ import (
 var localSettings = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 	"shared_buffers": "1GB", "max_wal_size": "8GB", "checkpoint_timeout": "30min",
-	"max_connections": "200", "log_min_messages": "error",
+	"max_connections": "500", "log_min_messages": "error",
 }
 
 // env holds a run's settings, and the PostgreSQL server and databases that it uses. Each system under test has its own database, so that it

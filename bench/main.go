@@ -65,7 +65,7 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that W17 starts with")
 	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long W24 runs before the snapshot")
 	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in W24")
-	f.DurationVar(&o.keyLength, "key-duration", 0, "how long W25 runs with the snapshot, and without (default 15s, with --quick 1s)")
+	f.DurationVar(&o.keyLength, "key-duration", 0, "how long W25 and W33 measure each backlog (default 15s, with --quick 1s)")
 	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 or W24 to, as SVG")
 	f.StringVar(&o.merge, "merge", "", "measure nothing, and report these JSON `files` of earlier runs together, such as a.json,b.json")
 	if err := f.Parse(args); err != nil {

@@ -81,6 +81,10 @@ func (g group) table(b *strings.Builder) {
 		g.fleetTable(b)
 		return
 	}
+	if g.Workload == "W33" {
+		g.featureTable(b)
+		return
+	}
 	reference := bareName
 	if g.Workload == "W3" {
 		reference = bareHeldSystem().name

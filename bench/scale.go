@@ -31,8 +31,8 @@ type scale struct {
 	schedules       int                // W13: schedules that are due together
 	awaited         int                // W14: tasks that the client awaits
 	members         int                // W15: members of the group
-	keyLength       time.Duration      // W25: duration of each run
-	fleets          bool               // whether to run W30
+	keyLength       time.Duration      // W25, W33: duration of each run
+	fleets          bool               // whether to run W30 and W33
 	endToEnd        int                // W31: tasks that are sent in batches; a twentieth as many are sent one at a time
 	long            longScale
 }
