@@ -103,3 +103,20 @@ func TestHistoryStoredSettings(t *testing.T) {
 		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 	}
 }
+
+// Running, woken and blocked tasks keep their slots and places, and continue without maintenance.
+func TestHistoryStoredLines(t *testing.T) {
+	const firstWithKeyStates = 26
+	for _, version := range olderReleases(t) {
+		if version < firstWithKeyStates {
+			continue
+		}
+		conn := upgradeWithData(t, version, "testdata/released_lines.sql", "select json_agg(t order by t.id)::text from pgqueue.task_view t")
+		execute(t, conn, "select pgqueue.enqueue('t', '17', resource_keys => '{k}', priority => -1)")
+		for next := 12; next <= 17; next++ {
+			wantResult(t, conn, "select string_agg(c.payload::text, ' ') from pgqueue.lease l, pgqueue.claim(l.id, max_tasks => 10) c", fmt.Sprint(next))
+			execute(t, conn, fmt.Sprintf("select pgqueue.complete(id, lease_number) from pgqueue.task_view where payload = '%d'", next-1))
+		}
+		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	}
+}
