@@ -53,7 +53,8 @@ begin
 		fence := v_waited.fence;
 		v_stalled := v_waited.stalled;
 		slow := pgqueue._now() - v_now > interval '10 ms';
-		if slow then -- a rate counts from the real start, which must precede the tasks' expiry
+		-- A rate counts from the real start, which must precede the tasks' expiry. The tasks of a batch share one start time.
+		if slow and p_claim.together is null then
 			select least(pgqueue._now(), min(t.expires_at) - interval '1 microsecond') into v_now from unnest(p_tasks) t;
 		end if;
 	else
