@@ -526,6 +526,7 @@
 {{ template "feature/scope/_holds_up_others.sql" . }}
 {{ template "feature/scope/_block_backlog.sql" . }}
 {{ template "feature/scope/_key_lockers.sql" . }}
+{{ template "feature/scope/_skipped_tasks.sql" . }}
 
 -- feature/failure
 {{ template "feature/failure/_check_on_failure.sql" . }}

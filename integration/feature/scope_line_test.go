@@ -211,6 +211,52 @@ func TestS9_LinesDoNotWaitForEachOther(t *testing.T) {
 	}
 }
 
+// S6: tasks whose first key has become free are soon listed with the key that still blocks them.
+func TestS6_ListedWithTheKeyThatIsFull(t *testing.T) {
+	t.Parallel()
+	q := newLineEnv(t)
+	running := q.starts(q.load(1, onKey)...)
+	q.load(5, "'resource_keys', array['k', 'z']")
+	q.starts()
+	q.limit("'z', capacity => 0")
+	q.complete(running)
+	q.starts()
+	q.after(2 * time.Second)
+	q.starts()
+	q.wantBlocked("z", 5)
+}
+
+// S5, L13: one step of the sweep gets past a blocked backlog of a type that has lost its workers.
+func TestS5_BacklogWithoutWorkers(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newLineEnv(t)
+	ids := q.load(300, onKey+", 'task_name', case when i < 299 then 'other' else 'work' end")
+	q.complete(q.starts(ids[0]))
+	q.Expire(t, q.lease)
+	q.lease = Value[uuid.UUID](t, q.Pool, "select pgqueue.open_lease('w', task_names => '{work}', namespace => $1::text)", q.NS)
+	q.Sweep(t)
+	q.starts(ids[299])
+}
+
+// S5, Y2: a batch does not wait if only its key's capacity keeps it from filling.
+func TestS5_BatchLargerThanTheCapacity(t *testing.T) {
+	t.Parallel()
+	q := newLineEnv(t)
+	q.limit("'k', capacity => 2")
+	q.load(10, onKey)
+	lease := Value[uuid.UUID](t, q.Pool,
+		"select pgqueue.open_lease('w', task_names => '{work}', batch_names => '{work}', namespace => $1::text)", q.NS)
+	for i := range 3 {
+		batch, err := gen.Claim(t.Context(), q.Pool,
+			gen.ClaimParams{LeaseID: lease, MaxTasks: new(5), BatchOf: new("work"), BatchWait: new(time.Minute), Namespace: &q.NS})
+		if err != nil || len(batch) != 2 {
+			t.Fatalf("batch %d has %d tasks, want 2: %v", i, len(batch), err)
+		}
+		q.complete(batch)
+	}
+}
+
 // S1: far below its capacity, a claim checks only some of a key's holders. The limit is exact all the same.
 func TestS1_ManyHolders(t *testing.T) {
 	slow.Test(t)

@@ -326,7 +326,7 @@ var All = append([]Mutation{
 	{
 		Name:  "waiting tasks woken in no order",
 		Edits: []Edit{{"_wake", "order by t.run_after, t.id", "order by t.run_after desc, t.id desc"}},
-		Tests: "TestS8_",
+		Tests: "TestS3_S5_EveryEnd",
 	},
 	{
 		Name:  "outcome that waits for who has locked a waiting task",

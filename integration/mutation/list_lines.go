@@ -2,9 +2,29 @@ package mutation
 
 var lines = []Mutation{
 	{
+		Name:  "skipped tasks that keep their old key",
+		Edits: []Edit{{"_skipped_tasks", "r.free > 0", "false"}},
+		Tests: "TestS6_Listed",
+	},
+	{
+		Name:  "backlog without workers passed task by task",
+		Edits: []Edit{{"_neglected_heads", "if v_abandoned is not null", "if false"}},
+		Tests: "TestS5_BacklogWithout",
+	},
+	{
+		Name:  "limited batch that waits to fill",
+		Edits: []Edit{{"_batch_due", " + v_blocked", ""}},
+		Tests: "TestS5_BatchLarger",
+	},
+	{
+		Name:  "scouts that are never forgotten",
+		Edits: []Edit{{"_complete_lines", "where l.scout is not null", "where false"}, {"_line_heads", "count(*) = 0", "true"}},
+		Tests: "TestS22_KeysThatAreFullInTurn",
+	},
+	{
 		Name:  "scouts that wait for each other",
 		Edits: []Edit{{"_join_lines", "p_rooms[v_index].lines[i].scout := null;", ""}, {"_line_heads", "count(*) = 0", "true"}},
-		Tests: "TestS9_LinesDoNot",
+		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
 		Name:  "poll that forgets the peers who left their tasks to it",

@@ -22,6 +22,8 @@ declare
 	v_oldest timestamptz;
 	v_expiry timestamptz;
 	v_cut_off boolean;
+	v_woken uuid[];
+	v_blocked bigint := bigint '0';
 begin
 	if p_ranges is null then
 		p_ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_max_lanes, true);
@@ -31,19 +33,21 @@ begin
 			return;
 		end if;
 	end if;
-	select count(*)::integer, min(m.run_after), min(m.expires_at), bool_or(m.ordinal = v_max_rows) into tasks, v_oldest, v_expiry, v_cut_off
+	select count(*)::integer, min(m.run_after), min(m.expires_at), bool_or(m.ordinal = v_max_rows),
+		array_agg(m.id) filter (where m.waits_for is not null)
+	into tasks, v_oldest, v_expiry, v_cut_off, v_woken
 	from (
-		select s.run_after, s.expires_at, s.ordinal
+		select s.run_after, s.expires_at, s.waits_for, s.id, s.ordinal
 		from (
-			select d.name, d.policy, d.run_after, d.expires_at, row_number() over () as ordinal
+			select d.name, d.policy, d.run_after, d.expires_at, d.waits_for, d.id, row_number() over () as ordinal
 			from unnest(p_ranges) r
 			cross join lateral (
-				(select t.name, t.policy, t.run_after, t.expires_at
+				(select t.name, t.policy, t.run_after, t.expires_at, t.waits_for, t.id
 				from pgqueue.task_live t
 				where r.last_due is null and t.namespace = p_namespace and t.id = r.id and (t.claimable and t.run_after <= p_now) is true
 				limit 1)
 				union all
-				(select t.name, t.policy, t.run_after, t.expires_at
+				(select t.name, t.policy, t.run_after, t.expires_at, t.waits_for, t.id
 				from pgqueue.task_live t
 				where r.last_due is not null and t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority
 					and t.lane = r.lane and (t.run_after, t.id) >= (r.run_after, r.id) and t.run_after <= p_now
@@ -59,7 +63,31 @@ begin
 			and not pgqueue._past_expiry(s.expires_at, p_now) or s.ordinal = v_max_rows
 		limit p_size
 	) m;
-	due_at := case when tasks = p_size or v_cut_off then '-infinity'
+	if v_woken is not null and tasks < p_size then
+		-- Only as many tasks are woken as their limit allows, so those behind them in their lines (see _blocked_by) count too.
+		select count(*) into v_blocked
+		from (
+			select from (
+				select distinct on (t.waits_for, t.queue, t.priority) t.*
+				from unnest(v_woken) i (id)
+				cross join lateral (
+					select o.waits_for, o.queue, o.priority, o.run_after, o.id from pgqueue.task_live o
+					where o.namespace = p_namespace and o.id = i.id limit 1
+				) t
+				order by t.waits_for, t.queue, t.priority, t.run_after desc, t.id desc
+			) w
+			cross join lateral (
+				select o.name, o.policy, o.expires_at, o.claimable from pgqueue.task_live o
+				where o.namespace = p_namespace and o.waits_for = w.waits_for and o.queue = w.queue and o.priority = w.priority
+					and (o.run_after, o.id) > (w.run_after, w.id)
+				order by o.run_after, o.id limit 2 * p_size
+			) b
+			where not b.claimable and b.name = any (p_task_names) and pgqueue._is_capable(p_task_names, b.policy)
+				and not pgqueue._past_expiry(b.expires_at, p_now)
+			limit p_size
+		) n;
+	end if;
+	due_at := case when tasks + v_blocked >= p_size or v_cut_off then '-infinity'
 		else least(pgqueue._add_delay(v_oldest, p_wait), v_expiry - interval '1 second') end;
 end
 $$;

@@ -32,6 +32,9 @@ begin
 		woken := woken || v_woken;
 	end if;
 	more := woken is not null or v_stalled is not null;
+	if p_check and v_free is not null then
+		woken := woken || pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_rooms, p_now), true);
+	end if;
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
 	from unnest(v_rooms) r
 	where cardinality(r.lines) > 0 and (r.per is not null or r.opens_at is not null);
