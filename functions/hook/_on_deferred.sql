@@ -1,5 +1,5 @@
 {{- /* Whether _start_tasks leaves the task t to a subscriber of _on_claimed, which starts it or lets it wait. */ -}}
-{{- define "start is deferred" }}t.resource_keys is not null{{ end -}}
+{{- define "start is deferred" }}(cardinality(t.resource_keys) > 0) is true{{ end -}}
 -- Called when _start_tasks has started only some of the tasks at p_ctids. Returns its result, p_started, with the others added.
 create or replace function pgqueue._on_deferred(p_namespace text, p_ctids tid[], p_started pgqueue._claimed)
 returns pgqueue._claimed

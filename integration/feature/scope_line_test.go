@@ -290,3 +290,15 @@ func TestS14_BesideManyBlockedKeys(t *testing.T) {
 		q.starts(id)
 	}
 }
+
+// L17: a task with an empty list of resource keys has none, so it can be prefetched.
+func TestL17_EmptyKeyList(t *testing.T) {
+	t.Parallel()
+	q := newLineEnv(t)
+	Exec(t, q.Pool, "select pgqueue.enqueue('work', resource_keys => k::text[], namespace => $1::text) from unnest(array['{k}', '{}', '{}']) k", q.NS)
+	Exec(t, q.Pool, "update pgqueue.task_live set priority = 1 where namespace = $1::text and resource_keys = '{k}'", q.NS)
+	tasks, err := gen.Claim(t.Context(), q.Pool, gen.ClaimParams{LeaseID: q.lease, MaxTasks: new(3), Prefetch: new(2), Namespace: &q.NS})
+	if err != nil || len(tasks) != 3 || tasks[0].Fence == nil || tasks[1].Fence != nil {
+		t.Errorf("claimed %s, %v; want three tasks, and a fence only for the first", Show(tasks), err)
+	}
+}

@@ -25,7 +25,7 @@ begin
 	if (c.deferred is not null or c.suspects or c.last_attempts) and not p_batch then
 		select array_agg(p.id) into ids
 		from unnest(c.tasks[p_starting + 1:]) p
-		where p.attempt >= p.max_attempts or p.resource_keys is not null
+		where p.attempt >= p.max_attempts or p.resource_keys <> '{}'
 			or (c.suspects or c.last_attempts) and (
 				select t.crash_limit is not null or pgqueue._expires_soon(t.expires_at, t.started_at)
 				from pgqueue.task_live t where t.namespace = p_namespace and t.id = p.id);

@@ -27,10 +27,10 @@ begin
 	end if;
 	v_started := v_result.started;
 	foreach v_task in array c.tasks loop
-		if v_task.resource_keys is not null then
+		if v_task.resource_keys <> '{}' then
 			continue when v_task.id is distinct from (v_started[v_next]).id;
 			v_task := v_started[v_next];
-			v_task.fence := case when v_task.resource_keys <> '{}' then v_result.fence + v_next end;
+			v_task.fence := v_result.fence + v_next;
 			v_next := v_next + 1;
 		end if;
 		v_tasks := v_tasks || v_task;
