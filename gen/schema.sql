@@ -3684,7 +3684,9 @@ create table pgqueue.task_type ( -- table
 	-- True if a codec encodes the payloads, so that no setting may read them. Otherwise null.
 	encoded boolean,
 	-- The name with which the type's keys are hashed, if it is not its own; see share_keys.
-	key_name text
+	key_name text,
+	active_key_template text,
+	window_key_template text
 );
 
 -- Active keys. The primary key guarantees that each key has at most one holder. A row whose task is settled or deleted is stale: the key is

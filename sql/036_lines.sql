@@ -85,5 +85,3 @@ select t.namespace, t.id, t.name, t.queue, t.status, case when t.claimable is no
 	t.payload, t.metadata, t.resource_keys, t.policy, t.result, t.progress
 from pgqueue.task t
 left join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id;
-
-{{ .functions }}
