@@ -279,13 +279,13 @@ func RetryAfter(delay time.Duration, err error, closed ...string) error {
 // closes wraps a handler's error, and asks the worker to close the given resource keys, so that no task with one of them starts until delay
 // has passed. Renaming this type would change users' traces, which show its name in the attribute error.type.
 type closes struct {
-	error
-
+	err   error
 	keys  []string
 	delay time.Duration
 }
 
-func (c closes) Unwrap() error { return c.error }
+func (c closes) Error() string { return c.err.Error() }
+func (c closes) Unwrap() error { return c.err }
 
 func withClosedKeys(err error, delay time.Duration, keys []string) error {
 	if len(keys) == 0 || delay <= 0 {

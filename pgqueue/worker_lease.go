@@ -53,7 +53,7 @@ type lease struct {
 //
 // If the reply to a claim is lost, or a failover loses commits, the worker and the database may disagree about which tasks run under the
 // lease. The worker then retires the lease, which means that it claims no more tasks under it. Its heartbeats resolve the differences (see
-// heartbeat.go), and it is closed when its last task ends. A lease is also retired after tasksPerLease tasks.
+// worker_heartbeat.go), and it is closed when its last task ends. A lease is also retired after tasksPerLease tasks.
 type leases struct {
 	w              *Worker
 	instance       string // a random ID stored with each lease, so that list_workers shows them as one worker

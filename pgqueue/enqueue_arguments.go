@@ -9,8 +9,8 @@ import (
 )
 
 // arguments converts requests to the arguments of a SQL enqueue function. The field form selects which of three fields receives the result:
-// single for try_enqueue, arrays for enqueue_arrays, or item for one JSON item of enqueue_many. The method bind, in request.go, does the
-// conversion.
+// single for try_enqueue, arrays for enqueue_arrays, or item for one JSON item of enqueue_many. The method bind, in enqueue_request.go,
+// does the conversion.
 type arguments struct {
 	form     argumentForm
 	requests []Request // exactly one, except for arraysForm

@@ -52,7 +52,7 @@ type run struct {
 }
 
 // These are the values of run.phase, which is 0 until the handler starts. The handler's goroutine changes phaseRunning to phaseReturned
-// when the handler ends. The watchdog (see stuck.go) changes phaseRunning to phaseDetached when it stops waiting for a stuck handler. Both
+// when the handler ends. The watchdog changes phaseRunning to phaseDetached when it stops waiting for a stuck handler. Both
 // use compare-and-swap, so only one succeeds, and that goroutine frees the run's concurrency slot.
 const (
 	phaseRunning = iota + 1
@@ -130,7 +130,7 @@ func (w *Worker) execute(r *run) {
 
 // finish queues a run's outcome, after the handler and middleware have returned, panicked or called runtime.Goexit. It queues nothing in
 // three cases:
-//   - The watchdog (see stuck.go) has detached the run as stuck.
+//   - The watchdog (see worker_stuck.go) has detached the run as stuck.
 //   - The task must run again in another batch.
 //   - The handler failed, and its context was cancelled because of a shutdown or a lost lease.
 func (w *Worker) finish(r *run) {
