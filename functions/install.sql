@@ -185,6 +185,8 @@
 {{ template "core/request/_template_keys.sql" . }}
 {{ template "core/request/_apply_templates.sql" . }}
 {{ template "core/request/_template_error.sql" . }}
+{{ template "core/request/_selection_error.sql" . }}
+{{ template "core/request/_template_key.sql" . }}
 {{ template "core/request/_declared_key.sql" . }}
 {{ template "core/request/_resolve_keys.sql" . }}
 {{ template "core/request/_resolve.sql" . }}
@@ -713,6 +715,7 @@
 {{ template "operate/type/_selector.sql" . }}
 {{ template "operate/type/_check_type_costs.sql" . }}
 {{ template "operate/type/_check_template.sql" . }}
+{{ template "operate/type/_check_key_template.sql" . }}
 {{ template "operate/type/_check_resource_templates.sql" . }}
 {{ template "operate/type/_check_selector_change.sql" . }}
 {{ template "operate/type/_declared_type.sql" . }}

@@ -2263,7 +2263,7 @@ type AdoptPendingParams struct {
 // gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no
 // key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. namespace: default 'default'.
 //
-// Errors: 22023 the type has no active_key_selector.
+// Errors: 22023 the type has no active_key_selector or active_key_template.
 func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -3057,6 +3057,8 @@ type DeclareTaskParams struct {
 	KnownSettings      []string
 	ResourceCosts      json.RawMessage
 	Encoded            *bool
+	ActiveKeyTemplate  *string
+	WindowKeyTemplate  *string
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -3072,8 +3074,13 @@ type DeclareTaskParams struct {
 // text, and an object or array as the SHA-256 of its canonical JSON. A missing or null value raises PQ004. A path error or
 // multiple values raise PQ005.
 //
-// window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the
-// size limit for the payload's JSON text; default 1 MiB.
+// active_key_template: in place of a selector, text with one or more paths in braces, such as 'order:{$.shop}:{$.id}'. Each
+// must select one string, number or boolean, with the errors of a selector. In each value but the last, a backslash is put
+// before a backslash and before the character that follows the path, so that values cannot run together. A key that a caller
+// passes must match, with or without those backslashes, or the enqueue raises PQ003.
+//
+// window_key_required, window_key_selector, window_key_template: the same for the window key; they require window_length.
+// max_payload_bytes: the size limit for the payload's JSON text; default 1 MiB.
 //
 // resource_keys: keys added to every task of the type; see declare_scope. 'api:acme' is a literal key. In
 // 'tenant:{$.tenant_id}', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces
@@ -3101,7 +3108,7 @@ type DeclareTaskParams struct {
 //
 // known_settings: the settings that the caller can express, in place of keep_limits. An omitted setting is reset if it is
 // listed, and kept otherwise, so '{}' changes only what the call passes. They are named like the arguments, except that
-// active_key and window_key each stand for that key's requirement, selector and length, and on_failure includes
+// active_key and window_key each stand for that key's requirement, selector, template and length, and on_failure includes
 // on_failure_discarded.
 //
 // encoded: true if a codec encodes the type's payloads. A setting with a path into the payload then raises PQ005, except for
@@ -3110,8 +3117,9 @@ type DeclareTaskParams struct {
 // release: the application's release number, which must be positive; default none. The call is ignored, with a WARNING, if a
 // higher release has declared the type; see declaration_warnings.
 //
-// Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad
-// fairness or sequence key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.
+// Errors: 22023 and 22004 bad argument, selector or template, or an on_failure that is not declared or would form a loop, PQ006
+// bad text in a key, PQ007 bad window, PQ009 active_key_selector or active_key_template changed while pending tasks have keys
+// from the old one.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -3143,6 +3151,8 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optionalSlice(&a, "known_settings", "text[]", p.KnownSettings)
 	optionalSlice(&a, "resource_costs", "jsonb", p.ResourceCosts)
 	optional(&a, "encoded", "boolean", p.Encoded)
+	optional(&a, "active_key_template", "text", p.ActiveKeyTemplate)
+	optional(&a, "window_key_template", "text", p.WindowKeyTemplate)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 

@@ -1599,7 +1599,9 @@ create function pgqueue.declare_task(
 	release bigint default null,
 	known_settings text[] default null,
 	resource_costs jsonb default null,
-	encoded boolean default null
+	encoded boolean default null,
+	active_key_template text default null,
+	window_key_template text default null
 ) returns void;
 
 -- Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits,

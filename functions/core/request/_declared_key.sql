@@ -33,10 +33,8 @@ begin
 		end;
 	end if;
 	if jsonb_array_length(v_found) is distinct from 1 and v_found is distinct from '[]' then
-		refusal := pgqueue._error_receipt('PQ005',
-			format('key_selector_failed: selector %s of %s for task %s: %s', p_selector, p_what, to_jsonb(p_task_name),
-				coalesce(v_failed, format('it selects %s values, and must select one', jsonb_array_length(v_found)))),
-			jsonb_build_object('what', p_what, 'selector', p_selector::text));
+		refusal := pgqueue._selection_error(p_task_name, p_what, p_selector::text,
+			coalesce(v_failed, format('it selects %s values, and must select one', jsonb_array_length(v_found))));
 		return;
 	elsif jsonb_typeof(v_found -> 0) = any ('{object,array}') then
 		key := encode(pgqueue._sha256(v_found -> 0), 'hex');
@@ -44,10 +42,7 @@ begin
 		key := v_found ->> 0;
 	end if;
 	if key is null then
-		refusal := pgqueue._error_receipt('PQ004',
-			format('uniqueness_required: selector %s of %s for task %s finds nothing in the payload', p_selector, p_what,
-				to_jsonb(p_task_name)),
-			jsonb_build_object('what', p_what, 'selector', p_selector::text));
+		refusal := pgqueue._selection_error(p_task_name, p_what, p_selector::text, null);
 	elsif p_given <> key then
 		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);
 	end if;

@@ -22,12 +22,20 @@ begin
 		r.refusal := pgqueue._error_receipt('PQ007', 'invalid_window: ' || pgqueue._duration_error('window_length', r.window_length));
 		return r;
 	elsif y.active_required and v_derive is not true then
-		v_declared := pgqueue._declared_key(r.task_name, 'active_key', y.active_selector, r.payload, r.active_key);
+		if y.active_key_template is null then
+			v_declared := pgqueue._declared_key(r.task_name, 'active_key', y.active_selector, r.payload, r.active_key);
+		else
+			v_declared := pgqueue._template_key(r.task_name, 'active_key', y.active_key_template, r.payload, r.active_key);
+		end if;
 		r.active_key := v_declared.key;
 		r.refusal := v_declared.refusal;
 	end if;
 	if y.window_required and (r.refusal).error_code is null then
-		v_declared := pgqueue._declared_key(r.task_name, 'window_key', y.window_selector, r.payload, r.window_key);
+		if y.window_key_template is null then
+			v_declared := pgqueue._declared_key(r.task_name, 'window_key', y.window_selector, r.payload, r.window_key);
+		else
+			v_declared := pgqueue._template_key(r.task_name, 'window_key', y.window_key_template, r.payload, r.window_key);
+		end if;
 		r.window_key := v_declared.key;
 		r.refusal := v_declared.refusal;
 		if r.window_length <> y.window_length then

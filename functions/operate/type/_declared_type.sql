@@ -27,7 +27,7 @@ begin
 	y.name := p_old.name;
 	y.key_name := p_old.key_name;
 	y.declared_at := p_old.declared_at;
-	y.active_required := y.active_required is true or y.active_selector is not null;
+	y.active_required := y.active_required is true or num_nonnulls(y.active_selector, y.active_key_template) > 0;
 	y.window_required := y.window_length is not null;
 	if y.window_key_only and not y.window_required then
 		y.window_key_only := null;

@@ -23,7 +23,7 @@ declare
 begin
 	select y.* into v_type
 	from pgqueue.task_type y
-	where y.namespace = v_namespace and y.name = adopt_pending.task_name and y.active_selector is not null;
+	where y.namespace = v_namespace and y.name = adopt_pending.task_name and num_nonnulls(y.active_selector, y.active_key_template) > 0;
 	if not found then
 		raise exception using errcode = '22023',
 			message = format('task %s has no declared active_key_selector, so no keys can be made for its tasks',
@@ -34,11 +34,12 @@ begin
 		array_agg(e.error)
 	into v_ids, v_keys, v_lock_keys, v_errors
 	from (
-		select t.id, d.refusal, case when v_type.active_selector::text = '$'
-			then pgqueue._derived_key(v_namespace, v_key_name, t.queue, t.payload) else d.key end as key
+		select t.id, coalesce(d.refusal, m.refusal) as refusal, case when v_type.active_selector::text = '$'
+			then pgqueue._derived_key(v_namespace, v_key_name, t.queue, t.payload) else coalesce(d.key, m.key) end as key
 		from pgqueue.task_live t
 		left join lateral pgqueue._declared_key(v_type.name, 'active_key', v_type.active_selector, t.payload, null) d
 			on v_type.active_selector::text <> '$'
+		cross join lateral pgqueue._template_key(v_type.name, 'active_key', v_type.active_key_template, t.payload, null) m
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
 			and (select true from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = t.id limit 1) is null
 			and not pgqueue._past_expiry(t.expires_at, v_now)
@@ -50,7 +51,7 @@ begin
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
 	with adopted as (
 		update pgqueue.task_live t
-		set lock_key = i.lock_key, active_key = case when v_type.active_selector::text <> '$' then i.key end
+		set lock_key = i.lock_key, active_key = case when v_type.active_selector::text is distinct from '$' then i.key end
 		from unnest(v_ids, v_keys, v_lock_keys) i (id, key, lock_key)
 		where t.namespace = v_namespace and t.id = i.id and t.id = any (v_taken) and t.status in ('READY', 'RUNNING') and t.lock_key is null
 		returning t.id
@@ -70,4 +71,4 @@ end
 $$;
 comment on function pgqueue.adopt_pending is
 'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. namespace: default ''default''.
-Errors: 22023 the type has no active_key_selector.';
+Errors: 22023 the type has no active_key_selector or active_key_template.';

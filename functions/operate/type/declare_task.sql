@@ -27,7 +27,9 @@ create or replace function pgqueue.declare_task(
 	release bigint default null,
 	known_settings text[] default null,
 	resource_costs jsonb default null,
-	encoded boolean default null)
+	encoded boolean default null,
+	active_key_template text default null,
+	window_key_template text default null)
 returns void
 language plpgsql
 volatile
@@ -38,7 +40,8 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_task', declare_task.namespace);
-	v_window_required boolean := coalesce(declare_task.window_key_required, false) or declare_task.window_key_selector is not null;
+	v_window_required boolean := coalesce(declare_task.window_key_required, false)
+		or num_nonnulls(declare_task.window_key_selector, declare_task.window_key_template) > 0;
 	v_active_selector jsonpath := pgqueue._selector('active_key_selector', declare_task.active_key_selector);
 	v_window_selector jsonpath := pgqueue._selector('window_key_selector', declare_task.window_key_selector);
 	v_length_error text := pgqueue._duration_error('window_length', declare_task.window_length);
@@ -56,7 +59,8 @@ declare
 		'on_failure_discarded', declare_task.on_failure_discarded, 'sequence_key', declare_task.sequence_key,
 		'continue_sequence', declare_task.continue_sequence, 'expires_after', declare_task.expires_after,
 		'window_key_only', declare_task.window_key_only, 'known_settings', declare_task.known_settings,
-		'resource_costs', declare_task.resource_costs);
+		'resource_costs', declare_task.resource_costs, 'active_key_template', declare_task.active_key_template,
+		'window_key_template', declare_task.window_key_template);
 	v_created boolean;
 	v_old pgqueue.task_type;
 	v_new pgqueue.task_type;
@@ -76,6 +80,8 @@ begin
 	perform pgqueue._check_type_costs(nullif(declare_task.resource_costs, 'null'), declare_task.resource_keys);
 	perform pgqueue._check_template('fairness_key', declare_task.fairness_key);
 	perform pgqueue._check_template('sequence_key', declare_task.sequence_key);
+	perform pgqueue._check_key_template('active_key', declare_task.active_key_template, v_active_selector);
+	perform pgqueue._check_key_template('window_key', declare_task.window_key_template, v_window_selector);
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
 		perform pgqueue._raise(pgqueue._error_receipt('PQ007',
 			'invalid_window: ' || coalesce(v_length_error, 'a declared window key and window_length must be used together')));
@@ -90,7 +96,7 @@ begin
 	if not pgqueue._accept_declaration(v_namespace, 'type', declare_task.task_name, declare_task.release, v_arguments) then
 		return;
 	end if;
-	perform pgqueue._check_selector_change(v_namespace, declare_task.task_name, v_active_selector);
+	perform pgqueue._check_selector_change(v_namespace, declare_task.task_name, v_active_selector, declare_task.active_key_template);
 	if declare_task.on_failure <> '' then
 		perform pgqueue._check_on_failure(v_namespace, declare_task.task_name, declare_task.on_failure);
 	end if;
@@ -118,7 +124,8 @@ begin
 		window_required = v_new.window_required, window_selector = v_new.window_selector, window_length = v_new.window_length,
 		on_duplicate = v_new.on_duplicate, on_failure = v_new.on_failure, on_failure_discarded = v_new.on_failure_discarded,
 		expires_after = v_new.expires_after, window_key_only = v_new.window_key_only, policy = v_new.policy,
-		resource_costs = v_new.resource_costs, protected_settings = v_new.protected_settings
+		resource_costs = v_new.resource_costs, protected_settings = v_new.protected_settings,
+		active_key_template = v_new.active_key_template, window_key_template = v_new.window_key_template
 	where y.namespace = v_namespace and y.name = declare_task.task_name;
 	v_old.protected_settings := v_new.protected_settings; -- the same values from another program are no change
 	if v_created or v_old *<> v_new then -- the operator *<> compares the rows' bytes, because jsonpath has no equality operator
@@ -135,14 +142,15 @@ comment on function pgqueue.declare_task is
 'Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client and through any function. Existing tasks are not changed.
 queue, priority, max_attempts, backoff, max_backoff, timeout, lease, expires_after, window_key_only: the type''s defaults; see enqueue.
 active_key_required: callers must pass active_key, or get PQ004. active_key_selector: an SQL/JSON path that selects the key from the payload; ''$'' uses the whole payload, as unique_key does. A string is used as is, a number or boolean as its JSON text, and an object or array as the SHA-256 of its canonical JSON. A missing or null value raises PQ004. A path error or multiple values raise PQ005.
-window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
+active_key_template: in place of a selector, text with one or more paths in braces, such as ''order:{$.shop}:{$.id}''. Each must select one string, number or boolean, with the errors of a selector. In each value but the last, a backslash is put before a backslash and before the character that follows the path, so that values cannot run together. A key that a caller passes must match, with or without those backslashes, or the enqueue raises PQ003.
+window_key_required, window_key_selector, window_key_template: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
 resource_keys: keys added to every task of the type; see declare_scope. ''api:acme'' is a literal key. In ''tenant:{$.tenant_id}'', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces a key, and anything else raises PQ005. on_duplicate: the type''s default, REUSE or LATEST; see enqueue. namespace: default ''default''.
 resource_costs: the default costs; see enqueue. A name is a key, a class or an element of resource_keys, and applies to the tasks that have such a key. A cost may be a path in braces, as in {"llm": "{$.tokens}"}. It must select one number, which is rounded up, or the enqueue raises PQ005.
 fairness_key: the key of tasks that are enqueued without one, written like an element of resource_keys. A path must select exactly one value.
 on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST. It applies to existing tasks too. That failure task gets the same payload and metadata, and no active, window or sequence key; see get_failure. If this call omits on_failure, the stored one is kept; '''' removes it. on_failure_discarded: with on_failure, also enqueue it for DISCARDED tasks, except superseded ones; default false.
 sequence_key: the sequence key of tasks that are enqueued without one, written like fairness_key, such as ''customer:{$.customer_id}''. continue_sequence: the type''s default; see enqueue.
 keep_limits: if true, keep the stored resource_keys, resource_costs, fairness_key, sequence_key, continue_sequence and max_payload_bytes when this call omits them; default false. It also keeps expires_after and window_key_only if a call with known_settings or release has set them.
-known_settings: the settings that the caller can express, in place of keep_limits. An omitted setting is reset if it is listed, and kept otherwise, so ''{}'' changes only what the call passes. They are named like the arguments, except that active_key and window_key each stand for that key''s requirement, selector and length, and on_failure includes on_failure_discarded.
+known_settings: the settings that the caller can express, in place of keep_limits. An omitted setting is reset if it is listed, and kept otherwise, so ''{}'' changes only what the call passes. They are named like the arguments, except that active_key and window_key each stand for that key''s requirement, selector, template and length, and on_failure includes on_failure_discarded.
 encoded: true if a codec encodes the type''s payloads. A setting with a path into the payload then raises PQ005, except for the active_key_selector ''$''. If this call omits it, the stored value is kept.
 release: the application''s release number, which must be positive; default none. The call is ignored, with a WARNING, if a higher release has declared the type; see declaration_warnings.
-Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad fairness or sequence key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';
+Errors: 22023 and 22004 bad argument, selector or template, or an on_failure that is not declared or would form a loop, PQ006 bad text in a key, PQ007 bad window, PQ009 active_key_selector or active_key_template changed while pending tasks have keys from the old one.';

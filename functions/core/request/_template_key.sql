@@ -1,0 +1,41 @@
+-- _declared_key for a template, such as order:{$.shop}:{$.id}. Each path is replaced by the string, number or boolean that it selects.
+--
+-- The values ("a:b", "c") and ("a", "b:c") must not give one key. So in each value but the last, a backslash is put before any backslash,
+-- and before the character that follows the path in the template. A producer that formats the key itself need not know that rule: p_given
+-- may be the key with or without the backslashes. Both results are null if p_template is.
+create or replace function pgqueue._template_key(
+	p_task_name text, p_what text, p_template text, p_payload jsonb, p_given text, out key text, out refusal pgqueue.receipt)
+returns record
+language plpgsql
+stable
+as $$
+declare
+	v_parts constant text[] := string_to_array(replace(p_template, '}', '{'), '{'); -- text, path, text, ..., text
+	v_unescaped text;
+	v_found jsonb;
+	v_value text;
+	v_text text;
+begin
+	for i in 2 .. coalesce(cardinality(v_parts), 0) by 2 loop
+		v_found := jsonb_path_query_array(p_payload, v_parts[i]::jsonpath, silent => true);
+		if (jsonb_array_length(v_found) = 1 and jsonb_typeof(v_found -> 0) = any ('{string,number,boolean}')) is not true then
+			key := null;
+			refusal := pgqueue._selection_error(p_task_name, p_what, v_parts[i],
+				case when v_found not in ('[]', '[null]') then 'in a template, it must select one string, number or boolean' end);
+			return;
+		end if;
+		v_value := v_found ->> 0;
+		v_text := v_parts[i + 1];
+		if p_given is not null then
+			v_unescaped := coalesce(v_unescaped, v_parts[1]) || v_value || v_text;
+		end if;
+		if v_parts[i + 2] is not null then
+			v_value := replace(replace(v_value, E'\\', E'\\\\'), left(v_text, 1), E'\\' || left(v_text, 1));
+		end if;
+		key := coalesce(key, v_parts[1]) || v_value || v_text;
+	end loop;
+	if p_given not in (key, v_unescaped) then
+		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);
+	end if;
+end
+$$;
