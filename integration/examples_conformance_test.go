@@ -4,32 +4,20 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
-	"os"
-	osexec "os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
-	"github.com/pgqueue/pgqueue/integration/internal/relay"
-	"github.com/pgqueue/pgqueue/integration/pgtest"
-	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// TestExampleConformance checks that the Go, Python and Node workers meet the requirements in docs/clients/protocol.md and have the features in
-// the packages' pages. The handlers that each worker must provide are described in conformance/main.go.
+// TestExampleConformance checks that the Go, Python, Django and Node workers meet the requirements in docs/clients/protocol.md and have the
+// features in the packages' pages. The handlers that each worker must provide are described in conformance/main.go.
 func TestExampleConformance(t *testing.T) {
-	slow.Test(t)
+	needLanguages(t)
 	t.Parallel()
-	if os.Getenv(languagesEnv) != "all" {
-		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
-	}
 	programs := buildConformance(t)
 	const shortLease = "LEASE_SECONDS=6" // for scenarios that wait for a heartbeat
 	scenarios := []struct {
@@ -59,125 +47,55 @@ func TestExampleConformance(t *testing.T) {
 		{"idle connections", (*conformanceEnv).idleConnections, []string{shortLease, "CONCURRENCY=12"}},
 		{"careless handlers", (*conformanceEnv).carelessHandlers, []string{"SHUTDOWN_SECONDS=1"}},
 		{"health", (*conformanceEnv).health, []string{shortLease, "POLL_SECONDS=1"}},
+		{"full pool", (*conformanceEnv).fullPool, []string{shortLease, "POOL_SIZE=2", "CONCURRENCY=3", "POLL_SECONDS=1"}},
+		{"restart", (*conformanceEnv).restart, []string{"CONCURRENCY=5", "POLL_SECONDS=2"}},
+		{"stop while starting", (*conformanceEnv).stopWhileStarting, nil},
+		{"stop embedded", (*conformanceEnv).stopEmbedded, nil},
+		{"failure log", (*conformanceEnv).failureLog, []string{"POLL_SECONDS=1"}},
+		{"older task", (*conformanceEnv).olderTask, nil},
+		{"private CA", (*conformanceEnv).privateCA, nil},
 	}
-	for language, command := range conformanceWorkers {
+	for name, worker := range conformanceWorkers {
 		for _, scenario := range scenarios {
-			// Three scenarios do not apply to Go. "stuck" expects the worker to exit when a handler is stuck, but a Go worker keeps running.
-			// "careless handlers" tests handlers that catch the exception that suspends a task, and Go has no exceptions.
-			// "idle connections" would test the application's pool, which has its own limits.
-			if language == "go" && slices.Contains([]string{"stuck", "careless handlers", "idle connections"}, scenario.name) {
+			if !scenarioApplies(name, scenario.name) {
 				continue
 			}
-			t.Run(language+"/"+scenario.name, func(t *testing.T) {
+			t.Run(name+"/"+scenario.name, func(t *testing.T) {
 				t.Parallel()
-				scenario.run(newConformanceEnv(t, programs, command, scenario.env), t)
-			})
-		}
-	}
-	// The Python worker above has psycopg2. These are the scenarios that depend on the driver.
-	byDriver := []string{"outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session", "health"}
-	for _, scenario := range scenarios {
-		if slices.Contains(byDriver, scenario.name) {
-			t.Run("psycopg3/"+scenario.name, func(t *testing.T) {
-				t.Parallel()
-				command := pythonWithLibraries(t) + " " + conformanceWorkers["python"]
-				scenario.run(newConformanceEnv(t, programs, command, append([]string{"PGQUEUE_DRIVER=psycopg"}, scenario.env...)), t)
+				newEnv := newConformanceEnv
+				if scenario.name == "restart" || scenario.name == "private CA" {
+					newEnv = newDedicatedEnv
+				}
+				c := newEnv(t, programs, worker)
+				c.set(scenario.env...)
+				scenario.run(c, t)
 			})
 		}
 	}
 	t.Run("relay", func(t *testing.T) {
 		t.Parallel()
-		newConformanceEnv(t, programs, conformanceWorkers["go"], nil).relay(t)
+		newConformanceEnv(t, programs, conformanceWorkers["go"]).relay(t)
 	})
 }
 
-// buildConformance builds the Go worker, and returns its directory.
-func buildConformance(t *testing.T) string {
-	t.Helper()
-	programs := t.TempDir()
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", programs, "./conformance").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
+// scenarioApplies reports whether one of conformanceWorkers runs a scenario. An alternative configuration runs those that depend on it.
+func scenarioApplies(worker, scenario string) bool {
+	among := func(names ...string) bool { return slices.Contains(names, scenario) }
+	switch worker {
+	case "go": // It keeps running beside a stuck handler, and has no exceptions to catch. The application's pool has its own idle limit.
+		return !among("stuck", "careless handlers", "idle connections")
+	case "node":
+		return !among("idle connections")
+	case "django": // Django manages the tasks' connections, and the worker is a command. Its steps are those of the Python worker.
+		return !among("clean session", "idle connections", "stop embedded", "careless handlers")
+	case "psycopg2":
+		return among("outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session", "health", "restart")
+	case "node url":
+		return among("timeout", "reconnect", "silent server", "clean session", "idle connections", "restart", "private CA")
+	case "django pool":
+		return among("restart")
 	}
-	return programs
-}
-
-var conformanceWorkers = map[string]string{
-	"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
-}
-
-// conformanceEnv holds a worker process under test and its database. The worker's role has only the privileges of grant_worker and INSERT
-// on two example tables. The database's default isolation level is SERIALIZABLE.
-type conformanceEnv struct {
-	exampleEnv
-
-	command, role, gates string
-	proxy                *relay.Relay
-	p                    *Process
-}
-
-func newConformanceEnv(t *testing.T, programs, command string, settings []string) *conformanceEnv {
-	t.Helper()
-	c := &conformanceEnv{exampleEnv: newExampleEnv(t, programs, pgtest.WithIsolation(Serializable)), command: command, gates: t.TempDir()}
-	c.role = (&Env{Pool: c.pool}).Role(t, "worker")
-	Exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
-	Exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+Quoted(c.role))
-	server := &c.pool.Config().ConnConfig.Config
-	network, target := pgconn.NetworkAddress(server.Host, server.Port)
-	c.proxy = relay.Start(t, network, target)
-	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: c.proxy.Address, Path: server.Database}
-	// The worker polls only every 600 seconds, so a missed notification makes the test time out.
-	c.Environ = append(c.Environ, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
-		"CONCURRENCY=2", "LEASE_SECONDS=30", "POLL_SECONDS=600", "SHUTDOWN_SECONDS=600", "GRACE_SECONDS=600")
-	c.Environ = append(c.Environ, settings...)
-	return c
-}
-
-// launch starts the worker and waits until it is idle.
-func (c *conformanceEnv) launch(t *testing.T) {
-	t.Helper()
-	p := c.example(t, c.command)
-	c.p = p
-	t.Cleanup(func() {
-		if p.Cmd.ProcessState == nil {
-			p.Wait(t) // The process has already been killed, because t.Context is cancelled before cleanup functions run.
-		}
-		if t.Failed() {
-			t.Logf("worker output:\n%s%s", &p.Stdout, &p.Stderr)
-		}
-	})
-	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiters is not null")
-}
-
-// add enqueues a task. The other helpers identify the task by its payload.
-func (c *conformanceEnv) add(t *testing.T, name, payload string, options ...string) {
-	t.Helper()
-	args := append([]string{"$1", "to_jsonb($2::text)"}, options...)
-	Exec(t, c.pool, "select pgqueue.enqueue("+strings.Join(args, ", ")+")", name, payload)
-}
-
-// begin enqueues a task and waits for its handler to start.
-func (c *conformanceEnv) begin(t *testing.T, name, payload string, options ...string) {
-	t.Helper()
-	c.add(t, name, payload, options...)
-	c.p.Stdout.Await(t, "started "+payload, 1)
-}
-
-func (c *conformanceEnv) release(t *testing.T, payload string) {
-	t.Helper()
-	if err := os.WriteFile(filepath.Join(c.gates, payload), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// reaches waits until a summary of the task with this payload matches a LIKE pattern. The summary is the task's status, attempt number,
-// result and errors, separated by spaces, such as "SUCCESSFUL 1 hello".
-func (c *conformanceEnv) reaches(t *testing.T, payload, pattern string) {
-	t.Helper()
-	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
-		from pgqueue.task t where payload = to_jsonb($1::text))`
-	Eventually(t, func() bool { return Value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
-		return fmt.Sprintf("task %q is %q, want %q", payload, Value[string](t, c.pool, "select "+state, payload), pattern)
-	})
+	return true
 }
 
 func (c *conformanceEnv) outcomes(t *testing.T) {
@@ -198,8 +116,10 @@ func (c *conformanceEnv) outcomes(t *testing.T) {
 	c.await(t, c.p, "delay a retry", "pgqueue.task where status = 'READY' and attempt = 1 and run_after > now() + interval '50 minutes'")
 	c.add(t, "count", "progress", "backoff => '1 ms'")
 	c.reaches(t, "progress", "SUCCESSFUL 2 2 again")
-	c.fields(t)
-	c.reaches(t, "unhandled", "READY 0")
+	if c.language != "django" { // Its worker takes every type, and describes a task by Django's TaskResult.
+		c.fields(t)
+		c.reaches(t, "unhandled", "READY 0")
+	}
 }
 
 func (c *conformanceEnv) fields(t *testing.T) {
@@ -208,7 +128,7 @@ func (c *conformanceEnv) fields(t *testing.T) {
 		"run_after => '2001-02-03 04:05:06.789+00'", "scheduled_at => '1969-07-20 20:17:40.5+00'")
 	c.reaches(t, "all", "SUCCESSFUL 1 %")
 	var missing []string
-	if c.command == conformanceWorkers["go"] {
+	if c.language == "go" {
 		missing = []string{"timeout", "run_after", "claimed_at"} // Go handlers get a context deadline and Task.Waited instead of these fields.
 	}
 	var got, want string
@@ -245,7 +165,8 @@ func (c *conformanceEnv) timer(t *testing.T) {
 func (c *conformanceEnv) concurrency(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	Exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
+	Exec(t, c.pool, fmt.Sprintf("select pgqueue.enqueue(%s, priority => 1), pgqueue.enqueue(%s, max_attempts => 1)",
+		c.task("wait", "text 'b'"), c.task("wait", "text 'c'")))
 	c.p.Stdout.Await(t, "started b", 1)
 	// Tasks a and b fill both slots. A worker may claim further tasks in advance, but not a task on its last attempt. Task c has
 	// max_attempts 1, so it must not be claimed yet.
@@ -285,7 +206,7 @@ func (c *conformanceEnv) cancellation(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "wait", "b")
-	Exec(t, c.pool, `select pgqueue.cancel(id) from pgqueue.task where payload = '"a"'`)
+	Exec(t, c.pool, "select pgqueue.cancel($1)", c.taskID(t, "a"))
 	c.reaches(t, "a", "DISCARDED 1%")
 	c.release(t, "b")
 	c.reaches(t, "b", "SUCCESSFUL 1")
@@ -337,11 +258,11 @@ func (c *conformanceEnv) lostCommits(t *testing.T) {
 	lease := Value[string](t, c.pool, "select min(lease_id::text) from pgqueue.task")
 	Exec(t, c.pool, fmt.Sprintf(`do $$ begin
 		set local pgqueue.notify = off;
-		perform pgqueue.hand_back(array[id], array[lease_number]) from (select * from pgqueue.task where payload = '"claim"' offset 0) t;
-		perform pgqueue.enqueue('echo', '"outcome"', max_attempts => 1);
+		perform pgqueue.hand_back(array[id], array[lease_number]) from (select * from pgqueue.task where id = '%s' offset 0) t;
+		perform pgqueue.enqueue(%s, max_attempts => 1);
 		perform pgqueue.claim('%s', max_tasks => 2);
 		update pgqueue.lease set server_started_at = 'epoch';
-	end $$`, lease))
+	end $$`, c.taskID(t, "claim"), c.task("echo", "text 'outcome'"), lease))
 	c.reaches(t, "outcome", "SUCCESSFUL 1 outcome")
 	c.p.Stdout.Await(t, "ended claim", 1)
 	c.p.Stdout.Await(t, "started claim", 2)
@@ -402,8 +323,7 @@ func (c *conformanceEnv) shutdownDeadline(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b")
-	c.p.Signal(t, syscall.SIGTERM)
-	c.stopped(t, c.p, language{}, syscall.SIGTERM)
+	c.terminate(t)
 	c.p.Stdout.Await(t, "ended a", 1)
 	c.reaches(t, "a", "READY 0")
 	c.reaches(t, "b", "READY 0")
@@ -457,16 +377,28 @@ func (c *conformanceEnv) health(t *testing.T) {
 }
 
 func (c *conformanceEnv) maintenance(t *testing.T) {
-	c.add(t, "expired", "old")
+	Exec(t, c.pool, "select pgqueue.enqueue('expired')")
 	Exec(t, c.pool, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('dead'))")
 	Exec(t, c.pool, "select pgqueue.set_retention('1 ms', task_name => 'expired')")
-	c.add(t, "unknown", "orphan")
-	Exec(t, c.pool, "select from pgqueue.claim(pgqueue.open_lease('dead'))")
-	Exec(t, c.pool, "update pgqueue.lease set expires_at = now()")
+	c.orphan(t, "orphan", 2)
 	c.launch(t)
-	Exec(t, c.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "echo", "payload": "tick"}', every => '1 s')`)
+	c.runsSchedules(t)
 	c.reaches(t, "orphan", "READY%")
-	c.await(t, c.p, "run schedules", "pgqueue.task where name = 'echo' and status = 'SUCCESSFUL'")
 	c.await(t, c.p, "wake blocked tasks", "pgqueue.chore where name = 'wake'")
 	c.await(t, c.p, "prune", "(select) t where not exists (select from pgqueue.task where name = 'expired')")
+}
+
+// orphan adds a task whose worker has died during the first attempt. No worker serves its queue.
+func (c *conformanceEnv) orphan(t *testing.T, payload string, maxAttempts int) {
+	t.Helper()
+	c.add(t, "echo", payload, "queue => 'elsewhere'", fmt.Sprint("max_attempts => ", maxAttempts))
+	Exec(t, c.pool, "select from pgqueue.claim(pgqueue.open_lease('dead'), '{elsewhere}')")
+	Exec(t, c.pool, "update pgqueue.lease set expires_at = now() where worker = 'dead' and closed_at is null")
+}
+
+func (c *conformanceEnv) runsSchedules(t *testing.T) {
+	t.Helper()
+	Exec(t, c.pool, "select pgqueue.declare_schedule('tick', to_jsonb(t), every => '1 s') from (values ("+
+		c.task("echo", "text 'tick'")+")) t (task_name, payload)")
+	c.await(t, c.p, "run schedules", "pgqueue.task where public.argument(payload) = 'tick' and status = 'SUCCESSFUL'")
 }

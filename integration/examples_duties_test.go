@@ -13,7 +13,8 @@ import (
 func (c *conformanceEnv) values(t *testing.T) {
 	c.launch(t)
 	const value = `{"id": 9007199254740993, "more": [-123456789012345678901234567890, 0.1234567890123456789012, 6.02e23, "9007199254740993"]}`
-	id := Value[string](t, c.pool, "select task_id::text from pgqueue.enqueue('passon', $1::text::jsonb, metadata => $1::text::jsonb)", value)
+	id := Value[string](t, c.pool, "select task_id::text from pgqueue.enqueue("+c.task("passon", "$1::text::jsonb")+
+		", metadata => $1::text::jsonb)", value)
 	c.await(t, c.p, "wait for the signal", "pgqueue.task where run_after > now() + interval '50 minutes'")
 	Exec(t, c.pool, "select pgqueue.send_signal('go', $1::text::jsonb, $2)", value, id)
 	c.await(t, c.p, "pass the values on", "pgqueue.task where status = 'SUCCESSFUL'")

@@ -91,11 +91,11 @@ func startFailover(t *testing.T, programs string, synchronous bool) *failoverEnv
 	}
 	for _, kind := range kinds {
 		env := CLIWithURL(CLIBinary(t), "postgres://app@"+address, "PGPASSFILE="+passwords, "PGQUEUE_NAMESPACE="+kind, "GATES="+f.gates,
-			"CONCURRENCY=6", "LEASE_SECONDS=45", "POLL_SECONDS=1", "SHUTDOWN_SECONDS=60")
+			"CONCURRENCY=6", "LEASE_SECONDS=45", "POLL_SECONDS=1", "SHUTDOWN_SECONDS=60", "NO_POOL=1") // pg's pool takes only one host
 		if kind == "exec" {
 			f.workers[kind] = env.Start(t, "", "work", "--namespace", kind, "--concurrency", "6", "--lease", "45s", "--exec", shellHandlers)
 		} else {
-			f.workers[kind] = exampleEnv{CLIEnv: env, programs: programs}.example(t, conformanceWorkers[kind])
+			f.workers[kind] = exampleEnv{CLIEnv: env, programs: programs}.example(t, conformanceWorkers[kind].command)
 		}
 		t.Cleanup(func() {
 			if t.Failed() {

@@ -3,7 +3,6 @@ package integration_test
 import (
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/google/uuid"
@@ -15,14 +14,14 @@ import (
 
 func (c *conformanceEnv) taskID(t *testing.T, payload string) string {
 	t.Helper()
-	return Value[string](t, c.pool, "select id::text from pgqueue.task where payload = to_jsonb($1::text)", payload)
+	return Value[string](t, c.pool, "select id::text from pgqueue.task where public.argument(payload) = $1", payload)
 }
 
 // suspendsAt waits until the task is suspended at a sleep or wait, without having used an attempt.
 func (c *conformanceEnv) suspendsAt(t *testing.T, payload, step string) {
 	t.Helper()
 	c.await(t, c.p, fmt.Sprintf("suspend task %q at %q", payload, step), `pgqueue.task t, pgqueue.list_steps(t.id) s
-		where t.payload = to_jsonb($1::text) and t.status = 'READY' and t.attempt = 0 and t.run_after > now() + interval '50 minutes'
+		where public.argument(t.payload) = $1 and t.status = 'READY' and t.attempt = 0 and t.run_after > now() + interval '50 minutes'
 			and s.name = $2 and s.state = 'WAITING'`, payload, step)
 }
 
@@ -71,7 +70,7 @@ func (c *conformanceEnv) steps(t *testing.T) {
 	c.misusedSteps(t)
 	c.orderWorkflow(t)
 	c.failedSteps(t)
-	if c.command != conformanceWorkers["python"] {
+	if c.language == "go" || c.language == "node" {
 		c.branches(t)
 	}
 }
@@ -176,7 +175,7 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 		"loop":     "nap",  // sleeps in an endless loop that catches errors
 		"inside":   "nap",  // sleeps in a step that catches the suspension
 	}
-	node := c.command == conformanceWorkers["node"]
+	node := c.language == "node"
 	if node {
 		suspended["unawaited sleep"] = "nap"
 	}
@@ -205,8 +204,7 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 		}
 	}
 	c.begin(t, "careless", "interrupted") // This handler returns normally after the shutdown has interrupted its step.
-	c.p.Signal(t, syscall.SIGTERM)
-	c.stopped(t, c.p, language{}, syscall.SIGTERM)
+	c.terminate(t)
 	c.reaches(t, "interrupted", "READY 0")
 	c.wantSteps(t, "interrupted")
 }
@@ -218,7 +216,7 @@ func (c *conformanceEnv) relay(t *testing.T) {
 	const id = "relayed"
 	c.add(t, "order", id)
 	for leg, name := range []string{"python", "node", "go", "python"} {
-		c.command = conformanceWorkers[name]
+		c.conformanceWorker = conformanceWorkers[name]
 		c.launch(t)
 		switch leg {
 		case 0:
@@ -242,8 +240,7 @@ func (c *conformanceEnv) relay(t *testing.T) {
 		}
 		c.add(t, "pay", fmt.Sprint("payment ", leg))
 		c.suspendsAt(t, fmt.Sprint("payment ", leg), "due")
-		c.p.Signal(t, syscall.SIGTERM)
-		c.stopped(t, c.p, language{}, syscall.SIGTERM)
+		c.terminate(t)
 	}
 }
 

@@ -87,8 +87,8 @@ func TestExampleFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// These are tested by TestExamplesInPSQL, .ci/monitoring, .ci/deploy and TestPages, respectively.
-	folders := []string{"psql", "monitoring", "deploy", "recipes"}
+	// These are tested by TestExamplesInPSQL, .ci/monitoring, .ci/deploy, TestPages and TestExampleConformance, respectively.
+	folders := []string{"psql", "monitoring", "deploy", "recipes", "django"}
 	for _, l := range languages {
 		folders = append(folders, l.name)
 		for command, arguments := range map[string]string{
@@ -175,6 +175,8 @@ func (s exampleEnv) example(t *testing.T, command string, args ...string) *Proce
 	switch {
 	case words[0] == "go":
 		words = []string{filepath.Join(s.programs, filepath.Base(command))}
+	case words[0] == "PYTHON":
+		words[0] = pythonWithLibraries(t)
 	case words[0] == "java":
 		words[2] += ":/usr/share/java/junixsocket-common.jar"
 	case strings.HasPrefix(command, "examples/"):

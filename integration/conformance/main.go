@@ -1,9 +1,17 @@
 // Command conformance is the Go worker that TestExampleConformance tests. To pass the same test, a worker in another language must behave
 // like this one.
 //
-// The worker serves the queue "default". It takes its settings from the environment variables DATABASE_URL, PGQUEUE_NAMESPACE, CONCURRENCY,
-// LEASE_SECONDS, POLL_SECONDS and SHUTDOWN_SECONDS. It prints "health ADDRESS" with the address of its health endpoint, and "stopping" on
-// SIGTERM. It has the handlers below and those of steps.go and values.go. Payloads are JSON strings, except that of passon.
+// The worker is configured as its page advises for production, and serves the queue "default". It takes its settings from the environment
+// variables DATABASE_URL, PGQUEUE_NAMESPACE, CONCURRENCY, LEASE_SECONDS, POLL_SECONDS and SHUTDOWN_SECONDS, and these optional ones:
+//
+//   - POOL_SIZE is the size of the application's pool.
+//   - NO_POOL makes the Node worker open all connections itself.
+//   - EMBEDDED makes the program stop the worker and wait for it, as the Go program always does, instead of leaving signals to the library.
+//     With the value "early", it does so as soon as it has started the worker.
+//
+// It prints "health ADDRESS" with the address of its health endpoint, and "stopping" on SIGTERM. Each log record is a line of JSON on
+// standard error, with the key "level". It has the handlers below and those of the other files. Payloads are JSON strings, except that of
+// passon. In Django, each handler is a task of the module conformance_tasks, and the payload is its argument.
 //
 //   - echo returns its payload.
 //   - end does what its payload says: "oversized", "nul" and "circular" set a result that cannot be stored, "snooze" and "retry" postpone
@@ -21,6 +29,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -40,6 +49,7 @@ import (
 type task = pgqueue.Task[string]
 
 func main() {
+	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
 	if err := run(); err != nil {
 		log.Fatal(err)
 	}
@@ -53,12 +63,16 @@ func run() error {
 	if err != nil {
 		return err
 	}
+	config.MaxConns = 15
+	if os.Getenv("POOL_SIZE") != "" {
+		config.MaxConns = int32(setting("POOL_SIZE"))
+	}
 	config.BeforeConnect = pgqueue.ReloadCredentials
-	pool, err := pgxpool.NewWithConfig(ctx, config)
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
 		return err
 	}
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
+	client, err := pgqueue.NewClient(context.Background(), pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
 	if err != nil {
 		return err
 	}
@@ -71,6 +85,7 @@ func run() error {
 	for name, handler := range map[string]func(context.Context, *task) error{
 		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang, "fields": fields, "count": count,
 		"order": order, "pay": pay, "misuse": misuse, "branches": branches, "parent": parent, "session": session,
+		"hog": hog(pool), "own": own, "record": record(pool), "bug": bug,
 	} {
 		pgqueue.Handle(worker, pgqueue.Define(name, pgqueue.TaskOptions[string]{}), handler)
 	}
@@ -81,6 +96,9 @@ func run() error {
 	}
 	go func() { log.Fatal(http.Serve(listener, worker.HealthHandler())) }()
 	fmt.Println("health", listener.Addr())
+	if os.Getenv("EMBEDDED") == "early" {
+		go stop()
+	}
 	return worker.Run(ctx)
 }
 
