@@ -2,9 +2,12 @@
 """The handlers of the conformance test, specified in integration/conformance."""
 
 import asyncio
+import json
+import logging
 import os
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
@@ -228,11 +231,50 @@ def parent(task: Task) -> str:
     return ",".join(child.result for child in children.await_all(HOUR))
 
 
-handlers = {
-    f.__name__: f
-    for f in (end, wait, write, hang, fields, count, order, pay, misuse, careless, passon, session, parent)
-}
-worker = Worker(Config.from_env(["default"]), {"echo": lambda task: task.payload, **handlers})
+def own(task: Task) -> str:
+    task.set_progress(task.payload)
+    task.get_progress()
+    task.report_usage({"llm": 3})
+    announce(task, "first")
+    task.steps.sleep("nap", 0.001)
+    task.steps.await_signal("go", HOUR)
+    return parent(task)
+
+
+def record(task: Task) -> None:
+    with task.transaction() as cursor:
+        cursor.execute("insert into effect (payload) values (%s)", [task.payload])
+        task.report_usage({"llm": 3})
+        task.complete(cursor)
+
+
+def bug(task: Task) -> str:
+    user: dict[str, str] = {}
+    return user["email"]
+
+
+class JSONFormatter(logging.Formatter):
+    def format(self, record: logging.LogRecord) -> str:
+        return json.dumps({"level": record.levelname, "message": super().format(record)})
+
+
+def stop(*_: object) -> None:
+    worker.stop()
+    say("stopping")
+
+
+logging.basicConfig(level=logging.INFO)
+logging.root.handlers[0].setFormatter(JSONFormatter())
+named = end, wait, write, hang, fields, count, order, pay, misuse, careless, passon, session, parent, own, record, bug
+handlers = {f.__name__: f for f in named}
+worker = Worker(Config.from_env(["default"]), {"echo": lambda task: task.payload, "hog": wait, **handlers})
+embedded = os.environ.get("EMBEDDED")
+signal.signal(signal.SIGTERM, stop)
 say("health {}:{}".format(*worker.serve_health("127.0.0.1", 0).server_address))
-signal.signal(signal.SIGTERM, lambda *_: say("stopping"))
-worker.main()
+if not embedded:
+    worker.main()
+with ThreadPoolExecutor() as threads:
+    running = threads.submit(worker.run)
+    if embedded == "early":
+        worker.stop()
+    running.result()

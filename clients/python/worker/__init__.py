@@ -1,7 +1,8 @@
 """Worker and producer for pgqueue. MIT license."""
 
 from .aio import AsyncChildren, AsyncCursor, AsyncHandler, AsyncSteps, AsyncTask
-from .children import Child, Children
+from .child import Child
+from .children import Children
 from .config import Config
 from .connector import connect
 from .declarations import Schedule, declare_schedules, declare_schedules_async, declare_task, declare_task_async

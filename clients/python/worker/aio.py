@@ -14,7 +14,8 @@ from contextlib import (
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import branch
-from .children import Child, Children
+from .child import Child
+from .children import Children
 from .cleanup import own_connections
 from .drivers import Cursor
 from .errors import Stopped
@@ -40,11 +41,12 @@ class Bridge:
         self._changed = asyncio.Event()
         self._open = False
         self.unawaited: Unawaited = {}
+        self.connection_scope: Callable[[], AbstractAsyncContextManager[None]] = own_connections
         # Where a transaction begins and ends. Django ties one to a thread.
         self.transaction_thread: Callable[[], AbstractAsyncContextManager[InThread]] = lambda: nullcontext(in_thread)
 
     async def run(self, work: Awaitable[T]) -> T:
-        async with own_connections():
+        async with self.connection_scope():
             return await self.supervise(work)
 
     async def supervise(self, work: Awaitable[T]) -> T:

@@ -9,6 +9,7 @@ from time import monotonic
 from uuid import uuid4
 
 from .database import Database
+from .failures import log_lost
 from .lease import Lease
 
 log = logging.getLogger("pgqueue")
@@ -41,13 +42,14 @@ class Maintenance:
         self.report(JOBS)
 
     def run(self, job: str) -> None:
-        columns = "extract(epoch from next_run)::float8 as pause, overdue"
+        columns = "extract(epoch from next_run)::float8 as pause, overdue, lost"
         sql, params = self._db.statement("run_job", {"runner": self._runner, "job": job}, columns)
         pause: float | None = None
         timeout = self._db.timeout
         while not self._wait(job, pause):
             try:
                 [row] = self._db.query(sql, params, timeout)
+                log_lost(row.lost)
                 self._overdue[job].clear()
                 self.report(row.overdue)
                 pause, timeout = row.pause, self._db.timeout

@@ -1,39 +1,16 @@
 """Waits for child tasks. The waits have the names that Go gives them, so that either can continue a parent."""
 
 from collections import Counter
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from .envelope import readable_result
-from .errors import ChildTimeout, InvalidArgumentError, UnknownTaskError, Unsuccessful
-from .producer import Status
+from .child import Child
+from .errors import ChildTimeout, InvalidArgumentError, Unsuccessful
 from .times import Duration
 
 if TYPE_CHECKING:
     from .steps import Steps
 
 PENDING = ("READY", "RUNNING")
-
-
-@dataclass(frozen=True)
-class Child:
-    """A child as it was when a wait ended."""
-
-    index: int  # of its request
-    id: str
-    status: Status | None  # None if it was deleted
-    error: str | None
-    _result: Any
-    _result_lost: bool
-
-    @property
-    def result(self) -> Any:
-        if self._result_lost:
-            raise UnknownTaskError(
-                f"child {self.id} succeeded, but was deleted before it became a child; "
-                "to read its result, keep its retention at least as long as its window"
-            )
-        return readable_result(self.id, self._result)
 
 
 class Children:

@@ -12,20 +12,22 @@ from .drivers import DriverName, load
 ConnectParams = Mapping[str, object] | Callable[[], Mapping[str, object]]
 
 HOST_TIMEOUT = 3  # seconds for each of several hosts, unless the URL has connect_timeout
-GO_SETTING = re.compile(
+NOT_LIBPQ = re.compile(
     "pool_(max_conns|min_conns|min_idle_conns|max_conn_(lifetime|lifetime_jitter|idle_time)|health_check_period"
-    "|ping_timeout)|default_query_exec_mode|(statement|description)_cache_capacity"
+    "|ping_timeout)|default_query_exec_mode|(statement|description)_cache_capacity|uselibpqcompat"
 )
 URL = re.compile(r"(postgres(?:ql)?://(?:[^@/]*@)?[^?]*)\??(.*)", re.DOTALL)
 KEYWORD = re.compile(r"(\w+)\s*=\s*(?:'(?:\\.|[^'\\])*'|(?:\\.|\S)*)")
 
 
 def parse(url: str, driver: DriverName | None = None) -> dict[str, Any]:
-    """Returns libpq's parameters. It drops the settings of Go's driver, and raises an error that names any other."""
+    """Returns libpq's parameters. It drops those of pgx and Node's pg, and raises an error that names any other."""
     if parts := URL.fullmatch(url):
-        url = parts[1] + "?" + "&".join(p for p in parts[2].split("&") if not GO_SETTING.fullmatch(p.split("=")[0]))
+        url = (
+            parts[1] + "?" + "&".join(p for p in parts[2].split("&") if not NOT_LIBPQ.fullmatch(p.split("=")[0]))
+        )
     else:
-        url = KEYWORD.sub(lambda pair: "" if GO_SETTING.fullmatch(pair[1]) else pair[0], url)
+        url = KEYWORD.sub(lambda pair: "" if NOT_LIBPQ.fullmatch(pair[1]) else pair[0], url)
     return load(driver).parse(url)
 
 

@@ -1,19 +1,22 @@
 """Pooled connections with client-side deadlines, so that a silent server cannot hang the worker."""
 
+import logging
 import math
-import os
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from time import monotonic, sleep
-from typing import Any
+from typing import Any, TypeVar
 
 from .config import Config
 from .connector import Connector
 from .drivers import Driver, load
+from .errors import is_transient
 from .times import interval
 
+log = logging.getLogger("pgqueue")
+T = TypeVar("T")
 TICK = 0.1  # seconds between checks of the deadlines
 # DISCARD ALL would drop the plans of the queue's functions, and cannot share a message with the commit. In a message of
 # its own, a transaction pooler could send the reset to another session.
@@ -31,7 +34,7 @@ class Connection:
         self.deadline = math.inf  # of the running query
         self.released_at = math.inf
         # A duplicate, because libpq may close its descriptor at any time and the number be reused.
-        self._socket = socket.socket(fileno=os.dup(self.raw.fileno()))
+        self._socket = socket.socket(fileno=socket.dup(self.raw.fileno()))
         self._lock = threading.Lock()
 
     def query(self, sql: str, params: list[object], timeout: float) -> list[Any]:
@@ -149,6 +152,18 @@ class Database:
         connection, rows = self.acquire(setup + sql, [interval(timeout), *params], timeout)
         self.release(connection)
         return rows
+
+    def persist(self, subject: str, call: Callable[[], T], seconds: float, stop: threading.Event | None = None) -> T:
+        """Repeats an idempotent call during an outage. stop ends the repeats, but not a call."""
+        give_up_at, pause = monotonic() + seconds, 0.05
+        while True:
+            try:
+                return call()
+            except self.driver.errors as error:
+                if not is_transient(error) or monotonic() >= give_up_at or (stop or threading.Event()).wait(pause):
+                    raise
+                log.warning("%s: retrying: %s", subject, error)
+                pause = min(2 * pause, 1)
 
     def statement(self, function: str, args: dict[str, object], columns: str = "*") -> tuple[str, list[object]]:
         """Builds a call of a pgqueue function, aliased r. Only the values of args may be untrusted."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from .times import Duration, interval, to_seconds
 
 if TYPE_CHECKING:
-    from .children import Child
+    from .child import Child
 
 
 class Discard(Exception):

@@ -8,6 +8,7 @@ from time import monotonic
 from typing import Any
 
 from .database import Database
+from .failures import log_lost
 from .times import interval
 
 # JSON arrives as text and times as numbers, so that a value Python cannot parse fails its task instead of the claim.
@@ -32,6 +33,7 @@ class Lease:
         self.worker = f"{socket.gethostname()}:{os.getpid()}"
         self.retired = False  # the server may disagree about its tasks, so it takes no more
         self._retired_at = float("-inf")
+        self.unfinished = False  # a shutdown has stopped a task, which close() must hand back
         self.listening = False  # notifications on the lease's channel reach the worker
         self.called = False  # a task has woken this worker and no other, so it must claim the task or pass it on
         sent = monotonic()
@@ -83,10 +85,11 @@ class Lease:
     def hand_back(self, task_ids: list[str], lease_numbers: list[int]) -> None:
         self._db.call("hand_back", {"task_ids": array(task_ids), "lease_numbers": lease_numbers, "wait": False})
 
-    def poll(self, count: int, routine: bool, runner: str | None) -> list[Any]:
+    def poll(self, count: int, routine: bool, runner: str | None, shuffle: bool = False) -> list[Any]:
         """Claims up to count tasks. The last row is no task: it has next_poll and overdue."""
+        args: dict[str, object] = {"max_tasks": count, "routine": routine, "runner": runner, "shuffle": shuffle or None}
         try:
-            return self._poll({"max_tasks": count, "routine": routine, "runner": runner}, self.listening)
+            return self._poll(args, self.listening)
         except Exception:
             self.retire()  # the claim may have committed, or may still do so
             raise
@@ -102,8 +105,10 @@ class Lease:
 
     def drained(self) -> bool:
         """Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that."""
+        [reaped] = self._db.call("reap_lost", {}, "lost, requeued + lost + discarded > 0 as more")
+        log_lost(reaped.lost)
         return not (
-            self._db.call("reap_lost", {}, "requeued + lost + discarded > 0 as more")[0].more
+            reaped.more
             or self._db.call("run_schedules", {}, "r <= interval '0' as more")[0].more
             or self._db.call("drain_step", {"lease_id": self.id}, "r as more")[0].more
         )

@@ -19,6 +19,7 @@ class Loop:
 
     def __init__(self, running: asyncio.AbstractEventLoop | None = None) -> None:
         self._loop = running
+        self.closing = False  # the application has cancelled the worker. asyncio.run() cancels the handlers with it
         self._thread: threading.Thread | None = None
         self._lock = threading.Lock()
         self._tasks: set[asyncio.Task[None]] = set()  # a loop refers to its tasks only weakly
@@ -42,19 +43,36 @@ class Loop:
         async def run() -> None:
             try:
                 future.set_result(await work)
+            except asyncio.CancelledError:
+                raise
             except BaseException as error:
                 future.set_exception(error)
 
+        def end(task: asyncio.Task[None]) -> None:
+            """Also sees a cancellation before the task's start, and runs after one of the worker has set closing."""
+            self._tasks.remove(task)
+            try:
+                task.result()
+            except asyncio.CancelledError as error:
+                if not future.done():
+                    future.set_exception(error)
+
         def start() -> None:
             self._tasks.add(task := asyncio.create_task(run()))
-            task.add_done_callback(self._tasks.remove)
+            task.add_done_callback(end)
 
         self.get().call_soon_threadsafe(start)
         return future
 
+    def _cancel(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+
     @contextmanager
-    def within(self, lifespan: Lifespan, grace: Callable[[], float]) -> Iterator[None]:
-        """Enters and leaves lifespan in one asyncio task, which task groups require."""
+    def within(
+        self, lifespan: Lifespan, wait: Callable[[threading.Event], bool], grace: Callable[[], float]
+    ) -> Iterator[None]:
+        """Enters and leaves lifespan in one asyncio task, which task groups require. Cancels it if wait gives up."""
         settled, leave = threading.Event(), asyncio.Event()
 
         async def hold() -> None:
@@ -64,18 +82,19 @@ class Loop:
 
         held = self.submit(hold())
         held.add_done_callback(lambda _: settled.set())
-        settled.wait()
-        if held.done():
+        if not (entered := wait(settled)):
+            self.get().call_soon_threadsafe(self._cancel)
+        elif held.done():
             held.result()
         try:
             yield
         finally:
             settled.clear()
             self.get().call_soon_threadsafe(leave.set)
-            if held.done() or settled.wait(grace()):
-                held.result()
-            else:
+            if not (held.done() or settled.wait(grace())):
                 log.error("the lifespan has not ended, and the worker cannot wait for it")
+            elif entered or not isinstance(held.exception(), asyncio.CancelledError):
+                held.result()
 
     def close(self, grace: float) -> None:
         if self._loop and self._thread:
@@ -98,9 +117,8 @@ def serve(loop: asyncio.AbstractEventLoop) -> None:
     loop.close()
 
 
-async def in_thread(function: Callable[[], T], on_cancel: Callable[[], object] = lambda: None) -> T:
-    """Unlike asyncio.to_thread, it never waits for a free thread, and a cancellation waits for the function."""
-    loop, done = asyncio.get_running_loop(), asyncio.Event()
+def start_thread(function: Callable[[], T], on_done: Callable[[], object]) -> Future[T]:
+    """Calls function in a daemon thread, with the caller's context variables."""
     future: Future[T] = Future()
 
     def run() -> None:
@@ -108,9 +126,16 @@ async def in_thread(function: Callable[[], T], on_cancel: Callable[[], object] =
             future.set_result(function())
         except BaseException as error:
             future.set_exception(error)
-        loop.call_soon_threadsafe(done.set)
+        on_done()
 
     threading.Thread(target=contextvars.copy_context().run, args=[run], daemon=True).start()
+    return future
+
+
+async def in_thread(function: Callable[[], T], on_cancel: Callable[[], object] = lambda: None) -> T:
+    """Unlike asyncio.to_thread, it never waits for a free thread, and a cancellation waits for the function."""
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+    future = start_thread(function, lambda: loop.call_soon_threadsafe(done.set))
     cancelled = None
     while not done.is_set():
         try:

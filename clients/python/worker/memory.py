@@ -9,10 +9,10 @@ from typing import Any, NoReturn
 from uuid import uuid4
 
 from . import branch
+from .child import Status
 from .drivers import Cursor
 from .errors import Discard, InvalidArgumentError, Snooze, Stopped
 from .outcome import UnstorableResult
-from .producer import Status
 from .store import Recorded
 from .values import dumps, loads
 

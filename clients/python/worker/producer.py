@@ -7,12 +7,11 @@ from typing import Any, Literal
 from uuid import UUID
 
 from .arguments import as_step_name, as_text
+from .child import Status
 from .errors import BY_CODE, QueueError, UnknownTaskError
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
 from .times import Duration, from_epoch
-
-Status = Literal["READY", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED"]
 
 RECEIPT = """to_jsonb(r) || jsonb_build_object(
     'run_after', extract(epoch from r.run_after), 'created_at', extract(epoch from r.created_at))"""

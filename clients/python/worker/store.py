@@ -2,21 +2,22 @@
 
 import logging
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from time import monotonic, sleep
-from typing import Any, Protocol
+from time import sleep
+from typing import Any, Protocol, TypeVar
 
 from . import branch
+from .child import Status
 from .database import Connection, Database
 from .drivers import ABORTED, IDLE, Cursor
-from .errors import Stopped, is_bad_value, is_transient, translate
+from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
 from .outcome import UnstorableResult, outcome
-from .producer import Status
 from .times import interval
 
 log = logging.getLogger("pgqueue")
+T = TypeVar("T")
 Recorded = tuple[Status, BaseException | None]  # the task's new status, and the error that was stored
 # The timeout releases guard's lock if this host disappears.
 SETUP = """set transaction isolation level read committed; set local idle_in_transaction_session_timeout = %s;
@@ -47,6 +48,8 @@ class Store(Protocol):
 
 
 class DatabaseStore:
+    """Uses the worker's own connections, so no call waits for a pool of the application."""
+
     def __init__(self, db: Database, lease: Lease, row: Any) -> None:
         self._db, self._lease, self._id = db, lease, row.id
         self._key: dict[str, object] = {"task_id": row.id, "lease_number": row.lease_number}
@@ -97,33 +100,22 @@ class DatabaseStore:
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
         key = {"task_id": self._id} if function == "list_children" else self._key
         sql, params = self._db.statement(function, {**key, **args}, columns)
-        connection = self.connection()
+        # A transaction would keep the resource keys of a report locked, and its rollback would lose the report.
+        connection = None if function == "report_usage" else self.connection()
         try:
-            return (connection.query(sql, params, self._db.timeout) if connection else self._persist(sql, params))[0]
+            if connection:
+                return connection.query(sql, params, self._db.timeout)[0]
+            return self._persist(lambda: self._db.query(sql, params))[0]
         except self._db.driver.errors as error:
             raise translate(error)  # noqa: B904 (translate sets the cause)
 
-    def _persist(self, sql: str, params: list[object]) -> list[Any]:
-        """Outlasts a short outage. A stop ends the repeats but not a call, so a step that has run is still saved."""
-        give_up_at, pause = monotonic() + self._db.config.lease, 0.05
-        while True:
-            try:
-                return self._db.query(sql, params)
-            except self._db.driver.errors as error:
-                if not is_transient(error) or monotonic() >= give_up_at or self._stopped.wait(pause):
-                    raise
-                log.warning("task %s: retrying: %s", self._id, error)
-                pause = min(2 * pause, 1)
+    def _persist(self, call: Callable[[], T]) -> T:
+        """Outlasts a short outage. It makes one call even after a stop, so a step that has run is still saved."""
+        return self._db.persist(f"task {self._id}", call, self._db.config.lease, self._stopped)
 
     def _begin(self) -> tuple[Connection, Any]:
-        sql = "begin; " + SETUP
         params: list[object] = [interval(self._db.config.lease)]
-        try:
-            connection, [backend] = self._db.acquire(sql, params, self._db.timeout)
-        except self._db.driver.errors as error:  # a stale pooled connection should not cost an attempt
-            log.warning("task %s: reconnecting: %s", self._id, error)
-            self._check()
-            connection, [backend] = self._db.acquire(sql, params, self._db.timeout)
+        connection, [backend] = self._persist(lambda: self._db.acquire("begin; " + SETUP, params, self._db.timeout))
         return connection, backend
 
     @contextmanager

@@ -14,7 +14,6 @@ from .aio import AsyncTask, Bridge, is_async
 from .arguments import as_json
 from .drivers import Cursor
 from .envelope import leave_if_encrypted
-from .error_copy import message_of, storable
 from .errors import (
     Cancelled,
     Discard,
@@ -26,8 +25,10 @@ from .errors import (
     Timeout,
     is_bad_value,
 )
+from .failures import log_failure
 from .fields import TaskFields
 from .loop import Loop, result_of
+from .notices import warn_once
 from .outcome import UnstorableResult, encode_result
 from .steps import Steps
 from .store import Recorded, Store
@@ -55,6 +56,7 @@ class Task(TaskFields):
         self._store, self._loop, self._bridge = store, loop, Bridge(self)
         self._awaiting = False
         self._completed = False
+        self._failure_level = logging.ERROR  # of a final failure. Django reports some itself
         self._stopped = threading.Event()
         self._lock = threading.Lock()
         self._calls, self._call_ended = 0, -math.inf
@@ -86,10 +88,23 @@ class Task(TaskFields):
             raise LeaseLost("the attempt has already ended")
 
     def report_usage(self, usage: Mapping[str, int]) -> None:
-        """Replaces the costs of resource keys by the total that this attempt has used so far."""
-        if self._store.in_transaction():  # it would keep the keys locked, and a rollback would lose the report
-            raise InvalidArgumentError("usage cannot be reported inside a transaction of this task")
-        self._call("report_usage", {"usage": as_json("usage", dict(usage))})
+        """Replaces the costs of resource keys by the total that this attempt has used so far.
+
+        It is never part of a transaction. A key that the task lacks is skipped with a warning.
+        """
+        if self._completed and self._store.in_transaction():  # the report would wait for that transaction
+            raise InvalidArgumentError("usage must be reported before complete()")
+        known = {}
+        for key, amount in dict(usage).items():
+            if self._has_resource_key(key):
+                known[key] = amount
+            else:  # as when the previous deploy has enqueued the task
+                warn_once(self.name, f"the usage of {key!r} is ignored for tasks that lack this resource key")
+        if known:
+            self._call("report_usage", {"usage": as_json("usage", known)})
+
+    def _has_resource_key(self, key: str) -> bool:
+        return key in self.resource_keys
 
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
@@ -118,6 +133,8 @@ class Task(TaskFields):
         try:
             return result_of(self._loop.submit(self._bridge.run(work)))
         except CancelledError:
+            if self._loop.closing:
+                self.stop(Shutdown("the event loop is shutting down"))
             self.check()
             raise
         finally:
@@ -163,6 +180,16 @@ class Task(TaskFields):
             waiting = self._calls > 0
             return not self.returned and not waiting and monotonic() >= max(self.stopped_at, self._call_ended) + grace
 
+    def _follow(self, earlier: "Task") -> None:
+        """Waits until an earlier run of this task has left its handler. The timeout does not include that time."""
+        log.warning("task %s (%s) waits for its earlier run in this worker to end", self.id, self.name)
+        left, self.deadline = self.deadline - monotonic(), math.inf
+        if not earlier._completed:
+            earlier.stop(LeaseLost("the task has been claimed again"))
+        while not earlier.returned and not self._stopped.wait(0.05):
+            pass
+        self.deadline = monotonic() + left
+
     def run(self, handler: Callable[[Any], object], hooks: Sequence[Hook] = ()) -> Recorded | None:
         """Called by the worker. Runs the handler and records the outcome."""
         result, error, entered = None, None, []
@@ -180,18 +207,26 @@ class Task(TaskFields):
             error = raised
         if not self._completed:
             error = self.steps._finish(error)
-        if error is not None and not isinstance(error, Snooze | UnstorableResult):
-            error = self.reason or error
+        if self.reason and error is not None and not isinstance(error, Snooze | UnstorableResult):
+            error = self.reason.with_traceback(self.reason.__traceback__ or error.__traceback__)
+        abandoned = error is self.reason and isinstance(error, Shutdown | LeaseLost) and not self._completed
+        if not abandoned:
+            self._log(error)  # inside the hooks, which may add a trace or tags to the record
         for manager in reversed(entered):
             self._leave(manager, error)
         self.returned = True
+        if abandoned:
+            return None  # close_lease or reap_lost takes the task back
+        if self._completed:
+            return "SUCCESSFUL", None
+        recorded = self._store.record(result, error)
+        if recorded and (error is None or isinstance(error, Snooze)):
+            self._log(recorded[1])  # the database may have rejected the result or the delay
+        return recorded
+
+    def _log(self, error: BaseException | None) -> None:
         if error is not None and not isinstance(error, Snooze):
-            if error is self.reason and isinstance(error, Shutdown | LeaseLost) and not self._completed:
-                return None  # close_lease or reap_lost takes the task back
-            log.warning(
-                "task %s (%s) failed: %s", self.id, self.name, storable(message_of(error) or type(error).__name__)
-            )
-        return ("SUCCESSFUL", None) if self._completed else self._store.record(result, error)
+            log_failure(self, error, self._completed, self._failure_level)
 
     def _leave(self, hook: AbstractContextManager[object], error: BaseException | None) -> None:
         """The handler has run, so a hook must not change its outcome. A snooze or suspension is no error to a hook."""

@@ -10,12 +10,12 @@ from uuid import uuid4
 
 from .aio import AsyncHandler
 from .arguments import as_json, as_sent_json, as_step_name
+from .child import Status
 from .config import Config
 from .drivers import Cursor
 from .errors import InvalidStateError, Snooze
 from .loop import Loop, in_thread
 from .memory import MemoryStore, SpawnedChild
-from .producer import Status
 from .task import Handler, Hook, Task
 from .times import Duration, to_seconds
 from .values import loads
@@ -29,6 +29,12 @@ class Run:
     result: Any = None
     error: BaseException | None = None
     waiting_for: tuple[str, ...] = ()  # the names of the open sleeps and waits
+
+
+class Attempt(Task):
+    def _has_resource_key(self, key: str) -> bool:
+        """A TestTask has no keys, and records the usage of any."""
+        return True
 
 
 class TestTask:
@@ -110,7 +116,7 @@ class TestTask:
         row, store = self._row, self._store
         row.lease_number, row.attempt = row.lease_number + 1, store.attempt
         row.run_after = row.claimed_at = row.created_at + store.now
-        recorded = Task(row, Config.namespace, "test", store, loop).run(self._handler, self._hooks)
+        recorded = Attempt(row, Config.namespace, "test", store, loop).run(self._handler, self._hooks)
         assert recorded  # only a worker can lose a task
         self.status, error = recorded
         if isinstance(error, Snooze):

@@ -8,8 +8,8 @@ import os
 import random
 import socketserver
 import threading
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import ExitStack
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from time import monotonic, sleep
 from typing import Any, NoReturn
 from uuid import uuid4
@@ -18,14 +18,14 @@ from . import process
 from .aio import AsyncHandler
 from .arguments import invalid
 from .background import JOBS, Maintenance, listen
+from .child import Status
 from .cleanup import close_connections
 from .config import Config
 from .database import Database
-from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, schema_advice, sqlstate
+from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
 from .lease import Lease
-from .loop import Lifespan, Loop, in_thread
-from .producer import Status
+from .loop import Lifespan, Loop, in_thread, start_thread
 from .store import DatabaseStore
 from .task import Handler, Hook, Task
 
@@ -64,20 +64,22 @@ class Worker:
         self._db = Database(config)
         self._instance = str(uuid4())
         self._leases: list[Lease] = []  # newest first; the others are retired
-        self._tasks: dict[Task, Lease] = {}  # until their outcome is recorded
+        self._tasks: dict[Task, Lease] = {}  # in the order of their claims, until their outcome is recorded
         self._lock = threading.RLock()
         self._wake, self._done = threading.Event(), threading.Event()
         self._shutdown_at = math.inf
         self._claim_at = -math.inf
         self._timer = math.inf  # the earliest time at which the database has asked for a poll
         self._maintenance = Maintenance(self._db, self._done)
-        self._stuck: set[str] = set()
+        self._stuck: dict[Task, Lease] = {}
+        self._shuffle = False  # whether a claim tries the queues in a random order
+        self._tasks_left = math.inf  # the worker stops once it has run this many more
         self._vitals = Vitals(config)
         self._active = False
 
     def health(self) -> Health:
         """Reports the worker's state without calling the database. Any thread may call it."""
-        stuck = sum(task.id in self._stuck and not task.returned for task in self._running())
+        stuck = sum(task in self._stuck and not task.returned for task in self._running())
         return self._vitals.health(self._active, self._shutdown_at < math.inf, stuck)
 
     def serve_health(self, host: str, port: int) -> socketserver.TCPServer:
@@ -85,7 +87,7 @@ class Worker:
         return serve(self.health, host, port)
 
     def stop(self) -> None:
-        """Starts a graceful shutdown. Takes no lock, so a signal handler may call it."""
+        """Starts a graceful shutdown, at whose end run() returns. Takes no lock, so a signal handler may call it."""
         if self._pid not in (None, os.getpid()):  # a forked process has inherited the application's signal handler
             process.terminate()
         self._shutdown_at = min(self._shutdown_at, monotonic() + self._config.shutdown)
@@ -95,7 +97,7 @@ class Worker:
 
         SIGTERM or SIGINT starts a graceful shutdown, and a second one stops the handlers at once.
         """
-        signals, status, end = itertools.count(), 0, process.Exit()
+        signals, status = itertools.count(), 0
 
         def on_signal() -> None:
             self.stop()
@@ -104,6 +106,7 @@ class Worker:
 
         for number in process.SIGNALS:
             process.StopSignal(number, on_signal)
+        end = process.Exit()
         try:
             self.run()
         except Exception:
@@ -116,7 +119,12 @@ class Worker:
     async def run_async(self) -> None:
         """Like run, with async handlers on the caller's event loop. Cancelling it waits for a graceful shutdown."""
         self._loop = Loop(asyncio.get_running_loop())
-        await in_thread(self.run, on_cancel=self.stop)
+
+        def on_cancel() -> None:
+            self.stop()
+            self._loop.closing = True
+
+        await in_thread(self.run, on_cancel)
 
     def run(self) -> None:
         """Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler."""
@@ -125,20 +133,40 @@ class Worker:
         with ExitStack() as stack:
             stack.callback(lambda: self._loop.close(self._time_to_close()))
             if self._lifespan:
-                stack.enter_context(self._loop.within(self._lifespan, self._time_to_close))
-            self._work()
+                stack.enter_context(self._loop.within(self._lifespan, self._await_start, self._time_to_close))
+            if self._shutdown_at == math.inf:
+                self._work()
+
+    def _await_start(self, done: threading.Event) -> bool:
+        """Waits for a part of the start-up. Returns false if the shutdown deadline comes first."""
+        while not done.wait(0.05):
+            if monotonic() >= self._shutdown_at:
+                return False
+        return True
 
     def _time_to_close(self) -> float:
         """A handler that is still running must end with the process, before its task runs elsewhere."""
         return self._config.grace if all(task.returned for task in self._running()) else 0
 
+    def _start(self) -> bool:
+        """Opens the first lease, and fails fast on bad settings. An outage does not matter after stop()."""
+        done = threading.Event()
+        opened = start_thread(self._open_lease, done.set)
+        if not self._await_start(done):
+            return False
+        if (error := opened.exception()) is None:
+            return True
+        if self._shutdown_at < math.inf and is_transient(error):
+            log.warning("stopped before the worker could start: %s", error)
+            return False
+        if advice := schema_advice(error):
+            log.error(advice)
+        raise error
+
     def _work(self) -> None:
-        try:
-            self._open_lease()  # fails fast on bad settings
-        except Exception as error:
-            if advice := schema_advice(error):
-                log.error(advice)
-            raise
+        if not self._start():
+            self._close()
+            return
         self._active = True
         try:
             spawn(self._dispatch)
@@ -152,18 +180,32 @@ class Worker:
             while self._supervise():
                 sleep(0.05)
             for lease in filter(Lease.held, list(self._leases)):
-                # A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
-                if returned := lease.close(keep=list(self._stuck)):
-                    log.warning("handed %d unfinished task(s) back to the queue", returned)
+                self._close_lease(lease)
             log.info("the worker has stopped")
         finally:
-            self._active = False
-            self._done.set()
-            self._wake.set()
-            self._maintenance.release()
-            self._db.close()
+            self._close()
         if self._stuck:
-            raise RuntimeError(f"stuck handlers: tasks {', '.join(self._stuck)}")
+            raise RuntimeError(f"stuck handlers: tasks {', '.join(task.id for task in self._stuck)}")
+
+    def _close(self) -> None:
+        self._active = False
+        self._done.set()
+        self._wake.set()
+        self._maintenance.release()
+        self._db.close()
+
+    def _close_lease(self, lease: Lease) -> None:
+        # A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
+        keep = [task.id for task, its_lease in self._stuck.items() if its_lease is lease]
+        # Even without time to wait, one repeat replaces a connection that a restart has closed.
+        patience = max(self._time_to_close(), 0.1)
+        try:
+            if returned := self._db.persist("close_lease", lambda: lease.close(keep), patience):
+                log.warning("handed %d unfinished task(s) back to the queue", returned)
+        except self._db.driver.errors as error:
+            if not is_transient(error) or lease.unfinished or self._running(lease):
+                raise
+            log.warning("all outcomes are stored, but the lease is left to expire: %s", error)
 
     def _open_lease(self) -> None:
         lease = Lease(self._db, None if self._fallback else list(self._handlers), self._instance)
@@ -195,9 +237,9 @@ class Worker:
             return not self._done.is_set()
 
     def _give_up(self, task: Task) -> None:
-        if task.id not in self._stuck:
+        if task not in self._stuck:
             log.error("task %s (%s) is stuck, shutting down: %s", task.id, task.name, task.reason)
-            self._stuck.add(task.id)
+            self._stuck[task] = self._tasks[task]
         self.stop()
         if not self._tasks[task].held() or isinstance(task.reason, LeaseLost):
             # It may be running elsewhere, so do not wait for other tasks to finish.
@@ -234,7 +276,10 @@ class Worker:
 
     def _fetch(self) -> float:
         """Takes the next step toward a claim, and returns the time of the one after it."""
-        lease, stopping = next(filter(Lease.current, self._leases), None), self._shutdown_at < math.inf
+        if not self._tasks_left and not self._running():
+            self.stop()
+        lease = next(filter(Lease.current, self._leases), None)
+        stopping = self._shutdown_at < math.inf or not self._tasks_left
         if lease is None and not stopping:
             self._open_lease()
             self._wake.set()
@@ -269,7 +314,8 @@ class Worker:
         self._vitals.claim_started()
         try:
             routine = self._claim_at > -math.inf  # nothing has woken the worker
-            *rows, last = lease.poll(self._config.concurrency - running, routine, self._maintenance.runner())
+            count = int(min(self._config.concurrency - running, self._tasks_left))
+            *rows, last = lease.poll(count, routine, self._maintenance.runner(), self._shuffle)
         except Exception as error:
             self._vitals.claim_failed(sqlstate(error))
             raise
@@ -287,6 +333,7 @@ class Worker:
                     lease.retire()
                     raise
                 self._tasks[task] = lease
+                self._tasks_left -= 1
         if self._timer <= sent:
             self._timer = math.inf
         if last.next_poll is not None:
@@ -304,16 +351,30 @@ class Worker:
         try:
             handler = self._handlers.get(task.name, self._fallback)
             assert handler is not None  # the lease claims no other types
-            if recorded := task.run(handler, self._hooks):
-                self._report(task, *recorded)
+            for earlier in itertools.takewhile(lambda other: other is not task, self._running()):
+                if earlier.id == task.id and not earlier.returned:
+                    task._follow(earlier)
+            with self._task_scope(task):
+                if recorded := task.run(handler, self._hooks):
+                    self._report(task, *recorded)
+                elif isinstance(task.reason, Shutdown):
+                    lease.unfinished = True
         except BaseException:
             lease.retire()  # no outcome was recorded
             raise
         finally:
-            close_connections()
+            task.returned = True
             with self._lock:
                 del self._tasks[task]
             self._wake.set()
+
+    @contextmanager
+    def _task_scope(self, task: Task) -> Iterator[None]:
+        """Surrounds a run and its outcome, in the task's thread."""
+        try:
+            yield
+        finally:
+            close_connections()
 
     def _report(self, task: Task, status: Status, error: BaseException | None) -> None:
         try:

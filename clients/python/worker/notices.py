@@ -1,0 +1,11 @@
+"""Warnings about a mistake that would otherwise be repeated for every task."""
+
+import logging
+from functools import lru_cache
+
+log = logging.getLogger("pgqueue")
+
+
+@lru_cache(maxsize=4096)
+def warn_once(task_name: str, problem: str) -> None:
+    log.warning("task type %r: %s", task_name, problem)
