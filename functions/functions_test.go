@@ -2,8 +2,10 @@ package functions
 
 import (
 	"io/fs"
+	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -56,11 +58,59 @@ func TestTemplatesAreDefinedOnce(t *testing.T) {
 	}
 }
 
+// A reader must be able to follow a function's branches without looking up its templates.
+func TestTemplatesHaveNoControlFlow(t *testing.T) {
+	definition := regexp.MustCompile(`(?s)\{\{-? *define "([^"]+)"(.*?)\{\{-? *end`)
+	keyword := regexp.MustCompile(`\b(if|loop|exit|continue|return|raise|begin)\b`)
+	for file, code := range bodies(t) {
+		for _, match := range definition.FindAllStringSubmatch(code, -1) {
+			if found := keyword.FindString(match[2]); found != "" {
+				t.Errorf("the template %q in %s has %q: make it a function", match[1], file, found)
+			}
+		}
+	}
+}
+
+// Keys are written in core/key/, whose README lists every function that writes one.
+func TestKeysHaveOneHome(t *testing.T) {
+	elsewhere := []string{"_enqueue", "delete_namespace"}
+	page, err := os.ReadFile("core/key/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := regexp.MustCompile(`(insert into|update|delete from)\s+pgqueue\.unique_(lock|window)\b`)
+	for file, code := range bodies(t) {
+		switch name := functionIn(file); {
+		case !write.MatchString(code):
+		case path.Dir(file) != "core/key" && !slices.Contains(elsewhere, name):
+			t.Errorf("%s writes a key: move that statement to core/key/", file)
+		case !regexp.MustCompile("(?m)^[|].*`" + name + "`").Match(page):
+			t.Errorf("%s writes a key: add it to the table in core/key/README.md", name)
+		}
+	}
+}
+
+func TestRaceCausesNameFunctions(t *testing.T) {
+	named := regexp.MustCompile(`like '%\.(\w+)\(%'`).FindAllStringSubmatch(bodies(t)["core/enqueue/_race_cause.sql"], -1)
+	if len(named) == 0 {
+		t.Fatal("_race_cause names no function")
+	}
+	for _, match := range named {
+		files, err := fs.Glob(Files, "*/*/"+match[1]+".sql")
+		if err != nil || len(files) != 1 {
+			t.Fatalf("_race_cause looks for the function %s, which has the files %q: %v", match[1], files, err)
+		}
+		if text, err := Files.ReadFile(files[0]); err != nil || !strings.Contains(string(text), "_race_cause") {
+			t.Errorf("%s does not say that _race_cause depends on its name: %v", files[0], err)
+		}
+	}
+}
+
 func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
 	literal := regexp.MustCompile(`lane (=|<>|<=?|>=?) '[^']`)
 	for file, code := range bodies(t) {
 		if found := literal.FindString(code); found != "" {
-			t.Errorf("%s has %s: use the templates in base/common/_lane.sql", file, found)
+			t.Errorf("%s has %s: use the templates in constants.sql", file, found)
 		}
 	}
 }

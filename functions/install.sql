@@ -160,6 +160,22 @@
 {{ template "core/key/_take_expired_key.sql" . }}
 {{ template "core/key/_update_key_rows.sql" . }}
 {{ template "core/key/_renew_id.sql" . }}
+{{ template "core/key/_supersede.sql" . }}
+{{ template "core/key/_take_window.sql" . }}
+{{ template "core/key/_window_receipt.sql" . }}
+{{ template "core/key/_take_windows.sql" . }}
+{{ template "core/key/_link_windows.sql" . }}
+{{ template "core/key/_hand_over_keys.sql" . }}
+{{ template "core/key/_give_up_windows.sql" . }}
+{{ template "core/key/_give_up_keys.sql" . }}
+{{ template "core/key/_insert_keys.sql" . }}
+{{ template "core/key/_join_key.sql" . }}
+{{ template "core/key/_release_stale_keys.sql" . }}
+{{ template "core/key/_delete_stale_keys.sql" . }}
+{{ template "core/key/_delete_windows.sql" . }}
+{{ template "core/key/_copy_window_statuses.sql" . }}
+{{ template "core/key/_free_keys.sql" . }}
+{{ template "core/key/adopt_pending.sql" . }}
 {{ template "core/key/_holder_of_task.sql" . }}
 {{ template "core/key/_reacquire_key.sql" . }}
 {{ template "core/key/unique_key.sql" . }}
@@ -197,12 +213,10 @@
 -- core/enqueue
 {{ template "core/enqueue/_waited_for_row.sql" . }}
 {{ template "core/enqueue/_replace_tasks.sql" . }}
-{{ template "core/enqueue/_supersede.sql" . }}
-{{ template "core/enqueue/_window_receipt.sql" . }}
-{{ template "core/enqueue/_take_window.sql" . }}
 {{ template "core/enqueue/_handle_duplicate.sql" . }}
 {{ template "core/enqueue/_guarded_enqueue.sql" . }}
 {{ template "core/enqueue/_race_error.sql" . }}
+{{ template "core/enqueue/_race_cause.sql" . }}
 {{ template "core/enqueue/_fresh_read.sql" . }}
 {{ template "core/enqueue/_changed_since_snapshot.sql" . }}
 {{ template "core/enqueue/_enqueue.sql" . }}
@@ -214,8 +228,6 @@
 
 -- core/batch
 {{ template "core/batch/_with_ordinal.sql" . }}
-{{ template "core/batch/_take_windows.sql" . }}
-{{ template "core/batch/_link_windows.sql" . }}
 {{ template "core/batch/_batch_sequential.sql" . }}
 {{ template "core/batch/_take_free_keys.sql" . }}
 {{ template "core/batch/_take_batch_sequences.sql" . }}
@@ -321,7 +333,6 @@
 
 -- core/outcome
 {{ template "core/outcome/_backoff.sql" . }}
-{{ template "core/outcome/_hand_over_keys.sql" . }}
 {{ template "core/outcome/_complete_and_delete.sql" . }}
 {{ template "core/outcome/complete.sql" . }}
 {{ template "core/outcome/complete_many.sql" . }}
@@ -722,7 +733,6 @@
 {{ template "operate/type/_type_setting.sql" . }}
 {{ template "operate/type/_check_known_settings.sql" . }}
 {{ template "operate/type/declare_task.sql" . }}
-{{ template "operate/type/adopt_pending.sql" . }}
 {{ template "operate/type/share_keys.sql" . }}
 
 -- operate/release

@@ -60,7 +60,7 @@ func TestLayers(t *testing.T) {
 	folders := map[string]string{}
 	for file := range code {
 		folders[functionIn(file)] = path.Dir(file)
-		if top, _, _ := strings.Cut(file, "/"); top != "hook" && !slices.Contains(layers, top) {
+		if top, _, inFolder := strings.Cut(file, "/"); inFolder && top != "hook" && !slices.Contains(layers, top) {
 			t.Errorf("%s is in no layer", file)
 		}
 	}

@@ -84,7 +84,7 @@ func TestOnlyTheNewestMigrationInstallsFunctions(t *testing.T) {
 	}
 }
 
-// Each SQL file other than install.sql creates exactly one function and is named after it. install.sql includes each such file exactly
+// Each SQL file in a folder of functions/ creates exactly one function and is named after it. install.sql includes each such file exactly
 // once.
 func TestFunctionFiles(t *testing.T) {
 	install, err := fs.ReadFile(functions.Files, "install.sql")
@@ -101,7 +101,7 @@ func TestFunctionFiles(t *testing.T) {
 	}
 	count := 0
 	err = fs.WalkDir(functions.Files, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || name == "install.sql" {
+		if err != nil || entry.IsDir() || path.Dir(name) == "." {
 			return err
 		}
 		count++

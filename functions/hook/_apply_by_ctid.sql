@@ -13,23 +13,6 @@ begin
 		update pgqueue.task_live t set lease_id = pgqueue._no_lease() where t.namespace = p_namespace and t.ctid = any (p_ctids);
 	elsif p_operation = 'release kept' then
 		update pgqueue.task_history t set kept_for = null where t.namespace = p_namespace and t.ctid = any (p_ctids);
-	elsif p_operation = 'delete windows' then
-		delete from pgqueue.unique_window w where w.namespace = p_namespace and w.ctid = any (p_ctids);
-	elsif p_operation = 'delete keys' then
-		-- release_stale chose these active keys before it locked their rows, so check again that none of a key's tasks is pending. A call
-		-- that makes a settled task READY again first locks the task's row in unique_lock. The caller now holds those locks, so the result
-		-- of this check cannot change.
-		delete from pgqueue.unique_lock l
-		where l.namespace = p_namespace and l.ctid = any (p_ctids)
-			and (
-				select true
-				from unnest(l.task_id || l.beside) i (id)
-				cross join lateral (
-					select from pgqueue.task_live t
-					where t.namespace = p_namespace and t.id = i.id and t.status in ('READY', 'RUNNING')
-					limit 1
-				) p
-				limit 1) is null;
 	elsif p_operation = 'delete rotations' then
 		delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (p_ctids);
 	elsif p_operation = 'delete leases' then

@@ -14,7 +14,6 @@ declare
 	v_active_keys bigint;
 	-- How many of the tasks have resource keys or a sequence key.
 	v_limited_tasks bigint;
-	v_freed bigint := bigint '0';
 	v_members uuid[];
 	v_resource_keys text[];
 	v_sequenced boolean;
@@ -24,26 +23,9 @@ begin
 	into v_active_keys, v_limited_tasks, v_members
 	from unnest(p_tasks) e;
 	if v_active_keys > 0 then
-		-- Delete the unique_lock rows (active keys) that still point to these tasks. This is only cleanup, because a key whose task is
-		-- settled counts as free. A locked row can therefore be skipped: the next enqueue reuses it, or release_stale deletes it. If other
-		-- tasks share the key (l.beside), the row is kept, and _hand_over_keys passes the key to one of them.
-		delete from pgqueue.unique_lock u
-		where u.namespace = p_namespace and u.ctid = any (array(
-			select h.row_id
-			from unnest(p_tasks) e
-			cross join lateral (
-				select l.ctid as row_id
-				from pgqueue.unique_lock l
-				where l.namespace = p_namespace and l.key between e.lock_key and e.lock_key and l.task_id = e.task_id and l.beside is null
-					and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
-				order by l.key desc
-				limit 1
-				for update skip locked
-			) h));
-		get diagnostics v_freed = row_count;
-	end if;
-	if v_freed < v_active_keys then
-		return query select unnest(pgqueue._hand_over_keys(p_namespace, p_tasks));
+		if pgqueue._free_keys(p_namespace, p_tasks) < v_active_keys then
+			return query select unnest(pgqueue._hand_over_keys(p_namespace, p_tasks));
+		end if;
 	end if;
 	if v_limited_tasks > 0 then
 		select array_agg(k) filter (where k is not null), count(e.sequence_status) > 0 into v_resource_keys, v_sequenced

@@ -52,6 +52,10 @@ begin
 		from pgqueue._check_lines(p_namespace, p_items, p_operation = 'check lines', p_now) w;
 	elsif p_operation = 'release oversized' then -- items: resource keys
 		select r.woken, r.more into woken, more from pgqueue._release_oversized(p_namespace, p_items, p_now) r;
+	elsif p_operation = 'delete keys' then
+		changed := pgqueue._delete_stale_keys(p_namespace, p_items::tid[]);
+	elsif p_operation = 'delete windows' then
+		changed := pgqueue._delete_windows(p_namespace, p_items::tid[]);
 	elsif p_operation = 'delete resource keys' then
 		changed := pgqueue._delete_resource_keys(p_namespace, p_items::tid[]);
 	else

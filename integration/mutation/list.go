@@ -39,7 +39,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key released by key alone",
-		Edits: []Edit{{"_on_ended", "and l.task_id = e.task_id and l.beside is null", "and l.beside is null"}},
+		Edits: []Edit{{"_free_keys", "and l.task_id = e.task_id and l.beside is null", "and l.beside is null"}},
 		Tests: "TestA19_",
 	},
 	{
@@ -81,7 +81,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "duplicate that notifies",
-		Edits: []Edit{{"enqueue_unique", "if v_receipt.duplicate_match is null and v_receipt.error_code is null then", "if v_receipt.task_id is not null then"}},
+		Edits: []Edit{{"enqueue_unique", "if v_receipt.disposition = 'CREATED' then", "if v_receipt.task_id is not null then"}},
 		Tests: "TestA6_",
 	},
 	{
@@ -163,7 +163,7 @@ var All = append([]Mutation{
 		Name: "batch that takes its keys in no order",
 		Edits: []Edit{
 			{"_take_keys", "(key, id) order by i.key", "(key, id) order by i.id"},
-			{"_batch", "order by i.key;", "order by i.id;"},
+			{"_insert_keys", "order by i.key;", "order by i.id;"},
 		},
 		Tests: "TestB4_StaleKeyVanishes|TestB4_Case45_OppositeOrders",
 	},
@@ -204,7 +204,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "retry beside a newer task that the key does not know of",
-		Edits: []Edit{{"_revive", "array_remove(l.beside, p_task_id) || p_task_id", "l.beside"}},
+		Edits: []Edit{{"_join_key", "array_remove(l.beside, p_task_id) || p_task_id", "l.beside"}},
 		Tests: "TestL7_",
 	},
 	{
@@ -214,17 +214,14 @@ var All = append([]Mutation{
 	},
 	{
 		Name: "key's length counted in characters",
-		Edits: []Edit{
-			{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}, {"_enqueue", "octet_length(r.active_key)", "length(r.active_key)"},
-			{"_resolve_all", "octet_length(r.active_key)", "length(r.active_key)"},
-		},
+		Edits: []Edit{{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}},
 		Tests: "TestK_",
 	},
 	{
 		Name: "stale keys released although their task waits",
 		Edits: []Edit{
-			{"release_stale", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
-			{"_apply_by_ctid", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
+			{"_release_stale_keys", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
+			{"_delete_stale_keys", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
 		},
 		Tests: "TestA11_ReleaseStale",
 	},

@@ -1,6 +1,3 @@
-{{- /* The highest rate, cost and reported usage. */ -}}
-{{- define "max rate" }}1000000000{{ end -}}
-
 -- Validates the argument p_what, an object with an amount for each resource key. Returns the error message, or null if it is valid or null.
 -- p_paths: whether an amount may be a path in braces, as in a task type.
 create or replace function pgqueue._costs_error(p_what text, p_costs jsonb, p_paths boolean default false)

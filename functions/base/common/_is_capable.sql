@@ -1,5 +1,3 @@
-{{- /* The filter of a reader that is not a worker, and must see the tasks of every type, whatever they require. */ -}}
-{{- define "every task" }}'{null}'{{ end -}}
 -- Whether a claim filter has all capabilities that a task's policy requires. See "Capabilities" in README.md.
 --
 -- It ends in IS NOT NULL because the planner expects nearly every row to pass that test. Otherwise a claim may sort all due tasks.

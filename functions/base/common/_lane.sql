@@ -1,7 +1,3 @@
-{{- define "timer lane" }}'t'{{ end -}}
-{{- define "unkeyed lane" }}'u'{{ end -}}
-{{- /* Not a lane, but an upper bound of all lanes that start with k. */ -}}
-{{- define "end of key lanes" }}'l'{{ end -}}
 -- Computes the column task.lane. Within each queue and priority, the index task_claim_idx is sorted by lane, so the tasks of one lane form
 -- a contiguous range (see "Claims" in README.md). The lanes are, in sort order:
 --

@@ -1,6 +1,3 @@
-{{- /* The member that every envelope has. Testing for it is the guard of the functions in this folder. */ -}}
-{{- define "envelope mark" }}'$pgqueue'{{ end -}}
-{{- define "key ID pattern" }}'^[A-Za-z0-9_.-]{1,64}$'{{ end -}}
 -- Returns the ID of the key with which a codec has encoded p_value, or null if p_value is not an envelope. The checksum tells an envelope
 -- from a value that only has the same members. It must agree with internal/envelope.
 create or replace function pgqueue._envelope_key(p_value jsonb)

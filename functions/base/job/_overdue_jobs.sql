@@ -1,6 +1,3 @@
-{{- define "jobs" }}'{archive,prune,reap,schedules,wake,watch}'::text[]{{ end -}}
-{{- /* No job's next run is recorded further ahead than this. A later due time means that the clock was set back. */ -}}
-{{- define "longest job interval" }}interval '5 seconds'{{ end -}}
 {{- /* The condition for the runner's row c. The argument is how late the runner may be. */ -}}
 {{- define "runner is in time" -}}
 c.due_at - p_now between -{{ . }} and {{ template "longest job interval" }} + {{ . }}

@@ -104,9 +104,7 @@ begin
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
 			end if;
 			if v_all_new then
-				insert into pgqueue.unique_lock (namespace, key, task_id)
-				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id)
-				where i.key is not null order by i.key;
+				perform pgqueue._insert_keys(p_namespace, v_ids, v_lock_keys);
 			else
 				select d.receipts, d.linkable into v_receipts, v_linkable
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_error_receipts) d;

@@ -15,17 +15,8 @@ declare
 	v_receipt pgqueue.receipt;
 	r pgqueue._request;
 begin
-	-- Give up the window keys that were acquired for these requests, so that _enqueue finds them unused. They stay reserved, because
-	-- another transaction that inserts one must wait until this transaction ends. Compare the task ID too: the key may belong to another
-	-- request, and above READ COMMITTED it can have a second visible row, which another transaction deleted after the snapshot.
 	if p_windows is not null and p_time is not null then
-		delete from pgqueue.unique_window w
-		where w.namespace = p_namespace and w.ctid = any (array(
-			select (
-				select u.ctid from pgqueue.unique_window u
-				where u.namespace = p_namespace and u.key = i.window_hash and (u.task_id = i.id) is true)
-			from (select unnest(p_ids), unnest(p_windows), unnest(p_receipts)) i (id, window_hash, receipt)
-			where i.window_hash is not null and (i.receipt).ordinal is null));
+		perform pgqueue._give_up_windows(p_namespace, p_ids, p_windows, p_receipts);
 	end if;
 	foreach v_ordinal in array array_positions(array(select (unnest(p_receipts)).ordinal), null) loop
 		r := p_requests[v_ordinal];

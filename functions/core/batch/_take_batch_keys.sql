@@ -65,18 +65,9 @@ begin
 	) i
 	cross join lateral (
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
-	-- If a request acquired its active key but cannot create its task yet, delete the key's row. _batch_sequential will enqueue that
-	-- request and insert the row again. The key stays reserved meanwhile, because another transaction that inserts it must wait until this
-	-- transaction ends.
-	-- Delete only rows with this batch's task IDs. Above READ COMMITTED, a key can have a second visible row: one that another transaction
-	-- deleted after this transaction's snapshot.
+	-- A request that acquired its active key but cannot create its task yet is left to _batch_sequential, which takes the key again.
 	if v_unused_keys is not null then
-		delete from pgqueue.unique_lock l
-		where l.namespace = p_namespace and l.ctid = any (array(
-			select (
-				select u.ctid from pgqueue.unique_lock u
-				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
-			from unnest(v_unused_keys) k (key)));
+		perform pgqueue._give_up_keys(p_namespace, p_ids, v_unused_keys);
 	end if;
 	-- As in _enqueue, a window must start less than a millisecond before its task's creation time. The windows started at v_lock_start, so
 	-- either the tasks take that time, or the windows start again. The first saves a write, but a task with an active key or a sequence key

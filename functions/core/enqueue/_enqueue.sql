@@ -1,7 +1,3 @@
-{{- /* Whether v_receipt is for a new task. Comparing its disposition would cost a session's first enqueue a million instructions, with
-which PostgreSQL resolves the operator = for an enum. */ -}}
-{{- define "task created" }}v_receipt.duplicate_match is null and v_receipt.error_code is null{{ end -}}
-
 -- Enqueues one request and returns its receipt. It validates the request (see _resolve), takes its window key and its active key, locks its
 -- sequence, and inserts the task. If either key shows that the request duplicates an existing task, the receipt is for that task instead. A
 -- rejection is returned in the receipt, not raised.
@@ -39,48 +35,48 @@ declare
 	v_also_waits_for text[];
 begin
 	-- 1. Resolve the request, and take its window key.
-	<<before_active_key>>
-	begin
-		if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
-				or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
-			return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
-		elsif r.group_id is null and r.resolved is null then
-			select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
-			{{ template "resolve request" "before_active_key" }}
-		elsif r.group_id is not null then
-			return pgqueue._enqueue_into_group(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+	if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
+			or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
+		return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
+	elsif r.group_id is null and r.resolved is null then
+		select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+		r := pgqueue._resolve(p_namespace, r, y);
+	elsif r.group_id is not null then
+		return pgqueue._enqueue_into_group(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+	end if;
+	if (r.refusal).error_code is not null then
+		return r.refusal;
+	elsif r.window_hash is not null then
+		v_id_time := pgqueue._now();
+		v_id := coalesce(r.task_id, pgqueue._new_id(v_id_time));
+		v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_fixed_snapshot);
+		if v_receipt is distinct from null then -- for a row, "is not null" would test every field
+			return v_receipt;
 		end if;
-		if (r.refusal).error_code is not null then
-			return r.refusal;
-		elsif r.window_hash is not null then
-			v_id_time := pgqueue._now();
-			v_id := coalesce(r.task_id, pgqueue._new_id(v_id_time));
-			v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_fixed_snapshot);
-			if v_receipt.ordinal is not null then
-				return v_receipt;
-			end if;
-		end if;
-	end;
+	end if;
 
 	-- 2. Take the active key, or return its holder. The loop repeats if another transaction changes the key meanwhile.
 	while r.lock_key is not null loop
-		-- Most keys are new, so check that the key has a row before running the larger query for its holder. "using >" means "desc",
-		-- but saves a session's first enqueue a search of the catalog for the type's sort operators.
-		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
-		order by l.key using > limit 1;
-		if found then
-			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
-			if v_holder.pending and not p_fixed_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
-					and v_holder.expires_at is null then
-				return v_holder.receipt;
-			end if;
+		-- Most keys are new, so check that the key has a row before running the larger query for its holder. Trying the insert first would
+		-- make a duplicate wait for an open transaction that has completed the holder.
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
+		order by l.key desc limit 1;
+		if not found then
+			v_id_time := coalesce(v_id_time, pgqueue._now());
+			v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_id_time));
+			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
+			exit when found;
+			continue;
+		end if;
+		select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
+		continue when not found;
+		if v_holder.pending and not p_fixed_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
+				and v_holder.expires_at is null then
+			return v_holder.receipt; -- an ordinary duplicate, which writes and locks nothing
 		end if;
 		v_id_time := coalesce(v_id_time, pgqueue._now());
 		v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_id_time));
-		if not found then
-			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
-			exit when found;
-		elsif not v_holder.pending then
+		if not v_holder.pending then
 			exit when pgqueue._transfer_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
 		elsif v_holder.expires_at <= pgqueue._now() then
 			v_expired := pgqueue._take_expired_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
@@ -91,7 +87,7 @@ begin
 			if v_receipt.disposition = 'CREATED' then
 				v_follows := v_holder.task_id;
 				exit;
-			elsif v_receipt.ordinal is not null then
+			elsif v_receipt is distinct from null then
 				return v_receipt;
 			end if;
 		end if;

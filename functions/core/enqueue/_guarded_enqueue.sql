@@ -52,13 +52,7 @@ begin
 				v_timeout_ms := least(4 * v_timeout_ms, 1000);
 			when serialization_failure or unique_violation then
 				get stacked diagnostics v_context = pg_exception_context;
-				return pgqueue._race_error(
-					case
-						when v_context like '%._take_window(%' then 'window_changed'
-						when v_context like '%._transfer_key(%' or v_context like '%._take_expired_key(%' then 'holder_changed'
-						when v_context similar to '%._(lock|append_to)_sequences\(%' then 'sequence_changed'
-						else 'key_taken'
-					end, p_request.task_name, p_request.active_key, sqlerrm);
+				return pgqueue._race_error(pgqueue._race_cause(v_context), p_request.task_name, p_request.active_key, sqlerrm);
 		end;
 	end loop;
 	if v_receipt.error_detail ->> 'fresh_read_key' is not null then

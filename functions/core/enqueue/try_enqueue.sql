@@ -1,3 +1,4 @@
+{{- /* core/request/_new_request.sql lists the parameters. */ -}}
 create or replace function pgqueue.try_enqueue({{ template "enqueue parameters" }})
 returns pgqueue.receipt
 language plpgsql
@@ -12,7 +13,7 @@ declare
 	v_receipt pgqueue.receipt := pgqueue._enqueue(v_namespace, pgqueue._new_request(
 		{{ template "request arguments" }}), wait);
 begin
-	if {{ template "task created" }} then
+	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q)
 		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif {{ template "standby is synchronous" }} then -- also after a race error, which a client may resolve with a fresh read

@@ -1,6 +1,3 @@
-{{- /* A task ID contains its task's creation time in milliseconds, so an ID must be renewed once it is this old. */ -}}
-{{- define "precision of IDs" }}interval '1 millisecond'{{ end -}}
-
 -- Returns a new ID for the task of a request whose creation time has moved to p_now, for example because the enqueue waited for a lock.
 -- A preassigned ID is kept. The ID and the time are stored in the rows of the request's keys, which the caller must have taken.
 create or replace function pgqueue._renew_id(p_namespace text, p_request pgqueue._request, p_now timestamptz)

@@ -10,6 +10,8 @@
 -- An expired READY task loses the key permanently, so it must not start. But a concurrent claim that read the clock before the expiry could
 -- still start it. To prevent that, the function postpones the task's run_after to its expiry, so that such a claim sees the task as not yet
 -- due. If another transaction has locked the task's row, the function does not wait, and treats the task as running.
+--
+-- _race_cause recognizes this function by its name, and reports a conflict in it as holder_changed.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
 returns record

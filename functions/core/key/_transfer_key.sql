@@ -25,6 +25,8 @@ select b.id from {{ template "pending tasks of key" . }} and not pgqueue._past_e
 -- A concurrent call of pgqueue.retry can make the holder pending again, so this function checks the holder's status twice. The first check
 -- runs after the key's row is locked. It sees any such retry, because pgqueue.retry locks the same row before it makes a task READY. The
 -- second check, in the UPDATE, runs after the holder's row is locked, and sees any other status change made between the two locks.
+--
+-- _race_cause recognizes this function by its name, and reports a conflict in it as holder_changed.
 create or replace function pgqueue._transfer_key(p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid)
 returns boolean
 language plpgsql

@@ -73,9 +73,7 @@ begin
 		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
 		return null;
 	elsif not v_retried.holds_key then
-		update pgqueue.unique_lock l
-		set beside = array_remove(l.beside, p_task_id) || p_task_id
-		where l.namespace = p_namespace and l.key = v_lock_key and l.task_id = v_retried.key_holder_id;
+		perform pgqueue._join_key(p_namespace, v_lock_key, v_retried.key_holder_id, p_task_id);
 	end if;
 
 	if v_member is not null then

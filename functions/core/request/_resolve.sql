@@ -1,12 +1,19 @@
-{{- /* The body of _resolve, which updates the request r using its task type y. _enqueue and _resolve_all include this template
-too, because calling _resolve would copy both records. The template's argument is the label of an enclosing block. For a valid request
-without a window key, the code may exit that block, which lets _enqueue skip its checks for an error and for a window.
-
-PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
-is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts. */ -}}
-{{- define "resolve request" -}}
-<<resolving>>
+-- Prepares an enqueue request (see _new_request) for insertion. Validates the request, applies the defaults and keys of its task type,
+-- computes its policy and key hashes, and returns it. Every request, single or batched, is resolved once. The function writes nothing.
+--
+-- If the request is invalid, its field `refusal` is set to an error receipt for the first violated rule. p_type is null if the task type
+-- has not been declared.
+--
+-- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
+-- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
+create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
 declare
+	r alias for p_request;
+	y alias for p_type;
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
 	v_resolve_keys boolean;
@@ -45,7 +52,9 @@ begin
 	end if;
 	if num_nonnulls(r.on_duplicate, r.delay_at_most, r.window_key, r.window_length, r.refusal,
 			y.on_duplicate, y.window_length, y.active_selector, y.active_key_template, y.key_name) > 0 then
-		exit resolving when (r.refusal).error_code is not null;
+		if (r.refusal).error_code is not null then
+			return r;
+		end if;
 		if num_nonnulls(r.on_duplicate, r.delay_at_most, y.on_duplicate) > 0 then
 			v_given_on_duplicate := r.on_duplicate;
 			r.on_duplicate := coalesce(nullif(v_given_on_duplicate, 'BY_PAYLOAD'), y.on_duplicate);
@@ -60,35 +69,19 @@ begin
 			r.resource_costs, r.payload -> {{ template "envelope mark" }},
 			y.sequence_key, y.fairness_key, y.resource_keys, y.expires_after) > 0 then
 		r := pgqueue._on_request(p_namespace, r, y);
-		exit resolving when (r.refusal).error_code is not null;
+		if (r.refusal).error_code is not null then
+			return r;
+		end if;
 	end if;
 	if v_valid and v_resolve_keys is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
-		exit {{ . }};
+		return r;
 	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
 	if (r.refusal).error_code is null then -- skip an invalid request, so that no key is computed from an oversized payload
 		r := pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
-end;
-{{- end -}}
-
--- Prepares an enqueue request (see _new_request) for insertion. Validates the request, applies the defaults and keys of its task type,
--- computes its policy and key hashes, and returns it. Every request, single or batched, is resolved once. The function writes nothing.
---
--- If the request is invalid, its field `refusal` is set to an error receipt for the first violated rule. p_type is null if the task type
--- has not been declared.
-create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
-returns pgqueue._request
-language plpgsql
-stable
-as $$
-declare
-	r alias for p_request;
-	y alias for p_type;
-begin
-	{{ template "resolve request" "resolving" }}
 	return r;
 end
 $$;

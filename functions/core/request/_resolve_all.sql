@@ -27,7 +27,7 @@ begin
 			v_name := r.task_name;
 			y := v_types[array_position(v_declared, v_name)];
 		end if;
-		{{ template "resolve request" "resolving" }}
+		r := pgqueue._resolve(p_namespace, r, y);
 		requests := array_append(requests, r);
 		lock_keys := array_append(lock_keys, r.lock_key);
 		plain := plain is not false and num_nonnulls(r.refusal, r.window_hash, r.sequence_key) = 0 and r.grouped is not true;

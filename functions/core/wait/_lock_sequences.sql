@@ -4,6 +4,8 @@
 -- For a new sequence, the function also inserts a first row in sequence_entry, without a task. That entry's number is the current time in
 -- microseconds, so that it sorts after any dead index entries of a deleted sequence with the same key. A backward scan for the sequence's
 -- last entry then does not have to read those dead entries.
+--
+-- _race_cause recognizes this function by its name, and reports a conflict in it as sequence_changed.
 create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
 returns void
 language plpgsql

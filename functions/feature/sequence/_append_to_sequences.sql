@@ -4,6 +4,8 @@
 --
 -- A task can be appended while another transaction is ending the task ahead of it. That transaction cannot see the new entry, so it cannot
 -- unblock the new task. It sets check_at on the ended task's entry instead, and maintenance unblocks the new task (see _leave_sequences).
+--
+-- _race_cause recognizes this function by its name, and reports a conflict in it as sequence_changed.
 create or replace function pgqueue._append_to_sequences(p_namespace text, p_sequence_keys text[], p_task_ids uuid[])
 returns text[]
 language plpgsql

@@ -1,4 +1,3 @@
-{{- define "most traced" }}10000{{ end -}}
 -- Keeps the rule that no task waits for one behind it in its sequence, directly or through others. Call it when the tasks p_waiting have
 -- begun to wait for the tasks p_awaited, or for all their dependencies if that is null.
 --

@@ -1,7 +1,3 @@
-{{- /* The time until the next step, if a job has found a task to unblock. Normally the transaction that ends a wait unblocks the task,
-but it can miss one that is being enqueued concurrently. If a task has just been missed, another is likely to be missed soon. */ -}}
-{{- define "after a missed wake-up" }}interval '0.1 seconds'{{ end -}}
-
 -- Runs one bounded step of each job for waiting tasks, and returns the step's state (see "Maintenance" in README.md). The cursors are saved
 -- in the table chore, in the row 'wake'. If that row is not due by p_due_by or cannot be locked (see _lock_job), the function does nothing
 -- and returns null.

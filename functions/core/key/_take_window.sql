@@ -2,6 +2,8 @@
 -- task that was enqueued with it, or an error receipt (see _window_receipt). Otherwise it assigns the key to p_task_id, by inserting or
 -- updating the key's row in unique_window, and returns null.
 -- p_fixed_snapshot: true if the isolation level is above READ COMMITTED (see _enqueue).
+--
+-- _race_cause recognizes this function by its name, and reports a conflict in it as window_changed.
 create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql

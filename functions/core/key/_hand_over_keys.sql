@@ -1,5 +1,5 @@
--- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended normally just deletes the
--- unique_lock row of an ended task's key. It calls this function if a row remains, as it does in these cases:
+-- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended calls this function if
+-- _free_keys has left the row of a key, as it does in these cases:
 -- - The key is held by a "follower": a newer task that was enqueued with on_duplicate => 'LATEST' and waits for the ended one.
 -- - Several pending tasks share the key, for example because an operator retried an old task while a newer one held the key. Only one of
 --   them is the holder, and the column unique_lock.beside lists the others.

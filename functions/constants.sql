@@ -1,0 +1,34 @@
+{{- /* Constants that several files use. A constant of one file is defined at its top. */ -}}
+
+{{- /* The lanes of task_claim_idx; see _lane. */ -}}
+{{- define "timer lane" }}'t'{{ end -}}
+{{- define "unkeyed lane" }}'u'{{ end -}}
+
+{{- /* Not a lane, but an upper bound of all lanes that start with k. */ -}}
+{{- define "end of key lanes" }}'l'{{ end -}}
+
+{{- /* The filter of a reader that is not a worker, and must see the tasks of every type, whatever they require. */ -}}
+{{- define "every task" }}'{null}'{{ end -}}
+
+{{- /* A task ID contains its task's creation time in milliseconds, so an ID must be renewed once it is this old. */ -}}
+{{- define "precision of IDs" }}interval '1 millisecond'{{ end -}}
+
+{{- /* The member that every envelope has. Testing for it is the guard of the functions in base/envelope/. */ -}}
+{{- define "envelope mark" }}'$pgqueue'{{ end -}}
+
+{{- define "key ID pattern" }}'^[A-Za-z0-9_.-]{1,64}$'{{ end -}}
+
+{{- /* The highest rate, cost and reported usage. */ -}}
+{{- define "max rate" }}1000000000{{ end -}}
+
+{{- /* The most tasks that a search for cycles in a sequence follows; see _untangle. */ -}}
+{{- define "most traced" }}10000{{ end -}}
+
+{{- define "jobs" }}'{archive,prune,reap,schedules,wake,watch}'::text[]{{ end -}}
+
+{{- /* No job's next run is recorded further ahead than this. A later due time means that the clock was set back. */ -}}
+{{- define "longest job interval" }}interval '5 seconds'{{ end -}}
+
+{{- /* The time until the next wake_step, if a job has found a task to unblock. Normally the transaction that ends a wait unblocks the
+task, but it can miss one that is being enqueued concurrently. If a task has just been missed, another is likely to be missed soon. */ -}}
+{{- define "after a missed wake-up" }}interval '0.1 seconds'{{ end -}}
