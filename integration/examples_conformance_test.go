@@ -28,6 +28,7 @@ func TestExampleConformance(t *testing.T) {
 		{"outcomes", (*conformanceEnv).outcomes, []string{"POLL_SECONDS=1"}},
 		{"namespace", (*conformanceEnv).namespace, []string{"PGQUEUE_NAMESPACE=Other"}},
 		{"timer", (*conformanceEnv).timer, nil},
+		{"late commit", (*conformanceEnv).lateCommit, []string{"CONCURRENCY=1"}},
 		{"concurrency", (*conformanceEnv).concurrency, nil},
 		{"timeout", (*conformanceEnv).timeout, nil},
 		{"cancel", (*conformanceEnv).cancellation, []string{shortLease}},
@@ -52,6 +53,7 @@ func TestExampleConformance(t *testing.T) {
 		{"stop while starting", (*conformanceEnv).stopWhileStarting, nil},
 		{"stop embedded", (*conformanceEnv).stopEmbedded, nil},
 		{"failure log", (*conformanceEnv).failureLog, []string{"POLL_SECONDS=1"}},
+		{"lost failure reply", (*conformanceEnv).lostFailureReply, nil},
 		{"older task", (*conformanceEnv).olderTask, nil},
 		{"private CA", (*conformanceEnv).privateCA, nil},
 	}
@@ -160,6 +162,19 @@ func (c *conformanceEnv) timer(t *testing.T) {
 	c.launch(t)
 	c.add(t, "echo", "later", "delay => '2 s'")
 	c.reaches(t, "later", "SUCCESSFUL 1 later")
+}
+
+// lateCommit, L35: a task is enqueued while the worker is full, and commits after the worker has become idle.
+func (c *conformanceEnv) lateCommit(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	producer := c.db.Conn(t, AtLevel(ReadCommitted))
+	Exec(t, producer, "begin; select pgqueue.enqueue("+c.task("echo", "text 'late'")+")")
+	c.release(t, "a")
+	c.reaches(t, "a", "SUCCESSFUL 1")
+	c.await(t, c.p, "become idle", "pgqueue.lease where poll_state = 'waiting'")
+	Exec(t, producer, "commit")
+	c.reaches(t, "late", "SUCCESSFUL 1 late")
 }
 
 func (c *conformanceEnv) concurrency(t *testing.T) {

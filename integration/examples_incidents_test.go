@@ -204,6 +204,18 @@ func (c *conformanceEnv) failureLog(t *testing.T) {
 	}
 }
 
+// lostFailureReply: a final failure is logged although the reply that confirms it is lost.
+func (c *conformanceEnv) lostFailureReply(t *testing.T) {
+	c.launch(t)
+	c.proxy.DropReply.Store(Ptr("FAILED"))
+	c.add(t, "end", "error", "max_attempts => 1")
+	c.reaches(t, "error", "FAILED 1%")
+	c.terminate(t)
+	if n := c.logged("ERROR", c.taskID(t, "error")); n != 1 || c.proxy.DropReply.Load() != nil {
+		t.Errorf("want one dropped reply and one ERROR record, got %d records", n)
+	}
+}
+
 // olderTask: a handler reports usage for a key that the previous deploy did not give its tasks.
 func (c *conformanceEnv) olderTask(t *testing.T) {
 	c.declareRate(t)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/pgqueue/pgqueue/gen"
-	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // maxCost is the highest cost or usage that the database accepts.
@@ -29,13 +29,19 @@ func WithResourceCost(key string, cost int) EnqueueOption {
 // the call is safe to repeat.
 //
 // Call it before the handler returns, and before it commits [Task.CompleteTx]. It returns [ErrLeaseLost] if this run no longer holds the
-// task, and [ErrInvalidArgument] if the task does not have the key.
+// task. If the task does not have the key, as when an earlier release enqueued it, the report is ignored, with one warning per task type.
 func (t *Task[T]) ReportUsage(ctx context.Context, key string, total int) error {
 	usage := map[string]int{key: total}
 	if err := checkCosts("usage", usage); err != nil || t.client == nil {
 		return err
 	}
-	_, err := callFor(ctx, t.client.db, conn.Handler, func(db gen.DB) (struct{}, error) {
+	if !slices.Contains(t.run.ResourceKeys, key) {
+		if _, warned := t.run.worker.warnedOfUsage.LoadOrStore(t.Name, true); !warned {
+			t.Logger().Warn("usage ignored, because the task does not have this resource key", "key", key)
+		}
+		return nil
+	}
+	_, err := taskCall(ctx, t.run.worker, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.ReportUsage(ctx, db, gen.ReportUsageParams{
 			TaskID: t.ID, LeaseNumber: t.LeaseNumber, Usage: encodeCosts(usage), Namespace: &t.client.namespace,
 		})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
-	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // NoFailureTask is a value for [TaskOptions.OnFailure] that makes [Client.Register] remove the failure task that is declared for the type
@@ -70,7 +69,7 @@ func (t *Task[T]) Failure(ctx context.Context) (*Failure, error) {
 		return failureFrom(valueCodec{}, *t.failure)
 	}
 	if t.client != nil {
-		found, err := callFor(ctx, t.client.db, conn.Handler, func(db gen.DB) ([]gen.TaskFailure, error) {
+		found, err := taskCall(ctx, t.run.worker, func(db gen.DB) ([]gen.TaskFailure, error) {
 			return gen.GetFailure(ctx, db, gen.GetFailureParams{TaskID: t.ID, Namespace: &t.client.namespace})
 		})
 		if err != nil {
@@ -167,7 +166,7 @@ func (w *Worker) checkFailureTypes(ctx context.Context) error {
 	if wanted == nil {
 		return nil
 	}
-	declared, err := call(ctx, w.client, func(db gen.DB) ([]gen.FailureType, error) {
+	declared, err := workerCall(ctx, w, func(db gen.DB) ([]gen.FailureType, error) {
 		return gen.ListFailureTypes(ctx, db, gen.ListFailureTypesParams{Namespace: &w.client.namespace})
 	})
 	if err != nil {
@@ -175,8 +174,13 @@ func (w *Worker) checkFailureTypes(ctx context.Context) error {
 	}
 	for _, p := range wanted {
 		i := slices.IndexFunc(declared, func(d gen.FailureType) bool { return d.TaskName == p.TaskName })
-		if i < 0 && w.client.logIgnored(ctx, w.client.declared("type", p.TaskName)) {
-			continue // another release has removed the failure task, which must not keep this one's replicas from restarting
+		if own := w.client.declared("type", p.TaskName); i < 0 && own.release != nil {
+			ignored, err := workerCall(ctx, w, func(db gen.DB) (bool, error) { return w.client.logIgnoredIn(ctx, db, own) })
+			if err != nil {
+				return err
+			} else if ignored {
+				continue // another release has removed the failure task, which must not keep this one's replicas from restarting
+			}
 		}
 		if i < 0 {
 			return fmt.Errorf("pgqueue: task type %q has OnFailure, but the database does not know it: call Client.Register with the type first", p.TaskName)

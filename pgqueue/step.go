@@ -79,7 +79,7 @@ func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.
 		})
 		// database/sql also ends a transaction when its context ends, which is no mistake of f.
 		if (ended || failure == nil && txEnded(err)) && ctx.Err() == nil {
-			return nil, nil, Discard(errStepEndedTx)
+			return nil, nil, forceDiscard(errStepEndedTx)
 		}
 		// Return err as the step's own failure if f failed, or if the transaction failed for a reason that f's writes may have caused, such
 		// as a deferred constraint. Three errors are not blamed on f's writes, and are returned as errors in storing the result instead: an
@@ -119,13 +119,13 @@ func step[R any](
 	case failure != nil:
 		return result, steps.fail(ctx, name, failure)
 	case unstorable(err):
-		return result, steps.stop(Discard(fmt.Errorf(
+		return result, steps.stop(forceDiscard(fmt.Errorf(
 			"step %q ran, but its result cannot be stored; return a smaller or plainer value, such as an ID: %w", name, wrap(err))))
 	case err != nil:
 		return result, steps.stop(fmt.Errorf("step %q: %w", name, err))
 	}
 	if err := steps.run.codec().unmarshal(text, &result); err != nil {
-		return result, steps.stop(Discard(fmt.Errorf(
+		return result, steps.stop(forceDiscard(fmt.Errorf(
 			"step %q ran, but its result cannot be read back; return a concrete type that encoding/json can decode: %w", name, err)))
 	}
 	return result, nil

@@ -14,7 +14,6 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
-	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // These limits are the same as the database's. The client also checks them, so that it rejects a step before the step's function has run.
@@ -66,7 +65,7 @@ func init() {
 func (t *Task[T]) steps() *runSteps {
 	r := t.currentRun()
 	if r.steps.Load() == nil {
-		var store checkpoint.Store = stepStore{t.client, r, conn.Handler}
+		var store checkpoint.Store = stepStore{t.client, r}
 		if t.client == nil {
 			store = checkpoint.NewMemory(t.ID)
 		}
@@ -84,11 +83,11 @@ func (s *runSteps) warn(message string, args ...any) {
 }
 
 // load reads the stored steps on first use. It requires s.mu.
-func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
+func (s *runSteps) load(ctx context.Context) error {
 	if s.saved != nil {
 		return nil
 	}
-	state, err := store.Load(ctx)
+	state, err := s.store.Load(ctx)
 	if err != nil {
 		return fmt.Errorf("pgqueue: load the task's steps and progress: %w", err)
 	}
@@ -101,13 +100,7 @@ func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
 func (s *runSteps) storedProgress(r *run) json.RawMessage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	store := s.store
-	// Load the progress through the worker's own pool. The handler does not expect Progress to need a connection, and may itself be holding
-	// the last connection of the client's pool.
-	if w := r.worker; w != nil {
-		store = stepStore{w.client, r, conn.Worker}
-	}
-	if err := s.load(r.ctx, store); err != nil {
+	if err := s.load(r.ctx); err != nil {
 		s.progressErr = err
 		r.cancel(err)
 		return nil
@@ -164,7 +157,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	if err := context.Cause(ctx); err != nil {
 		return saved, err
 	}
-	if s.stopped = s.load(ctx, s.store); s.stopped != nil {
+	if s.stopped = s.load(ctx); s.stopped != nil {
 		return saved, s.stopped
 	}
 	saved, known := s.saved.Steps[w.Name]

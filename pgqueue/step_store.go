@@ -22,9 +22,8 @@ var errAlreadySaved = errors.New("the step is already saved")
 
 // stepStore keeps a run's steps in the database.
 type stepStore struct {
-	client  *Client
-	run     *run
-	purpose conn.Purpose
+	client *Client
+	run    *run
 }
 
 func (s stepStore) Load(ctx context.Context) (checkpoint.State, error) {
@@ -182,32 +181,11 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, start := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {
-		result, err := onAnyPool(context.WithoutCancel(ctx), s, f)
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.callTimeout())
+		result, err := taskCall(limited, w, func(db gen.DB) (T, error) { return f(limited, db) })
+		cancel()
 		if !conn.Unavailable(err) || time.Since(start) > w.config.Lease || !w.db.Backoff(ctx, failures) {
 			return result, err
 		}
 	}
-}
-
-// onAnyPool runs f on the client's pool, and falls back to the worker's own pool if it cannot get a connection in time. The fallback is
-// needed because handlers may hold all of the client's connections. If s.purpose is not conn.Handler, onAnyPool goes directly to the
-// worker's pool. It holds handlerConnMu while it uses that pool, so all handlers together take at most one of the pool's connections.
-func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
-	w, started := s.run.worker, false
-	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
-	defer cancel()
-	call := func(db gen.DB) (T, error) {
-		started = true
-		return f(ctx, db)
-	}
-	if s.purpose == conn.Handler {
-		acquiring, cancel := context.WithTimeout(ctx, min(time.Second, w.callTimeout()/4))
-		defer cancel()
-		if result, err := callFor(acquiring, w.db, conn.Handler, call); started {
-			return result, err
-		}
-	}
-	w.handlerConnMu.Lock()
-	defer w.handlerConnMu.Unlock()
-	return workerCall(ctx, w, call)
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
-	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // Task is the task passed to a handler.
@@ -131,7 +130,7 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	if t.client == nil {
 		return nil
 	}
-	written, err := callFor(ctx, t.client.db, conn.Handler, func(db gen.DB) (gen.WriteResult, error) {
+	written, err := taskCall(ctx, t.run.worker, func(db gen.DB) (gen.WriteResult, error) {
 		return gen.SetProgress(ctx, db, gen.SetProgressParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Progress: stored, Namespace: &t.client.namespace})
 	})
 	if err == nil && written == gen.WriteResultLeaseLost {
@@ -253,14 +252,20 @@ func RequestedDelay(err error) time.Duration {
 // errNoReason stands in for a nil error in Discard and RetryAfter.
 var errNoReason = errors.New("no reason given")
 
-type discard struct{ err error }
+type discard struct {
+	err    error
+	forced bool // the worker has decided that the task cannot continue, not the handler
+}
 
 func (d discard) Error() string { return "discard: " + d.err.Error() }
 func (d discard) Unwrap() error { return d.err }
 
 // Discard returns an error for a handler to return. It ends the task as DISCARDED, without further retries. The reason may be
 // nil.
-func Discard(reason error) error { return discard{cmp.Or(reason, errNoReason)} }
+func Discard(reason error) error { return discard{err: cmp.Or(reason, errNoReason)} }
+
+// forceDiscard is Discard for a fault that a retry would repeat. Unlike a handler's own decision, it is logged as an error.
+func forceDiscard(fault error) error { return discard{err: fault, forced: true} }
 
 type retryAfter struct {
 	err   error

@@ -125,12 +125,10 @@ type Worker struct {
 
 	ran, failed          atomic.Int64 // how many tasks the current Run has started, and how many of those failed
 	warnedOfUnrelatedKey sync.Map     // the task types that outcomeWriter.warnOfUnrelatedKey has already warned about
+	warnedOfUsage        sync.Map     // the same for Task.ReportUsage
 	health               healthState
 	observer             observe.Observer // lets package pgqueuetest watch the worker; otherwise nil
 
-	// handlerConnMu serializes the database calls that handlers make through the worker's own pool, such as saving a step. Handlers thus
-	// use at most one of that pool's connections.
-	handlerConnMu sync.Mutex
 	// maintaining is read-locked while a periodic maintenance job runs. With ExitWhenEmpty, the check for remaining work (drainer.step)
 	// write-locks it, so that the check does not miss work that such a job is about to commit.
 	maintaining sync.RWMutex
@@ -183,8 +181,8 @@ func (w *Worker) check() error {
 func (w *Worker) Abandon() { w.abandon() }
 
 // Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for running tasks, writes their
-// outcomes, returns unfinished tasks to the queue and closes its lease. It returns nil after a shutdown. It returns an error if it could
-// not start, could not close its lease, or could not do the maintenance that [WorkerConfig.ExitWhenEmpty] describes.
+// outcomes, returns unfinished tasks to the queue and closes its lease. It returns nil after a shutdown, even one during start-up. It
+// returns an error if it could not start, close its lease, or do the maintenance that [WorkerConfig.ExitWhenEmpty] describes.
 func (w *Worker) Run(ctx context.Context) error { return w.work(ctx, false) }
 
 func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
@@ -212,6 +210,9 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	defer release()
 	w.db, w.outages = db, newOutageMonitor(w)
 	if err := w.register(ctx); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
 		return err
 	}
 	return w.serve(ctx, start)
@@ -231,10 +232,13 @@ func (w *Worker) initRun(ctx context.Context) {
 // register opens the worker's first lease and logs that the worker has started. Before that, it checks that the database has a failure task
 // declared for each handled task type that sets OnFailure; see checkFailureTypes.
 func (w *Worker) register(ctx context.Context) error {
-	if err := w.checkFailureTypes(ctx); err != nil {
+	if err := cmp.Or(w.checkFailureTypes(ctx), ctx.Err()); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
 	}
-	if err := w.leases.open(ctx); err != nil {
+	// An interrupted call may still open the lease, which nobody would close. So a shutdown gives it time to return.
+	opening, cancel := endsAfter(context.WithoutCancel(ctx), ctx, flushTimeout)
+	defer cancel()
+	if err := w.leases.open(opening); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
 	}
 	types := any("all")

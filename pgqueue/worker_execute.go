@@ -33,7 +33,9 @@ type run struct {
 	result, progress json.RawMessage
 	storedResult     json.RawMessage // result, as the codec has encoded it
 	err              error
-	trace            string
+	trace, panicType string
+	// unconfirmed means that a write of the run's failure got no reply, and may have committed.
+	unconfirmed bool
 	// resultErr is the last error of SetResult.
 	resultErr error
 	// completed means that the handler called CompleteTx. If it also committed, the task is already SUCCESSFUL.

@@ -56,10 +56,10 @@ type batchMember struct {
 	task any // a *Task[T]
 
 	// These fields hold the task's result. batchRound sets err, trace and repeat, and then closes ready.
-	err    error
-	trace  string
-	repeat bool
-	ready  chan struct{}
+	err              error
+	trace, panicType string
+	repeat           bool
+	ready            chan struct{}
 }
 
 // executeBatch runs the tasks of a batch. Together they occupy one of the worker's concurrency slots, which the caller holds.
@@ -177,7 +177,7 @@ func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 	if r.repeat = m.repeat; m.repeat {
 		return errRepeat
 	}
-	r.trace = cmp.Or(m.trace, r.trace)
+	r.trace, r.panicType = cmp.Or(m.trace, r.trace), cmp.Or(m.panicType, r.panicType)
 	return m.err
 }
 
@@ -210,9 +210,9 @@ func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 		if !exited {
 			b.afterReturn(ctx, members, time.Since(start))
 		} else if p := recover(); p != nil {
-			b.afterPanic(members, fmt.Errorf("panic: %s", describePanic(p)))
+			b.afterPanic(members, fmt.Errorf("panic: %s", describePanic(p)), fmt.Sprintf("%T", p))
 		} else {
-			b.afterPanic(members, errExited)
+			b.afterPanic(members, errExited, "")
 		}
 	}()
 	b.stackMarker.invoke(func() { b.batchType.call(ctx, members) })
@@ -284,10 +284,10 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 // afterPanic handles a panic or runtime.Goexit in the batch handler. If the call had one task, that task fails with err. Otherwise its
 // tasks are marked to run again (see repeat), in two halves, to isolate the task that causes the panic. afterPanic must run on the
 // goroutine that panicked, to record the stack trace.
-func (b *batchRound) afterPanic(members []*batchMember, err error) {
+func (b *batchRound) afterPanic(members []*batchMember, err error, panicType string) {
 	trace := string(debug.Stack())
 	for _, m := range members {
-		m.err, m.trace = err, trace
+		m.err, m.trace, m.panicType = err, trace, panicType
 	}
 	if len(members) == 1 {
 		return
@@ -327,9 +327,7 @@ func (w *Worker) endedRuns(runs []*run) (map[*run]bool, error) {
 	if len(runs) == 0 {
 		return nil, nil
 	}
-	w.handlerConnMu.Lock()
-	defer w.handlerConnMu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), w.callTimeout())
 	defer cancel()
-	return workerCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
+	return taskCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
 }

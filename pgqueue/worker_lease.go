@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 const (
@@ -26,6 +27,8 @@ const (
 	// keeps using its current lease. The limit exists because a replaced lease stays open until its last task ends, and needs its own
 	// heartbeats.
 	maxLeases = 4
+	// maxCloseTries is how often a shutdown tries to close a lease while the database is unavailable.
+	maxCloseTries = 10
 )
 
 type lease struct {
@@ -115,6 +118,10 @@ func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
 	for _, held := range l.list() {
 		held.expiry.Stop()
 		n, closeErr := l.close(ctx, held)
+		// After a restart of the server, the first tries may only find that idle connections are dead.
+		for try := 1; try < maxCloseTries && conn.Unavailable(closeErr) && l.w.db.Backoff(ctx, 1); try++ {
+			n, closeErr = l.close(ctx, held)
+		}
 		handedBack, err = handedBack+n, errors.Join(err, closeErr)
 	}
 	return handedBack, err

@@ -143,11 +143,11 @@ func (w *Worker) reportReaped(ctx context.Context, reaped Reaped) bool {
 	if reaped.Requeued+reaped.Lost+reaped.Discarded == 0 {
 		return false
 	}
-	level := slog.LevelInfo
+	level, what := slog.LevelInfo, "reclaimed tasks from expired leases"
 	if reaped.Lost > 0 {
-		level = slog.LevelWarn
+		level, what = slog.LevelError, what+"; those without an attempt left are LOST (pgqueue tasks --status LOST)"
 	}
-	w.log.Log(ctx, level, "reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+	w.log.Log(ctx, level, what, "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
 	w.claimNow.notify()
 	return true
 }

@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -137,11 +138,17 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 		p.Discard = append(p.Discard, errors.As(r.err, new(discard)))
 	}
 	written, err := workerCall(ctx, o.w, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
+	for _, r := range failed {
+		r.unconfirmed = r.unconfirmed || conn.Unavailable(err)
+	}
 	for i, f := range written {
 		switch {
 		case f.Result == gen.WriteResultOK:
 			o.report(failed[i], f)
+		case !failed[i].completed && failed[i].unconfirmed: // the earlier write has committed
+			o.report(failed[i], gen.Failure{Status: failed[i].statusAfterFailure()})
 		case !failed[i].completed:
+			o.w.log.Warn("task failed after the worker had lost it", failed[i].failureAttributes()...)
 			lost = append(lost, f.TaskID)
 		case errors.Is(failed[i].err, errNotCommitted): // fail_many ignored the failure, so CompleteTx was committed after all
 			o.observe(failed[i], Successful)
@@ -155,31 +162,51 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 }
 
 // report logs a failure that has been written, and passes it to the worker's observer, which only package pgqueuetest sets. It increments
-// w.failed if the task will not be retried, unless the handler discarded the task or returned ErrCancelled. Permanent failures and panics
-// need an operator's attention, so they are logged as errors. Retries and discards get a lower level.
+// w.failed if the task will not be retried, unless the handler discarded the task or returned ErrCancelled. Those final failures and panics
+// need an operator's attention, so they are logged as errors.
 func (o *outcomeWriter) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"
-	switch {
-	case f.Status == gen.TaskStatusFailed:
+	switch d, discarded := errors.AsType[discard](r.err); {
+	case f.Status == Failed || d.forced:
 		level, what = slog.LevelError, "task failed permanently"
 		o.w.failed.Add(1)
-	case f.Status == gen.TaskStatusDiscarded && !errors.As(r.err, new(discard)) && !errors.Is(r.err, ErrCancelled):
-		level, what = slog.LevelWarn, "task failed, and is not retried because it was superseded or cancelled, or has expired"
-		if r.trace != "" {
-			level = slog.LevelError
-		}
+	case f.Status == Discarded && !discarded && !errors.Is(r.err, ErrCancelled):
+		level, what = slog.LevelError, "task failed, and is not retried because it was superseded or cancelled, or has expired"
 		o.w.failed.Add(1)
-	case f.Status == gen.TaskStatusDiscarded:
+	case f.Status == Discarded:
 		what = "task discarded"
 	case r.trace != "":
 		level = slog.LevelError
 	}
-	args := []any{"task", r.ID, "name", r.Name, "attempt", r.Attempt, "max_attempts", r.MaxAttempts, "error", r.err}
+	args := r.failureAttributes()
 	if f.RunAfter != nil {
 		args = append(args, "next", *f.RunAfter)
 	}
 	o.w.log.Log(context.Background(), level, what, args...)
+}
+
+// failureAttributes describes a failed attempt for the log.
+func (r *run) failureAttributes() []any {
+	args := []any{"task", r.ID, "name", r.Name, "attempt", r.Attempt, "max_attempts", r.MaxAttempts, "error", r.err}
+	if kind := cmp.Or(errorType(r.err), r.panicType); kind != "" {
+		args = append(args, "error_type", kind)
+	}
+	if r.trace != "" {
+		args = append(args, "stack", r.trace)
+	}
+	return args
+}
+
+// statusAfterFailure returns the status that the run's failure gives its task, as far as the worker can tell.
+func (r *run) statusAfterFailure() TaskStatus {
+	switch {
+	case errors.As(r.err, new(discard)) || errors.Is(r.err, ErrCancelled):
+		return Discarded
+	case r.Attempt < r.MaxAttempts:
+		return Ready
+	}
+	return Failed
 }
 
 func (o *outcomeWriter) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID, err error) {

@@ -47,7 +47,8 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 		f.directives = append(f.directives, snooze{delay: s.delay})
 	}
 	if r.discardsAfter(err) {
-		f.directives = append(f.directives, Discard(nil))
+		d, found := errors.AsType[discard](err) // otherwise err comes from SetResult
+		f.directives = append(f.directives, discard{err: errNoReason, forced: d.forced || !found})
 	}
 	if retry, found := errors.AsType[retryAfter](err); found {
 		f.directives = append(f.directives, RetryAfter(retry.delay, nil))
@@ -80,7 +81,7 @@ func causesOf(err error) (causes []error) {
 
 // panicked records the stack of a panic and returns the error that the attempt ends with.
 func (r *run) panicked(p any) error {
-	r.trace = string(debug.Stack())
+	r.trace, r.panicType = string(debug.Stack()), fmt.Sprintf("%T", p)
 	return errors.New("panic: " + describePanic(p))
 }
 

@@ -87,7 +87,7 @@ func newWorkCommand(a *app) *cobra.Command {
 				return fmt.Errorf("commands run through sh: %w", err)
 			}
 			a.concurrency = o.concurrency
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o, listen) })
+			return a.untilStopped(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o, listen) })
 		},
 	}
 	flags := cmd.Flags()
@@ -109,6 +109,19 @@ func newWorkCommand(a *app) *cobra.Command {
 	complete(cmd, "queue", a.queueNames)
 	flags.Var(&o.drainTimeout, "drain-timeout", "how long running commands have to finish after the first signal")
 	return cmd
+}
+
+// untilStopped is withClient for a command whose normal end is a signal. One that arrives while it is still connecting is no error either.
+func (a *app) untilStopped(ctx context.Context, f func(c *pgqueue.Client) error) error {
+	connected := false
+	err := a.withClient(ctx, func(c *pgqueue.Client) error {
+		connected = true
+		return f(c)
+	})
+	if !connected && ctx.Err() != nil {
+		return nil
+	}
+	return err
 }
 
 func (o workOptions) check() error {

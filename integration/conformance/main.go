@@ -68,12 +68,14 @@ func run() error {
 		config.MaxConns = int32(setting("POOL_SIZE"))
 	}
 	config.BeforeConnect = pgqueue.ReloadCredentials
-	pool, err := pgxpool.NewWithConfig(context.Background(), config)
+	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return err
 	}
-	client, err := pgqueue.NewClient(context.Background(), pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
-	if err != nil {
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{

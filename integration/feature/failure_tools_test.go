@@ -59,7 +59,7 @@ func TestH2_F9_Worker(t *testing.T) {
 		failure.TaskID != placed.TaskID || failure.Status != pgqueue.Failed || failure.Error != "out of stock" {
 		t.Errorf("the failure is %+v with the charge %q, %v", failure, charge, err)
 	}
-	for _, want := range []string{`level=WARN msg="task failed, and is not retried`, "failed=2", "closed a resource key that it does not have"} {
+	for _, want := range []string{`level=ERROR msg="task failed, and is not retried`, "failed=2", "closed a resource key that it does not have"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %q", want)
 		}

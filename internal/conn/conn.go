@@ -26,10 +26,10 @@ const (
 	Statement Purpose = iota
 	// Transaction is a transaction of several statements on the application's pool.
 	Transaction
-	// Handler is one statement that is run for a task's handler, on the application's pool. The statement holds no lock while the server
-	// waits for the client, so a frozen client blocks no other session (see the type autonomous).
-	Handler
-	// Worker is like Handler, but uses the connections that are reserved for workers. It requires a DB returned by [DB.ForWorker].
+	// handler is one statement that is run for a task's handler, on the application's pool. The statement holds no lock while the server
+	// waits for the client, so a frozen client blocks no other session (see the type autonomous). Only DoForTask uses it.
+	handler
+	// Worker is like handler, but uses the connections that are reserved for workers. It requires a DB returned by [DB.ForWorker].
 	Worker
 	// Maintenance is like Worker, for a call that may take long. It never occupies a connection for claims.
 	Maintenance
@@ -52,6 +52,7 @@ type DB struct {
 	sql     *sql.DB // set by OpenSQL, instead of the other fields
 	route   *failoverRoute
 	pools   *workerPools // nil unless the DB was returned by ForWorker
+	reserve reserve      // set together with pools
 	locator *locator     // finds the namespace's Citus node; nil unless Routed was called
 }
 
@@ -106,6 +107,7 @@ func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) 
 		return nil, nil, errNeedsPgx
 	}
 	own := *d
+	own.reserve = newReserve()
 	if own.pools, err = connect(ctx, d.route.pool); err != nil {
 		return nil, nil, err
 	}
@@ -139,7 +141,7 @@ func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) erro
 
 func (s Server) run(ctx context.Context, conn *pgxpool.Conn, purpose Purpose, f func(gen.DB) error) error {
 	switch {
-	case purpose >= Handler:
+	case purpose >= handler:
 		return f(autonomous{conn.Conn()})
 	case purpose == Statement && s.readCommitted:
 		return f(conn)

@@ -48,17 +48,8 @@ func limitHosts(config *pgx.ConnConfig) {
 // already has are still called.
 func (t *tracker) configure(config *pgxpool.Config) {
 	limitHosts(config.ConnConfig)
-	before, after := config.BeforeConnect, config.AfterConnect
-	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
-		if before != nil {
-			if err := before(ctx, c); err != nil {
-				return err
-			}
-		}
-		t.preferLastHost(c)
-		makeDialsAbortable(c)
-		return nil
-	}
+	override(config, t.preferLastHost, makeDialsAbortable)
+	after := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		if after != nil {
 			if err := after(ctx, conn); err != nil {

@@ -116,6 +116,7 @@ func (w *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *l
 	if direct != nil {
 		started.config.ConnConfig = direct
 	}
+	override(started.config, interruptAtOnce, bufferNotifications)
 	var ctx context.Context
 	ctx, started.stop = context.WithCancel(context.Background())
 	started.ended.Go(func() { started.run(ctx) })

@@ -86,8 +86,8 @@ func (r *failoverRoute) handleFailover() {
 }
 
 // newPool returns a new pool whose connections follow the primary after a failover. It copies the settings and hooks of the application's
-// pool. The new pool opens up to size connections on demand, and keeps at least keep of them open.
-func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
+// pool. The new pool opens up to size connections on demand, and keeps at least keep of them open. For changes, see override.
+func (r *failoverRoute) newPool(ctx context.Context, size, keep int32, changes ...func(*pgx.ConnConfig)) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
 	// pgxpool reuses the most recently released connection first, so surplus connections stay idle until they are closed. But each health
@@ -102,6 +102,7 @@ func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool
 			return p.IdleDuration > 2500*time.Millisecond
 		}
 	}
+	override(config, changes...)
 	r.tracker.configure(config)
 	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 }
@@ -151,7 +152,7 @@ func (r *failoverRoute) attempt(ctx context.Context, pool *pgxpool.Pool, f func(
 	})
 	defer func() {
 		done.Store(true)
-		if watchdog.Stop() && err != nil && ctx.Err() != nil && pool == r.pool {
+		if watchdog.Stop() && err != nil && ctx.Err() != nil && pool == r.pool && !errors.Is(context.Cause(ctx), errUsingReserve) {
 			stalled() // ctx ended before the watchdog fired, so a stall would otherwise go undetected
 		}
 	}()

@@ -27,6 +27,7 @@ func ParseURL(url string) (*pgxpool.Config, error) {
 	}
 	config.BeforeConnect = ReloadCredentials
 	c := config.ConnConfig
+	delete(c.RuntimeParams, "uselibpqcompat") // It makes Node's driver read sslmode as pgx always does.
 	limitHosts(c)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "pgqueue")

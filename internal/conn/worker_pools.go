@@ -60,13 +60,13 @@ func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, erro
 // pool for claims keeps open.
 func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) (*workerPools, error) {
 	route := routeOf(application)
-	pool, err := route.newPool(ctx, maxWorkerConnections, 0)
+	pool, err := route.newPool(ctx, maxWorkerConnections, 0, interruptAtOnce)
 	if err != nil {
 		return nil, err
 	}
 	// Claims get their own pool, because a session's first claim spends about 10 ms on compiling PL/pgSQL and planning queries. In a shared
 	// pool, other calls would often occupy the sessions that have already done that work, and claims would repeat it on new sessions.
-	claims, err := route.newPool(ctx, maxWorkerConnections, warm)
+	claims, err := route.newPool(ctx, maxWorkerConnections, warm, interruptAtOnce)
 	if err != nil {
 		pool.Close()
 		return nil, err

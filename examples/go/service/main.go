@@ -25,6 +25,9 @@ func main() {
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	check(err)
 	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+	if ctx.Err() != nil {
+		return // stopped while connecting
+	}
 	check(err)
 	s := service{pool, client}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
