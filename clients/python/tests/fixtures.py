@@ -4,9 +4,9 @@ import gc
 import logging
 import os
 import queue
-import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from uuid import uuid4
 
@@ -44,6 +44,7 @@ class Queue(unittest.TestCase):
     def setUp(self):
         self.namespace = uuid4().hex
         self.outcomes = queue.Queue()
+        self.settings = {}  # of the workers
 
     def value(self, sql, *params):
         return self.db.execute(sql, params or None).fetchone()[0]
@@ -76,7 +77,11 @@ class Queue(unittest.TestCase):
         def params():
             return {**parse(URL), "application_name": self.namespace}
 
-        return pgqueue.Config("", ["default"], self.namespace, 2, poll=0.5, driver=self.driver, connect_params=params)
+        settings = {"concurrency": 2, "poll": 0.5, "driver": self.driver, "connect_params": params, **self.settings}
+        return pgqueue.Config("", ["default"], self.namespace, **settings)
+
+    def state(self, task_id):
+        return self.value("select concat(status, ' ', attempt) from pgqueue.task where id = %s", task_id)
 
     @contextmanager
     def working(self, *handlers, **options):
@@ -84,13 +89,13 @@ class Queue(unittest.TestCase):
             self.outcomes.put((status, error))
 
         worker = pgqueue.Worker(self.config(), {h.__name__: h for h in handlers}, on_outcome=on_outcome, **options)
-        thread = threading.Thread(target=worker.run)
-        thread.start()
-        try:
-            yield worker
-        finally:
-            worker.stop()
-            thread.join()
+        with ThreadPoolExecutor() as threads:
+            running = threads.submit(worker.run)
+            try:
+                yield worker
+            finally:
+                worker.stop()
+                running.result()
 
     def outcome(self):
         return self.outcomes.get(timeout=PATIENCE)

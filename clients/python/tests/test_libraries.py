@@ -127,7 +127,8 @@ class Libraries(Queue):
 
 class Batches(Queue):
     def test_a_request_has_every_option(self):
-        options = inspect.signature(pgqueue.enqueue).parameters.keys() - {"db", "group_id", "wait", "namespace"}
+        of_the_call = {"db", "group_id", "wait", "namespace", "strict_keys"}
+        options = inspect.signature(pgqueue.enqueue).parameters.keys() - of_the_call
         self.assertEqual({field.name for field in fields(Request)}, options | {"after", "needs_success"})
 
     def test_rejections_and_dependencies(self):
@@ -154,6 +155,17 @@ class Declarations(Queue):
             warnings = pgqueue.declare_task(self.db, "t", release=release, namespace=self.namespace, **settings)
             receipt = pgqueue.enqueue(self.db, "t", {"n": 1}, namespace=self.namespace)
             self.assertEqual((len(warnings), receipt.queue), (ignored, queue))
+
+    def test_key_templates(self):
+        order, same, other = {"shop": "a", "id": 1}, {"shop": "a", "id": 1, "n": 2}, {"shop": "b", "id": 1}
+        for key, settings in ("active_key", {}), ("window_key", {"window_length": 60, "window_key_only": True}):
+            template = {f"{key}_template": "order:{$.shop}:{$.id}"}
+            pgqueue.declare_task(self.db, key, namespace=self.namespace, **template, **settings)
+            first = self.enqueue(key, order, **{key: "order:a:1"})
+            self.assertEqual([self.enqueue(key, payload) == first for payload in (same, other)], [True, False])
+            self.assertRaises(pgqueue.KeyRequiredError, self.enqueue, key, {"id": 1})
+        pgqueue.declare_task(self.db, key, namespace=self.namespace)
+        self.assertNotEqual(self.enqueue(key, order), first)
 
     def test_schedules(self):
         daily = Schedule("daily", Request("t", {"a": 1}, timeout=5), cron="0 9 * * *", zone="Europe/Berlin")

@@ -91,7 +91,9 @@ def listen(db: Database, lease: Lease, wake: Event, done: Event) -> None:
                         if channel == own or "*" in queues or queue in queues or queue == "*":
                             wake.set()
         except Exception as error:
-            lease.listening = False
+            if lease.listening:
+                lease.listening = False
+                wake.set()  # to tell the database that tasks must wake other workers
             if not done.is_set():
                 log.warning("listen: %s", error)
             done.wait(1)

@@ -5,7 +5,7 @@ import os
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from .arguments import invalid
+from .arguments import as_boolean, invalid
 from .connector import ConnectParams
 from .drivers import DriverName, check_name
 
@@ -34,9 +34,11 @@ class Config:
     exit_when_empty: bool = False
     driver: DriverName | None = None  # by default psycopg2 if it is installed, and otherwise psycopg 3
     connect_params: ConnectParams | None = field(default=None, repr=False)
+    strict_keys: bool = False  # for the children and other tasks that handlers enqueue
 
     def __post_init__(self) -> None:
         check_name(self.driver)
+        as_boolean("strict_keys", self.strict_keys)
         if isinstance(self.queues, str):
             raise invalid("queues", self.queues, "a list of names")
         if not isinstance(self.concurrency, int | float) or not 1 <= self.concurrency <= 10000:

@@ -23,9 +23,7 @@ KEYWORD = re.compile(r"(\w+)\s*=\s*(?:'(?:\\.|[^'\\])*'|(?:\\.|\S)*)")
 def parse(url: str, driver: DriverName | None = None) -> dict[str, Any]:
     """Returns libpq's parameters. It drops those of pgx and Node's pg, and raises an error that names any other."""
     if parts := URL.fullmatch(url):
-        url = (
-            parts[1] + "?" + "&".join(p for p in parts[2].split("&") if not NOT_LIBPQ.fullmatch(p.split("=")[0]))
-        )
+        url = parts[1] + "?" + "&".join(p for p in parts[2].split("&") if not NOT_LIBPQ.fullmatch(p.split("=")[0]))
     else:
         url = KEYWORD.sub(lambda pair: "" if NOT_LIBPQ.fullmatch(pair[1]) else pair[0], url)
     return load(driver).parse(url)

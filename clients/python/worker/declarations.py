@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
 from .arguments import as_object, as_text, invalid
+from .key_checks import KeyChecks
 from .request import Request, as_item
 from .session import Operation, awaitable, blocking, call
 from .times import Duration
@@ -14,8 +15,10 @@ log = logging.getLogger("pgqueue")
 
 # The arguments of pgqueue.declare_task that known_settings names by the setting they are part of.
 SETTING_OF = {
-    **dict.fromkeys(["active_key_required", "active_key_selector"], "active_key"),
-    **dict.fromkeys(["window_key_required", "window_key_selector", "window_length"], "window_key"),
+    **dict.fromkeys(["active_key_required", "active_key_selector", "active_key_template"], "active_key"),
+    **dict.fromkeys(
+        ["window_key_required", "window_key_selector", "window_key_template", "window_length"], "window_key"
+    ),
     "on_failure_discarded": "on_failure",
 }
 
@@ -46,8 +49,10 @@ def _declare_task(
     lease: Duration | None = None,
     active_key_required: bool | None = None,
     active_key_selector: str | None = None,
+    active_key_template: str | None = None,
     window_key_required: bool | None = None,
     window_key_selector: str | None = None,
+    window_key_template: str | None = None,
     window_length: Duration | None = None,
     window_key_only: bool | None = None,
     on_duplicate: Literal["REUSE", "LATEST"] | None = None,
@@ -73,11 +78,17 @@ def _declare_task(
 
 
 def _declare_schedules(
-    db: object, owner: str, schedules: Iterable[Schedule], *, release: int | None = None, namespace: str | None = None
+    db: object,
+    owner: str,
+    schedules: Iterable[Schedule],
+    *,
+    release: int | None = None,
+    namespace: str | None = None,
+    strict_keys: bool | None = None,
 ) -> Operation[list[str]]:
     """Replaces all of the owner's schedules in db's transaction. Logs and returns the warnings."""
-    schedules = list(schedules)
-    items = [as_schedule(schedule) for schedule in schedules]
+    schedules, checks = list(schedules), KeyChecks(strict_keys)
+    items = [as_schedule(schedule, checks) for schedule in schedules]
     args = {"owner": as_text("owner", owner), "schedules": items, "release": release, "namespace": namespace}
     yield call(db, "declare_schedules", args, "null")
     warnings = yield from ignored(db, "owner", [owner], release, namespace)
@@ -89,10 +100,10 @@ def _declare_schedules(
     return logged(warnings)
 
 
-def as_schedule(schedule: Schedule) -> dict[str, object]:
+def as_schedule(schedule: Schedule, checks: KeyChecks | None = None) -> dict[str, object]:
     if not isinstance(schedule, Schedule):
         raise invalid("an item of schedules", schedule, "a Schedule")
-    return as_object({**vars(schedule), "task": as_item(schedule.task)})
+    return as_object({**vars(schedule), "task": as_item(schedule.task, checks)})
 
 
 def ignored(

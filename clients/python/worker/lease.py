@@ -35,6 +35,7 @@ class Lease:
         self._retired_at = float("-inf")
         self.unfinished = False  # a shutdown has stopped a task, which close() must hand back
         self.listening = False  # notifications on the lease's channel reach the worker
+        self._announced: bool | None = False  # whether the last poll has said that it listens; None if that failed
         self.called = False  # a task has woken this worker and no other, so it must claim the task or pass it on
         sent = monotonic()
         args: dict[str, object] = {
@@ -94,14 +95,21 @@ class Lease:
             self.retire()  # the claim may have committed, or may still do so
             raise
 
-    def pass_on(self, stopping: bool) -> None:
-        """Has another worker woken for the tasks that this one cannot take."""
-        self._poll({"max_tasks": 0}, self.listening and not stopping)
+    def owes_poll(self, stopping: bool) -> bool:
+        """Whether the database must hear from the worker, even if that has no free slot."""
+        return self.called or self._announced != (self.listening and not stopping)
+
+    def pass_on(self, stopping: bool) -> float | None:
+        """Has another worker woken for the tasks that this one cannot take. Returns next_poll."""
+        next_poll: float | None = self._poll({"max_tasks": 0}, self.listening and not stopping)[-1].next_poll
+        return next_poll
 
     def _poll(self, args: dict[str, object], listening: bool) -> list[Any]:
-        self.called = False
+        self.called, self._announced = False, None
         wait_for = interval(3 * self._db.config.poll) if listening else None
-        return self._db.call("poll", {"lease_id": self.id, "wait_for": wait_for, **args}, COLUMNS)
+        rows = self._db.call("poll", {"lease_id": self.id, "wait_for": wait_for, **args}, COLUMNS)
+        self._announced = listening
+        return rows
 
     def drained(self) -> bool:
         """Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that."""

@@ -9,10 +9,12 @@ from uuid import UUID
 from .arguments import as_step_name, as_text
 from .child import Status
 from .errors import BY_CODE, QueueError, UnknownTaskError
+from .key_checks import KeyChecks, none_keys
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
 from .times import Duration, from_epoch
 
+OMITTED: Any = object()  # the default of a key, for which None is reported
 RECEIPT = """to_jsonb(r) || jsonb_build_object(
     'run_after', extract(epoch from r.run_after), 'created_at', extract(epoch from r.created_at))"""
 RECEIPTS = f"coalesce(json_agg({RECEIPT} order by r.ordinal), '[]')"
@@ -53,8 +55,8 @@ def _enqueue(
     priority: int | None = None,
     run_after: datetime | None = None,
     delay: Duration | None = None,
-    active_key: str | None = None,
-    window_key: str | None = None,
+    active_key: str | None = OMITTED,
+    window_key: str | None = OMITTED,
     window_length: Duration | None = None,
     window_key_only: bool | None = None,
     on_duplicate: Literal["REUSE", "LATEST", "BY_PAYLOAD"] | None = None,
@@ -66,8 +68,8 @@ def _enqueue(
     lease: Duration | None = None,
     resource_keys: list[str] | tuple[str, ...] | None = None,
     resource_costs: Mapping[str, int] | None = None,
-    fairness_key: str | None = None,
-    sequence_key: str | None = None,
+    fairness_key: str | None = OMITTED,
+    sequence_key: str | None = OMITTED,
     continue_sequence: bool | None = None,
     metadata: object = None,
     scheduled_at: datetime | None = None,
@@ -76,17 +78,22 @@ def _enqueue(
     group_id: str | UUID | None = None,
     wait: bool | None = None,
     namespace: str | None = None,
+    strict_keys: bool | None = None,
 ) -> Operation[Receipt]:
     """Enqueues a task in db's transaction, which it does not end.
 
     db is a cursor, connection or session of psycopg, asyncpg, Django or SQLAlchemy. The options are the arguments of
     the SQL function pgqueue.enqueue, and unique selects pgqueue.enqueue_unique. A rejected request raises a QueueError
-    and leaves the transaction usable.
+    and leaves the transaction usable. A key that is None, or a payload of which JSON drops data, gets a warning, and
+    with strict_keys is rejected.
     """
-    args = dict(locals())
-    del args["db"], args["unique"]
+    args = {name: value for name, value in dict(locals()).items() if value is not OMITTED}
+    del args["db"], args["unique"], args["strict_keys"]
     as_text("task_name", task_name)
-    row = yield call(db, "try_enqueue_unique" if unique else "try_enqueue", args, RECEIPT)
+    query, checks = call(db, "try_enqueue_unique" if unique else "try_enqueue", args, RECEIPT), KeyChecks(strict_keys)
+    checks.request(args, none_keys(args))
+    row = yield query
+    checks.receipts([row])
     if row["error_code"]:
         raise rejection(row)
     return receipt(row)
@@ -99,13 +106,16 @@ def _enqueue_many(
     group_id: str | UUID | None = None,
     wait: bool | None = None,
     namespace: str | None = None,
+    strict_keys: bool | None = None,
 ) -> Operation[list[Receipt]]:
     """Enqueues all requests with one statement in db's transaction, and returns their receipts in order.
 
     If the database rejects one, it aborts the transaction. The QueueError has the 1-based detail["ordinal"].
     """
-    args = {"items": as_items(requests), "group_id": group_id, "wait": wait, "namespace": namespace}
+    checks = KeyChecks(strict_keys)
+    args = {"items": as_items(requests, checks), "group_id": group_id, "wait": wait, "namespace": namespace}
     rows = yield call(db, "enqueue_many", args, RECEIPTS)
+    checks.receipts(rows)
     return [receipt(row) for row in rows]
 
 
@@ -116,10 +126,13 @@ def _try_enqueue_many(
     group_id: str | UUID | None = None,
     wait: bool | None = None,
     namespace: str | None = None,
+    strict_keys: bool | None = None,
 ) -> Operation[list[Receipt | QueueError]]:
     """Like enqueue_many, but returns the error of a request that the database rejects, and enqueues the others."""
-    args = {"items": as_items(requests), "group_id": group_id, "wait": wait, "namespace": namespace}
+    checks = KeyChecks(strict_keys)
+    args = {"items": as_items(requests, checks), "group_id": group_id, "wait": wait, "namespace": namespace}
     rows = yield call(db, "enqueue_many", {**args, "continue_on_conflict": True}, RECEIPTS)
+    checks.receipts(rows)
     return [rejection(row) if row["error_code"] else receipt(row) for row in rows]
 
 

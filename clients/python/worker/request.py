@@ -1,18 +1,36 @@
 """A task to enqueue later: in a batch, as a child or on a schedule."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, fields
 from datetime import datetime
-from typing import Literal
+from functools import wraps
+from typing import Any, Literal
 
 from .arguments import as_object, as_text, invalid
-from .errors import InvalidArgumentError
+from .errors import QueueError
+from .key_checks import KeyChecks, none_keys
 from .times import Duration
 
 
+def noting_none_keys(cls: Any) -> Any:
+    """Makes a request remember the keys that were passed as None, because omitted ones are None too."""
+    init, count = cls.__init__, len(fields(cls))
+
+    @wraps(init)
+    def noting(self: object, *args: object, **options: object) -> None:
+        init(self, *args, **options)
+        is_copy = len(options) == count  # dataclasses.replace passes every field
+        if not is_copy and (missing := none_keys(options)):
+            vars(self)["_none_keys"] = missing
+
+    cls.__init__ = noting
+    return cls
+
+
+@noting_none_keys
 @dataclass(frozen=True)
 class Request:
-    """Has the options of enqueue(), except group_id, wait and namespace, which apply to a whole call."""
+    """Has the options of enqueue(), except group_id, wait, namespace and strict_keys, which apply to a whole call."""
 
     task_name: str
     payload: object = None
@@ -46,18 +64,23 @@ class Request:
     needs_success: bool | None = None  # False starts the task whatever their outcome
 
 
-def as_item(request: Request) -> dict[str, object]:
+def as_item(request: Request, checks: KeyChecks | None = None) -> dict[str, object]:
     if not isinstance(request, Request):
         raise invalid("the request", request, "a Request")
     as_text("task_name", request.task_name)
-    return as_object(vars(request))
+    args = dict(vars(request))
+    missing = args.pop("_none_keys", ())
+    item = as_object(args)
+    if checks:
+        checks.request(args, missing)
+    return item
 
 
-def as_items(requests: Iterable[Request]) -> list[dict[str, object]]:
+def as_items(requests: Iterable[Request], checks: KeyChecks | None = None) -> list[dict[str, object]]:
     items = []
     for ordinal, request in enumerate(requests, 1):
         try:
-            items.append(as_item(request))
-        except InvalidArgumentError as error:
-            raise InvalidArgumentError(f"item {ordinal}: {error}", detail={"ordinal": ordinal}) from error
+            items.append(as_item(request, checks))
+        except QueueError as error:
+            raise type(error)(f"item {ordinal}: {error}", detail={"ordinal": ordinal}) from error
     return items

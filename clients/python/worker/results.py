@@ -1,8 +1,10 @@
 """Waits for the result of a task."""
 
 import asyncio
+import logging
 import math
 from collections.abc import Iterator
+from contextlib import contextmanager
 from time import monotonic, sleep
 from typing import Any
 from uuid import UUID
@@ -10,11 +12,31 @@ from uuid import UUID
 from .arguments import as_interval, as_uuid
 from .drivers import IDLE
 from .envelope import readable_result
-from .errors import InvalidStateError, ResultTimeout, UnknownTaskError, Unsuccessful
+from .errors import InvalidStateError, ResultTimeout, UnknownTaskError, Unsuccessful, is_transient
 from .session import Query, call, fetch, fetch_async, is_async
 from .times import Duration, to_seconds
 
+log = logging.getLogger("pgqueue")
 FIRST_PAUSE, LONGEST_PAUSE = 0.01, 0.5
+
+
+class Outage:
+    """A pool replaces a lost connection, so the wait goes on. One that has never connected may be misconfigured."""
+
+    connected = False
+    error: Exception | None = None  # of the last poll
+
+    @contextmanager
+    def outlasted(self) -> Iterator[None]:
+        try:
+            yield
+            self.error = None
+        except Exception as error:
+            if not (self.connected and is_transient(getattr(error, "orig", error))):  # SQLAlchemy wraps the driver's
+                raise
+            if self.error is None:
+                log.warning("await_result: retrying: %s", error)
+            self.error = error
 
 
 def await_result(
@@ -24,24 +46,24 @@ def await_result(
 
     db is a connection or session outside a transaction, or a pool or engine, which lends a connection for each poll.
     """
-    query = settled(db, task_id, namespace)
+    query, outage = settled(db, task_id, namespace), Outage()
     for pause in pauses(timeout):
         sleep(pause)
-        if row := poll(*query):
+        if row := poll(outage, *query):
             return result_of(row)
-    raise ResultTimeout(f"task {task_id} has not finished")
+    raise ResultTimeout(f"task {task_id} has not finished") from outage.error
 
 
 async def await_result_async(
     db: object, task_id: str | UUID, *, timeout: Duration | None = None, namespace: str | None = None
 ) -> Any:
     """Like await_result, for asyncpg, async psycopg and async SQLAlchemy."""
-    query = settled(db, task_id, namespace)
+    query, outage = settled(db, task_id, namespace), Outage()
     for pause in pauses(timeout):
         await asyncio.sleep(pause)
-        if row := await poll_async(*query):
+        if row := await poll_async(outage, *query):
             return result_of(row)
-    raise ResultTimeout(f"task {task_id} has not finished")
+    raise ResultTimeout(f"task {task_id} has not finished") from outage.error
 
 
 def settled(db: object, task_id: str | UUID, namespace: str | None) -> Query:
@@ -71,10 +93,28 @@ def result_of(row: dict[str, Any]) -> Any:
     return readable_result(task_id, row["result"])
 
 
-def poll(db: Any, *query: Any) -> Any:
-    if not is_async(db) and (lent := borrow(db)):
-        with lent as connection:
-            return poll(connection, *query)
+def poll(outage: Outage, db: Any, *query: Any) -> Any:
+    if is_async(db) or not (borrow := lender(db)):
+        return read(db, *query)
+    row = None
+    with outage.outlasted(), borrow() as connection:
+        outage.connected = True
+        row = read(connection, *query)
+    return row
+
+
+async def poll_async(outage: Outage, db: Any, *query: Any) -> Any:
+    if not (borrow := lender(db)):
+        return await read_async(db, *query)
+    row = None
+    with outage.outlasted():
+        async with borrow() as connection:
+            outage.connected = True
+            row = await read_async(connection, *query)
+    return row
+
+
+def read(db: Any, *query: Any) -> Any:
     check_idle(db)
     try:
         row = fetch(db, *query)
@@ -87,10 +127,7 @@ def poll(db: Any, *query: Any) -> Any:
     return row
 
 
-async def poll_async(db: Any, *query: Any) -> Any:
-    if lent := borrow(db):
-        async with lent as connection:
-            return await poll_async(connection, *query)
+async def read_async(db: Any, *query: Any) -> Any:
     check_idle(db)
     try:
         row = await fetch_async(db, *query)
@@ -103,11 +140,11 @@ async def poll_async(db: Any, *query: Any) -> Any:
     return row
 
 
-def borrow(db: Any) -> Any:
-    """Returns a context manager for a connection if db is a pool: of asyncpg, SQLAlchemy or psycopg 3."""
+def lender(db: Any) -> Any:
+    """Returns the method that lends a connection if db is a pool: of asyncpg, SQLAlchemy or psycopg 3."""
     for mark, method in ("acquire", "acquire"), ("dispose", "connect"), ("getconn", "connection"):
         if hasattr(db, mark) and hasattr(db, method):
-            return getattr(db, method)()
+            return getattr(db, method)
     return None
 
 

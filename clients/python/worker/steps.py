@@ -26,6 +26,7 @@ from .errors import (
     is_transient,
     sqlstate,
 )
+from .key_checks import KeyChecks
 from .outcome import UnstorableResult
 from .request import Request, as_items
 from .times import Duration, to_seconds
@@ -107,7 +108,8 @@ class Steps:
         if saved := self._begin(name, "CHILDREN"):
             return Children(self, name, self._replay(name, saved))
         with self._recording(name):
-            args: dict[str, object] = {"name": name, "items": as_json("requests", as_items(requests))}
+            items = as_items(requests, KeyChecks(self._task._strict_keys))
+            args: dict[str, object] = {"name": name, "items": as_json("requests", items)}
         try:
             row = self._task._call("spawn_children", args, "json_agg(task_id order by ordinal)::text as ids")
         except BaseException as error:

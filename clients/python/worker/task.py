@@ -27,6 +27,7 @@ from .errors import (
 )
 from .failures import log_failure
 from .fields import TaskFields
+from .key_checks import Caller, calling
 from .loop import Loop, result_of
 from .notices import warn_once
 from .outcome import UnstorableResult, encode_result
@@ -46,7 +47,9 @@ T = TypeVar("T")
 class Task(TaskFields):
     """Threads cannot be killed, so a long handler must call check() or sleep() regularly."""
 
-    def __init__(self, row: Any, namespace: str, worker: str, store: Store, loop: Loop) -> None:
+    def __init__(
+        self, row: Any, namespace: str, worker: str, store: Store, loop: Loop, strict_keys: bool = False
+    ) -> None:
         super().__init__(row, namespace, worker)
         self.steps = Steps(self)
         self.deadline: float = math.inf if row.timeout is None else monotonic() + row.timeout
@@ -54,6 +57,7 @@ class Task(TaskFields):
         self.stopped_at = math.inf
         self.returned = False
         self._store, self._loop, self._bridge = store, loop, Bridge(self)
+        self._strict_keys = strict_keys
         self._awaiting = False
         self._completed = False
         self._failure_level = logging.ERROR  # of a final failure. Django reports some itself
@@ -199,9 +203,10 @@ class Task(TaskFields):
                 manager = hook(self)
                 manager.__enter__()
                 entered.append(manager)
-            value = handler(AsyncTask(self) if is_async(handler) else self)
-            while inspect.iscoroutine(value):
-                value = self.run_coroutine(value)
+            with calling(Caller(self.id, self.name, self._strict_keys)):
+                value = handler(AsyncTask(self) if is_async(handler) else self)
+                while inspect.iscoroutine(value):
+                    value = self.run_coroutine(value)
             result = None if self._completed else encode_result(value)
         except BaseException as raised:  # including sys.exit() in a handler
             error = raised

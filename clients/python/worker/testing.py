@@ -9,7 +9,7 @@ from typing import Any, Literal
 from uuid import uuid4
 
 from .aio import AsyncHandler
-from .arguments import as_json, as_sent_json, as_step_name
+from .arguments import as_boolean, as_json, as_sent_json, as_step_name
 from .child import Status
 from .config import Config
 from .drivers import Cursor
@@ -55,8 +55,10 @@ class TestTask:
         max_attempts: int = 10,
         cursor: Cursor = None,
         hooks: Iterable[Hook] = (),
+        strict_keys: bool = False,
     ) -> None:
         self._handler, self._hooks, self._store = handler, list(hooks), MemoryStore(cursor, max_attempts)
+        self._strict_keys = as_boolean("strict_keys", strict_keys)
         self.status: Status = "READY"
         self.statements, self.children, self.usage = self._store.statements, self._store.children, self._store.usage
         self._row = SimpleNamespace(
@@ -116,7 +118,8 @@ class TestTask:
         row, store = self._row, self._store
         row.lease_number, row.attempt = row.lease_number + 1, store.attempt
         row.run_after = row.claimed_at = row.created_at + store.now
-        recorded = Attempt(row, Config.namespace, "test", store, loop).run(self._handler, self._hooks)
+        attempt = Attempt(row, Config.namespace, "test", store, loop, self._strict_keys)
+        recorded = attempt.run(self._handler, self._hooks)
         assert recorded  # only a worker can lose a task
         self.status, error = recorded
         if isinstance(error, Snooze):

@@ -2,8 +2,11 @@
 
 import json
 import math
+from collections.abc import Collection
+from datetime import date
 from decimal import Decimal
 from typing import Any
+from uuid import UUID
 
 MAX_DIGITS, MAX_SCALE = 131072, 16383  # of PostgreSQL's numeric, before and after the point
 encode_scalar = json.JSONEncoder(allow_nan=False, ensure_ascii=False).encode
@@ -84,3 +87,26 @@ def dump_scalar(value: object, exponents: bool) -> str:
     if not value.is_finite() or value.adjusted() >= MAX_DIGITS or int(value.as_tuple().exponent) < -MAX_SCALE:
         raise ValueError(f"the number {value:.3e} is out of range")
     return str(value)
+
+
+def find_loss(value: object) -> str | None:
+    """Describes data that is missing from the JSON of value, which dumps() must have accepted."""
+    pending = [value]
+    while pending:
+        if not isinstance(value := pending.pop(), dict | list | tuple):
+            continue
+        if not value and type(value).__dictoffset__ and any(is_data(*attribute) for attribute in vars(value).items()):
+            return f"the attributes of a {type(value).__name__}"
+        if isinstance(value, dict):
+            if not all(isinstance(key, str) for key in value) and len(set(map(dump_key, value))) < len(value):
+                return 'one of two keys with the same text, such as 1 and "1",'
+            getlist = getattr(type(value), "getlist", None)  # the form data of Django and Flask
+            if getlist and any(len(getlist(value, key)) > 1 for key in value):
+                return f"the repeated values of a {type(value).__name__}"
+        pending.extend(value.values() if isinstance(value, dict) else value)
+    return None
+
+
+def is_data(name: str, value: object) -> bool:
+    """Containers also have attributes for their own use, such as the serializer that has made one."""
+    return not name.startswith("_") and isinstance(value, str | int | float | Decimal | UUID | date | Collection)

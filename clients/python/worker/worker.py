@@ -177,6 +177,7 @@ class Worker:
             if running := sum(not task.returned for task in self._running()):
                 left = max(0, self._shutdown_at - monotonic())
                 log.warning("shutting down: waiting up to %.0f s for %d running task(s)", left, running)
+            self._wake.set()  # to tell the database that tasks must wake other workers
             while self._supervise():
                 sleep(0.05)
             for lease in filter(Lease.held, list(self._leases)):
@@ -284,9 +285,12 @@ class Worker:
             self._open_lease()
             self._wake.set()
         elif lease is None or stopping or len(self._running()) >= self._config.concurrency:
-            if lease is None or not lease.called:
-                return monotonic() + self._config.lease
-            lease.pass_on(stopping)
+            now = monotonic()
+            if lease is None:
+                return now + self._config.lease
+            if now < self._timer and not lease.owes_poll(stopping):
+                return min(self._timer, now + self._config.lease)
+            self._set_timer(now, lease.pass_on(stopping))
         elif monotonic() < self._claim_at:
             return self._claim_at
         else:
@@ -326,7 +330,8 @@ class Worker:
             if self._done.is_set() or not lease.held():
                 return
             for row in rows:
-                task = Task(row, self._config.namespace, lease.worker, self._new_store(lease, row), self._loop)
+                store = self._new_store(lease, row)
+                task = Task(row, self._config.namespace, lease.worker, store, self._loop, self._config.strict_keys)
                 try:
                     spawn(self._execute, task, lease)
                 except RuntimeError:  # out of threads: the next heartbeat returns the remaining tasks
@@ -334,15 +339,18 @@ class Worker:
                     raise
                 self._tasks[task] = lease
                 self._tasks_left -= 1
-        if self._timer <= sent:
-            self._timer = math.inf
-        if last.next_poll is not None:
-            self._timer = min(self._timer, monotonic() + last.next_poll)
+        self._set_timer(sent, last.next_poll)
         self._claim_at = min(self._timer, monotonic() + self._config.poll)
         if self._config.exit_when_empty and not running and not rows:
             if lease.drained():
                 self.stop()
             self._claim_at = monotonic() + 0.1
+
+    def _set_timer(self, sent: float, next_poll: float | None) -> None:
+        if self._timer <= sent:
+            self._timer = math.inf
+        if next_poll is not None:
+            self._timer = min(self._timer, monotonic() + next_poll)
 
     def _new_store(self, lease: Lease, row: Any) -> DatabaseStore:
         return DatabaseStore(self._db, lease, row)

@@ -148,7 +148,8 @@ class Transactions(Database):
 class Requests(Database):
     def test_every_sql_argument_is_an_option(self):
         [(names,)] = query("select proargnames from pg_proc where oid = 'pgqueue.enqueue'::regproc")
-        self.assertEqual(set(inspect.signature(pgqueue.enqueue).parameters) - {"db", "unique"}, set(names))
+        options = set(inspect.signature(pgqueue.enqueue).parameters)
+        self.assertEqual(options - {"db", "unique", "strict_keys"}, set(names))
 
     def test_options(self):
         start = datetime(2100, 1, 2, 3, 4, 5, 678901, timezone(timedelta(hours=2)))
