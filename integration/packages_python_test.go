@@ -94,28 +94,13 @@ func installPython(t *testing.T, source string) {
 		wantRequirements(t, python, "psycopg>=3.1;extra==psycopg psycopg2>=2.9;extra==psycopg2")
 		page := readText(t, "../docs/clients/python.md")
 		switch way {
-		case "git":
+		case "git", "path":
 			runOrderExample(t, page, python, "python", t.TempDir(), ".py")
-		case "path":
-			runSmallestWorker(t, python)
 		case "wheel":
 			runPythonPage(t, page, python)
 			eachReleasedPage(t, "docs/clients/python.md", func(t *testing.T, page string) { runPythonPage(t, page, python) })
 		}
 	})
-}
-
-// runSmallestWorker runs the example of docs/clients/packages.md.
-func runSmallestWorker(t *testing.T, python string) {
-	t.Helper()
-	_, program, _ := strings.Cut(readText(t, "../docs/clients/packages.md"), "```python\n")
-	program, _, _ = strings.Cut(program, "```")
-	s := newExampleEnv(t, "")
-	Exec(t, s.pool, `select pgqueue.enqueue('fulfill_order', '{"order_id": 1}', queue => 'orders')`)
-	worker := s.example(t, python, writeText(t, t.TempDir(), "main.py", program))
-	s.await(t, worker, "run the task", "pgqueue.task where status = 'SUCCESSFUL'")
-	worker.Signal(t, syscall.SIGTERM)
-	s.stopped(t, worker, languages[0], syscall.SIGTERM)
 }
 
 // runPythonPage runs every example of the page. Each begins with a comment that names its file.
