@@ -54,12 +54,14 @@ from worker w,
 		select array_agg(t.id), array_agg(t.lease_number) from pgqueue.claim(w.lease_id, max_tasks => s.size, namespace => 'work') t where s.n > 0
 	) c (ids, lease_numbers);
 
--- Two workers wait for tasks, each in a namespace of its own. The first gets none, and the second one at a time.
+-- Two workers wait for tasks, each in a namespace of its own. The first gets none, and the second one at a time. Like most
+-- queues, each has a delayed task. A worker's second poll ends its watch for open transactions.
+select pgqueue.enqueue('keyed', delay => '1 day', namespace => n) from unnest('{idle,quiet}'::text[]) n;
 create table idle_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'idle') as lease_id;
 create table quiet_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'quiet') as lease_id;
-select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'idle') from idle_worker;
+select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'idle') from idle_worker, generate_series(1, 2);
 insert into pgqueue.chore (namespace, name, due_at, position) values ('idle', 'runner of watch', '2030-01-01 00:10:01Z', '{}');
-select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'quiet') from quiet_worker;
+select pgqueue.poll(lease_id, wait_for => '1 hour', namespace => 'quiet') from quiet_worker, generate_series(1, 2);
 
 -- run_tasks enqueues and claims tasks in a namespace. Calls 1 to 6 are for warm-up, so they get just enough tasks to take the same path.
 create function run_tasks(ns text, call integer, out ids uuid[], out lease_numbers integer[]) language plpgsql as $$

@@ -33,6 +33,8 @@
 {{ template "base/common/_key_error.sql" . }}
 {{ template "base/common/_excerpt.sql" . }}
 {{ template "base/common/_waiters_to_wake.sql" . }}
+{{ template "base/common/_was_replaced.sql" . }}
+{{ template "base/common/_writer_lock.sql" . }}
 {{ template "base/common/_queues_to_notify.sql" . }}
 {{ template "base/common/_notify.sql" . }}
 {{ template "base/common/_retention_error.sql" . }}
@@ -299,12 +301,17 @@
 {{ template "core/poll/_stop_waiting.sql" . }}
 {{ template "core/poll/_update_waiters.sql" . }}
 {{ template "core/poll/_waiter_change.sql" . }}
-{{ template "core/poll/_wake_peers.sql" . }}
 {{ template "core/poll/poll.sql" . }}
 {{ template "core/poll/_changing_queues.sql" . }}
 {{ template "core/poll/_waiter_of.sql" . }}
 {{ template "core/poll/_await_gate.sql" . }}
 {{ template "core/poll/_close_gate.sql" . }}
+{{ template "core/poll/_first_due.sql" . }}
+{{ template "core/poll/_has_open_writers.sql" . }}
+{{ template "core/poll/_update_watch.sql" . }}
+{{ template "core/poll/_wake_waiter.sql" . }}
+{{ template "core/poll/_changed_waiter.sql" . }}
+{{ template "core/poll/_watch_of.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}

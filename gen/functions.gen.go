@@ -5727,7 +5727,7 @@ type PollParams struct {
 //
 // LISTEN on two channels. 'pgqueue:<lease_id>' wakes this worker: poll even if it has no free slot, so that another is woken
 // instead. 'pgqueue:<namespace>' wakes all workers of the queue in its payload, or those of *: poll if a slot is free.
-// Otherwise poll after next_poll or your usual interval, whichever is shorter.
+// Otherwise poll after your usual interval if a slot is free, and after next_poll even if none is.
 //
 // lease_id: from open_lease, which names the queues. max_tasks: the worker's free slots, 0 to 10000; default 1.
 //

@@ -2786,12 +2786,22 @@ create table pgqueue._waiter ( -- type
 	lease_id uuid,
 	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
 	polling boolean,
-	-- When it became the waiter.
+	-- When it became the waiter. Null if it has found no idle peer, and none has polled since.
 	since timestamptz,
 	-- When notifications end, unless it or a peer polls before.
 	until timestamptz,
 	-- It is woken for tasks that are due within this time. Its polls find later ones.
 	within interval
+);
+
+-- Why the workers with one peer_key cannot rely on notifications alone.
+create table pgqueue._watch ( -- type
+	peer_key bigint,
+	-- Whether a transaction that will notify none of them may be open.
+	open boolean,
+	since timestamptz,
+	-- The leases that get no turn until they poll again, because they have missed a task.
+	absent uuid[]
 );
 
 -- =========================================================================================================================================
@@ -3074,7 +3084,9 @@ create table pgqueue.lease ( -- table
 	server_started_at timestamptz,
 	-- What claims use in place of task_names: those names, or one null for all types, and the lease's capabilities. Null if it has no
 	-- capability.
-	claim_filter text[]
+	claim_filter text[],
+	-- That argument of the last poll.
+	wait_for interval
 );
 
 -- The task types and fairness keys whose tasks may not start. Write it with pause_tasks and resume_tasks.
@@ -3098,7 +3110,9 @@ create table pgqueue.queue ( -- table
 	-- every few milliseconds, which makes notifications unnecessary.
 	waiting_until timestamptz,
 	-- The workers that call poll and that a new task wakes; null if there are none.
-	waiters pgqueue._waiter[]
+	waiters pgqueue._waiter[],
+	-- The watches of the workers whose first queue, in byte order, is this one.
+	watches pgqueue._watch[]
 );
 
 -- What a running attempt has been charged against a key's rate, if it has a cost or has reported its usage. A writer must lock the key's
@@ -3362,7 +3376,9 @@ create table pgqueue.step ( -- table
 	group_id uuid,
 	-- The condition of an await_children step; null for other steps. The result of such a step (see _child_outcomes) is exempt from the size
 	-- limit of steps, so only list_children reads it.
-	until pgqueue.child_condition
+	until pgqueue.child_condition,
+	-- The bytes of this step and all earlier ones, including any that were deleted since.
+	total_bytes integer
 );
 
 -- Tasks that maintenance must check, because a signal or step was written concurrently with the task's snooze or deletion, which may not

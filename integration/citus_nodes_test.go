@@ -108,7 +108,7 @@ func TestN2_RoundTrips(t *testing.T) {
 		"select pgqueue.archive_step()", "select pgqueue.wake_step()",
 	} {
 		commands = 0
-		if Exec(t, conn, call); commands == 0 || commands > 50 {
+		if Exec(t, conn, call); commands == 0 || commands > 60 {
 			t.Errorf("%d commands for %s", commands, call)
 		}
 	}

@@ -50,9 +50,7 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 		return gen.Poll(claiming, db, p)
 	})
 	tasks, last := splitPoll(rows)
-	if last.NextPoll != nil {
-		result.nextPoll = time.Now().Add(*last.NextPoll)
-	}
+	result.nextPoll = nextPollAt(last)
 	if last.Overdue != nil {
 		w.jobs.report(last.Overdue)
 	}
@@ -98,6 +96,14 @@ func splitPoll(rows []gen.PollResult) (tasks []gen.ClaimedTask, last gen.PollRes
 		})
 	}
 	return tasks, last
+}
+
+// nextPollAt returns the time for which the last row of a poll asks for the next one, or zero.
+func nextPollAt(last gen.PollResult) time.Time {
+	if last.NextPoll == nil {
+		return time.Time{}
+	}
+	return time.Now().Add(*last.NextPoll)
 }
 
 // affectsClaims reports whether the worker should claim again after writing this run's outcome. It should if the outcome frees resource

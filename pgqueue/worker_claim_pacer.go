@@ -34,9 +34,10 @@ type claimPacer struct {
 	poll     time.Duration
 	noListen bool // NoListen: the worker receives no notifications
 
+	listening   bool // notifications reached the worker at its last claim
 	streaming   bool
 	lastTasksAt time.Time // when a claim last returned tasks
-	pause       time.Duration
+	pause       time.Duration // between periodic polls: shorter than poll for a while if the worker does not listen
 	nextPoll    time.Time // the earliest time at which the database has asked for a claim; zero if there is none
 	routine     bool      // only the passing of time causes the next claim
 
@@ -88,6 +89,13 @@ func (p *claimPacer) record(start, nextPoll time.Time) {
 	p.nextPoll, p.routine = earliest(p.nextPoll, nextPoll), false
 }
 
+// expectMore makes a worker that receives no notifications poll after pauses that start short and grow.
+func (p *claimPacer) expectMore() {
+	if !p.listening {
+		p.pause = streamPollInterval
+	}
+}
+
 // next waits until the next claim is due. It is called after a claim that returned too few tasks to fill the worker's free slots. tasks is
 // how many it returned.
 func (p *claimPacer) next(ctx context.Context, tasks int) {
@@ -103,10 +111,8 @@ func (p *claimPacer) next(ctx context.Context, tasks int) {
 		p.wake.wait(ctx, streamPollInterval)
 		return
 	case wasStreaming:
-		// The worker is leaving streaming mode, in which it polled and had notifications turned off. Enqueues made in that time sent no
-		// notification, so if one of them has yet to commit, only polling will find its task. Therefore claim again now, and then poll with
-		// pauses that start short and grow.
-		p.pause = streamPollInterval
+		// Claim again now, which turns notifications back on.
+		p.expectMore()
 		return
 	}
 	idleSince := time.Now()

@@ -21,7 +21,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		f.drainer.start(ctx)
 	}
 	f.pacer = claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen}
-	for w.awaitSlots(ctx, f.last.more) {
+	for w.awaitSlots(ctx, &f.pacer, f.last.more) {
 		claimErr := f.claim(ctx, claiming)
 		if done, err := f.waitAfterClaim(ctx, claimErr); done || err != nil {
 			return err
@@ -51,6 +51,8 @@ func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	start := time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
 	f.pacer.record(start, f.last.nextPoll)
+	held := f.w.leases.forClaims()
+	f.pacer.listening = held != nil && held.listening()
 	if f.last.tasks > 0 || err != nil {
 		f.drainer.idleSince = time.Time{}
 	}
@@ -76,10 +78,8 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 	case f.last.more:
 		f.pacer.lastTasksAt = time.Now()
 		f.pacer.countWake(f.last.tasks)
-		if f.last.prefetched {
-			// Completing the last prefetched tasks may unblock other tasks. If that happens before this worker has registered for
-			// notifications, it is not notified of the unblocked tasks. So shorten the pause before the next poll.
-			f.pacer.pause = streamPollInterval
+		if f.last.prefetched { // completing the last prefetched tasks may unblock others
+			f.pacer.expectMore()
 		}
 	case !w.config.ExitWhenEmpty:
 		f.pacer.next(ctx, f.last.tasks)
@@ -97,13 +97,13 @@ const gatherTime = 2 * time.Millisecond
 //
 // The caller sets the more parameter if further tasks may be due. In that case, awaitSlots also waits up to gatherTime for the other slots
 // to become free, because claiming many tasks costs little more than claiming one.
-func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
+func (w *Worker) awaitSlots(ctx context.Context, p *claimPacer, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
-	if !w.awaitSlot(ctx, soon) {
+	if !w.awaitSlot(ctx, soon, p) {
 		w.handBack()
 	}
-	if !w.awaitSlot(ctx, ctx) || ctx.Err() != nil {
+	if !w.awaitSlot(ctx, ctx, p) || ctx.Err() != nil {
 		return false
 	}
 	if more {

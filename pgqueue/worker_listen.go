@@ -11,7 +11,7 @@ import (
 )
 
 // This file connects the worker to notifications. A new task wakes one of the idle workers, through the channel of its lease. The
-// namespace's channel wakes all workers of a queue. See "Waking one worker" in functions/README.md.
+// namespace's channel wakes all workers of a queue. See functions/core/poll/README.md.
 
 // listen subscribes to the namespace's channel, and to that of each lease for as long as the worker has it. It returns when ctx ends.
 func (w *Worker) listen(ctx context.Context) {
@@ -48,29 +48,43 @@ func (w *Worker) listen(ctx context.Context) {
 func (l *lease) listening() bool { return l.listeners.Load() > 0 }
 
 // awaitSlot waits until a slot is free or the context "waiting" ends, and reports whether one is free. A task that wakes the worker
-// meanwhile is passed on to another worker.
-func (w *Worker) awaitSlot(ctx, waiting context.Context) bool {
-	for !w.slots.awaitUnless(waiting, 1, w.called) {
+// meanwhile, or for which it has a timer, is passed on to another worker.
+func (w *Worker) awaitSlot(ctx, waiting context.Context, p *claimPacer) bool {
+	for !w.awaitSlotUntil(waiting, p.nextPoll) {
 		if waiting.Err() != nil {
 			return false
 		}
-		w.passTurn(ctx, new(wakeHorizon(w.config.PollInterval)))
+		start := time.Now()
+		p.record(start, w.passTurn(ctx, new(wakeHorizon(w.config.PollInterval))))
 	}
 	return true
 }
 
+// awaitSlotUntil waits until a slot is free, and reports whether one is. It gives up when a task wakes the worker, ctx ends, or a limit
+// that is not zero has passed.
+func (w *Worker) awaitSlotUntil(ctx context.Context, limit time.Time) bool {
+	if !limit.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, limit)
+		defer cancel()
+	}
+	return w.slots.awaitUnless(ctx, 1, w.called)
+}
+
 // passTurn tells the database that the worker takes no tasks now, so that they wake another worker. If that fails, the other workers find
-// them by polling. waitFor is poll's argument wait_for, which is nil for a worker that is stopping.
-func (w *Worker) passTurn(ctx context.Context, waitFor *time.Duration) {
+// them by polling. waitFor is poll's argument wait_for, which is nil for a worker that is stopping. The result is as claimResult.nextPoll.
+func (w *Worker) passTurn(ctx context.Context, waitFor *time.Duration) (nextPoll time.Time) {
 	held := w.leases.forClaims()
 	if held == nil || w.config.NoListen {
-		return
+		return time.Time{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.PollParams{LeaseID: held.id, MaxTasks: new(0), WaitFor: waitFor, Namespace: &w.client.namespace}
-	_, err := callFor(ctx, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) { return gen.Poll(ctx, db, p) })
+	rows, err := callFor(ctx, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) { return gen.Poll(ctx, db, p) })
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) && !errors.Is(err, ErrInvalidState) { // the next heartbeat reports a lost lease
 		w.warn("pass tasks on to another worker", err)
 	}
+	_, last := splitPoll(rows)
+	return nextPollAt(last)
 }

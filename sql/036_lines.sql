@@ -1,4 +1,5 @@
--- Tables and types for the lines of resource keys. Tasks that are blocked keep their rows, and the first claim of a key finds its lines.
+-- Tables and types for the lines of resource keys, for wake-ups and for the totals of steps. Tasks that are blocked keep their rows, and the
+-- first claim of a key finds its lines.
 create type pgqueue._line as (
 	queue text collate "C",
 	priority integer,
@@ -74,6 +75,30 @@ comment on column pgqueue._claiming.gate is 'The advisory lock that makes the po
 comment on column pgqueue._claiming.next_poll is 'How soon to claim again, because the claim has left a queue that may have more tasks.';
 comment on column pgqueue._claiming.exclusive is 'Whether it holds a lock that other claims of the same tasks would have to wait for.';
 comment on column pgqueue._claiming.yielding is 'Whether the last subscribers of _on_claimed leave the rest of the queue to the next claim.';
+
+alter type pgqueue._claimed add attribute next_due timestamptz;
+alter type pgqueue._claiming add attribute wait_for interval, add attribute next_due timestamptz;
+comment on column pgqueue._claiming.next_due is
+'When the first delayed task of the queues that it has searched is due: infinity if they have none, and -infinity if that is not known.';
+
+alter table pgqueue.lease add column wait_for interval;
+comment on column pgqueue.lease.wait_for is 'That argument of the last poll.';
+comment on column pgqueue._waiter.since is 'When it became the waiter. Null if it has found no idle peer, and none has polled since.';
+
+create type pgqueue._watch as (
+	peer_key bigint,
+	open boolean,
+	since timestamptz,
+	absent uuid[]
+);
+comment on type pgqueue._watch is 'Why the workers with one peer_key cannot rely on notifications alone.';
+comment on column pgqueue._watch.open is 'Whether a transaction that will notify none of them may be open.';
+comment on column pgqueue._watch.absent is 'The leases that get no turn until they poll again, because they have missed a task.';
+alter table pgqueue.queue add column watches pgqueue._watch[];
+comment on column pgqueue.queue.watches is 'The watches of the workers whose first queue, in byte order, is this one.';
+
+alter table pgqueue.step add column total_bytes integer;
+comment on column pgqueue.step.total_bytes is 'The bytes of this step and all earlier ones, including any that were deleted since.';
 
 create or replace view pgqueue.task_view as
 select t.namespace, t.id, t.name, t.queue, t.status, case when t.claimable is not true then t.waits_for end as waits_for, t.priority,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -105,12 +106,39 @@ func TestE1_StepLimits(t *testing.T) {
 	rejects("await_signal(@, 'b', null, $1)", "timeout is null")
 	rejects("send_signal('b', active_key => 'k', namespace => $1)", "pass either")
 	rejects("send_signal('b', null, gen_random_uuid(), 'send', 'k', $1)", "pass either")
+	Exec(t, s.Pool, "update pgqueue.step set total_bytes = null where namespace = $1", s.NS) // as schema 35 stored steps
 	Exec(t, s.Pool, `insert into pgqueue.step select $1::text, $2::uuid, i::text, i, 'STEP', 'DONE', 1, 16800, 'epoch' from generate_series(2, 999) i`, s.NS, s.Claimed.ID.String())
 	Exec(t, s.Pool, `insert into pgqueue.signal select $1::text, $2::uuid, $2::uuid, i::text, 1, 'epoch', '1' from generate_series(1, 1000) i`, s.NS, s.Claimed.ID.String())
 	rejects("save_step(@, 'b', to_jsonb(repeat('x', 20000)), $1)", "at most 16777216")
 	s.Must(s.Pool, "select pgqueue.save_step(@, 'b', '1', $1), pgqueue.save_step(@, 'b', '1', $1)")
 	rejects("save_step(@, 'c', '1', $1)", "at most 1000 steps")
 	rejects("send_signal('b', null, null, 'send', 'k', $1)", "at most 1000 signals")
+}
+
+// E1: the total size is enforced from running totals, and a deleted step no longer counts.
+func TestE1_TotalSizeOfSteps(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := NewEnv(t).NewStepEnv(t)
+	const large = "to_jsonb(repeat('x', 1000000))"
+	s.Must(s.Pool, "select count(pgqueue.save_step(@, i::text, "+large+", $1)) from generate_series(1, 16) i")
+	WantInvalidArgument(t, s.SQL(s.Pool, "select pgqueue.save_step(@, 'more', "+large+", $1)"), "17000034 bytes")
+	Exec(t, s.Pool, "delete from pgqueue.step where namespace = $1 and name = '3'", s.NS)
+	s.Must(s.Pool, "select pgqueue.save_step(@, 'more', "+large+", $1)")
+}
+
+func TestE1_StepReadsNoEarlierSteps(t *testing.T) {
+	NotOnCitus(t, "the statistics are on other nodes")
+	e := NewEnv(t, pgtest.Alone())
+	s, conn := e.NewStepEnv(t), e.Session(t, ReadCommitted)
+	s.Must(conn, "select pgqueue.save_step(@, i::text, '1', $1) from generate_series(1, 200) i")
+	read := EntriesRead(t, conn, "step_pkey step_number_idx step_waiting_idx", func() {
+		s.Must(conn, "select pgqueue.save_step(@, 'last', '1', $1), pgqueue.sleep(@, 'nap', '1 hour', $1)")
+		s.Suspend(conn)
+	})
+	if read > 20 {
+		t.Errorf("a step and a sleep have read %d index entries", read)
+	}
 }
 
 // The test interleaves a producer's three actions (take a snapshot, send a signal, commit) with a worker's calls. Each triple in the loop

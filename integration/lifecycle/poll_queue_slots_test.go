@@ -78,20 +78,23 @@ func TestL39_FullQueueWakesOthers(t *testing.T) {
 		f.woken()
 		f.poll("first", 10, 1, slowSlots(1))
 		wantAmongWoken("a task is left", "all of")
-		f.poll("second", 10, 1, slowSlots(9))
+		if f.poll("second", 10, 1, slowSlots(9)).NextPoll == nil {
+			t.Error("the worker that has room does not watch for the open transaction")
+		}
 
 		Exec(t, late, "commit")
 		f.wantWoken("an enqueue from before", "first")
 		f.poll("first", 10, 0, slowSlots(0))
-		f.wantWoken("it is passed on", "second")
 		f.poll("second", 10, 1, slowSlots(8))
 
 		f.poll("first", 10, 0, slowSlots(0), streaming)
 		f.addSlow(2)
 		wantAmongWoken("the full worker has turned notifications off", "second")
 		f.poll("second", 10, 1, slowSlots(1))
+		f.woken()
 		f.poll("first", 10, 0, slowSlots(0))
 		f.wantWoken("both are full", "")
+		f.poll("first", 10, 0, slowSlots(0)) // ends its watch for open transactions
 		if f.writes(`select pgqueue.poll($1, 10, '6 s', queue_slots => '{"slow": 0}', namespace => $2)`, f.leases["first"], f.NS) {
 			t.Error("a poll writes while its queue stays full")
 		}
@@ -120,7 +123,7 @@ func TestL39_TurnInLockedQueueIsPassedLater(t *testing.T) {
 	f.addSlow(1)
 	f.wantWoken("the turn has stayed", "first")
 	f.poll("first", 10, 0, slowSlots(0))
-	f.wantWoken("the next poll", "all of slow")
+	f.wantWoken("the next poll", "all of slow, second")
 
 	for _, bad := range []string{`1`, `[]`, `null`, `{"*": 1}`, `{"q": -1}`, `{"q": 1.5}`, `{"q": "1"}`, `{"q": null}`, `{"q": [1]}`, `{"q": 1e10}`} {
 		p := gen.PollParams{LeaseID: f.leases["first"], QueueSlots: []byte(bad), Namespace: &f.NS}

@@ -43,15 +43,22 @@ func emptyFleet(t *testing.T, options ...pgtest.Option) *fleet {
 	return f
 }
 
+// join adds an idle worker. Its second poll ends the watch for open transactions.
 func (f *fleet) join(name string, p gen.OpenLeaseParams) {
+	f.t.Helper()
+	f.openLease(name, p)
+	f.poll(name, 10, 0)
+	f.poll(name, 10, 0)
+	f.clock.Forward(f.t, time.Second)
+}
+
+func (f *fleet) openLease(name string, p gen.OpenLeaseParams) {
 	f.t.Helper()
 	p.Worker, p.Length, p.Namespace = name, Ptr(24*time.Hour), &f.NS
 	lease, err := gen.OpenLease(f.t.Context(), f.Pool, p)
 	NoError(f.t, err)
 	f.leases[name] = lease
 	Exec(f.t, f.listener, `listen "pgqueue:`+lease.String()+`"`)
-	f.poll(name, 10, 0)
-	f.clock.Forward(f.t, time.Second)
 }
 
 // poll polls for a worker with this many free slots, checks the number of tasks that it gets, and returns the last row.
@@ -157,25 +164,102 @@ func TestL34_EmptyClaimWritesNothing(t *testing.T) {
 func TestL35_PeersTakeTurns(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b", "c")
-	for _, name := range []string{"c", "b", "a", "c"} {
-		f.add()
-		f.wantWoken("a task", name)
-		f.poll(name, 10, 1)
-	}
+	f.takeTurns("at first", "c", "b", "a", "c")
 	f.wantWoken("the last claim", "")
 
 	f.add()
 	f.wantWoken("a task for a worker that has died", "b")
+	f.clock.Forward(t, time.Second)
 	f.poll("a", 10, 1, routine)
-	f.add()
-	f.wantWoken("the task after that", "a")
-	f.poll("a", 10, 1)
+	f.wantWoken("the worker that has missed it is asked to poll", "b")
+	f.poll("a", 10, 0, routine)
+	f.takeTurns("without the dead worker", "a", "c", "a", "c")
+	f.poll("b", 10, 0)
+	f.takeTurns("after it has turned out to be alive", "a", "c", "b")
 	f.Expire(t, f.leases["b"])
-	for _, name := range []string{"c", "a"} {
+	f.takeTurns("beside an expired lease", "a", "c", "a")
+}
+
+// takeTurns checks that one task after another wakes these workers.
+func (f *fleet) takeTurns(when string, names ...string) {
+	f.t.Helper()
+	for _, name := range names {
 		f.add()
-		f.wantWoken("a task beside an expired lease", name)
+		f.wantWoken("a task "+when, name)
 		f.poll(name, 10, 1)
 	}
+}
+
+func TestL35_LoneWorkerKeepsItsTurn(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a")
+	for range 8 {
+		f.clock.Forward(t, 20*time.Second)
+		f.takeTurns("for a worker that has no empty poll", "a")
+	}
+	f.openLease("b", gen.OpenLeaseParams{})
+	f.poll("b", 0, 0)
+	f.poll("b", 10, 0)
+	f.takeTurns("once it has an idle peer", "a", "b", "a")
+}
+
+func TestL35_OpenTransactionIsWatched(t *testing.T) {
+	t.Parallel()
+	for name, steps := range map[string][2]func(*fleet){
+		"full":      {func(f *fleet) { f.poll("a", 0, 0) }, func(*fleet) {}},
+		"streaming": {func(f *fleet) { f.poll("a", 10, 0, streaming) }, func(*fleet) {}},
+		"stopped":   {func(f *fleet) { f.join("b", gen.OpenLeaseParams{}) }, func(f *fleet) { f.poll("b", 0, 0, stopping) }},
+		"paused": {
+			func(f *fleet) { Exec(f.t, f.Pool, "select pgqueue.pause_queue('default', $1)", f.NS) },
+			func(f *fleet) { Exec(f.t, f.Pool, "select pgqueue.resume_queue('default', $1)", f.NS) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t, "a")
+			steps[0](f)
+			producer := f.OpenTransaction(t, ReadCommitted)
+			Exec(t, producer, "select pgqueue.enqueue('a', namespace => $1)", f.NS)
+			steps[1](f)
+			f.poll("a", 10, 0)
+			f.clock.Forward(t, 10*time.Second)
+			f.wantNextPoll("while it is open", f.poll("a", 10, 0, routine), Ptr(wakeBound))
+			Exec(t, producer, "commit")
+			f.wantNextPoll("after its commit", f.poll("a", 10, 1, routine), nil)
+		})
+	}
+}
+
+func TestL35_ReclaimedTaskWakesAWorker(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	f.takeTurns("for a worker that will die", "b")
+	f.Expire(t, f.leases["b"])
+	Exec(t, f.Pool, "select pgqueue.reap_lost(namespace => $1)", f.NS)
+	f.wantWoken("the task is reclaimed", "a")
+}
+
+// L19: a poll that claims a task also reports the first delayed one that its worker can run.
+func TestL19_NextPollBesideOtherTasks(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	f.join("a", gen.OpenLeaseParams{Queues: []string{"default", "second"}, TaskNames: []string{"a"}})
+	for _, c := range []struct {
+		item string
+		want time.Duration
+	}{
+		{`"task_name": "a", "delay": "9 hours"`, 9},
+		{`"task_name": "a", "delay": "8 hours", "priority": -1`, 8},
+		{`"task_name": "a", "delay": "7 hours", "priority": 1, "queue": "second"`, 7},
+		{`"task_name": "b", "delay": "1 hour"`, 7},
+		{`"task_name": "a", "delay": "6 hours", "fairness_key": "k"`, 6},
+	} {
+		f.EnqueueItems(t, `[{"task_name": "a"}, {`+c.item+`}]`)
+		f.wantNextPoll(c.item, f.poll("a", 10, 1), Ptr(c.want*time.Hour))
+	}
+	f.join("b", gen.OpenLeaseParams{Queues: []string{"second", "third"}})
+	Exec(t, f.Pool, "select pgqueue.pause_queue('second', $1)", f.NS)
+	f.wantNextPoll("a task in a paused queue", f.poll("b", 10, 0), nil)
 }
 
 func TestL35_FullWorkerPassesItsTurn(t *testing.T) {
@@ -204,10 +288,11 @@ func TestL35_StoppingWorkerPassesItsTurn(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b", "c")
 	f.poll("c", 0, 0, stopping)
+	f.wantWoken("open transactions may notify the worker that stops", "b")
 	f.add()
 	f.wantWoken("a task after one worker has stopped", "b")
 	Exec(t, f.Pool, "select pgqueue.close_lease($1, namespace => $2)", f.leases["b"], f.NS)
-	f.wantWoken("a lease is closed with a task due", "all of default")
+	f.wantWoken("a lease is closed with a task due", "a, all of default")
 	Exec(t, f.Pool, "select pgqueue.close_lease($1, namespace => $2)", f.leases["a"], f.NS)
 	f.add()
 	f.wantWoken("no worker is left", "")

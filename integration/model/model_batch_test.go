@@ -27,7 +27,7 @@ func (m *model) claims(a args, t *task) bool {
 	return names == nil || slices.Contains(names, t.name) && a.has("batch_of") == (t.name == plainType)
 }
 
-// checkBatch checks that a batch is not claimed until it is full, has waited for batch_wait, or has a task that is about to expire (Y2).
+// checkBatch checks that a batch is not claimed until it is full, has waited for batch_wait, or has a task that is halfway to expiry (Y2).
 // wanted holds the runnable tasks that match the claim. checkBatch reports whether the claim was allowed to skip some of them.
 func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool) {
 	if !a.has("batch_of") {
@@ -36,7 +36,7 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 	due := func(tasks []*task) bool {
 		return len(tasks) >= arg[int](a, "max_tasks") ||
 			slices.ContainsFunc(tasks, func(t *task) bool {
-				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
+				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(max(time.Second, m.now.Sub(t.due))))
 			})
 	}
 	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButPaused())) { // the database may count paused tasks when it decides that a batch is due

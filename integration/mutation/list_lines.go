@@ -28,7 +28,7 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "poll that forgets the peers who left their tasks to it",
-		Edits: []Edit{{"poll", "elsif c.queued", "elsif false"}},
+		Edits: []Edit{{"_update_waiters", "p_state in ('busy', 'away') or", "v_change = 'leave' or"}},
 		Tests: "TestS22_PollsFollow",
 	},
 	{
@@ -98,7 +98,7 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "limited tasks that wake all workers",
-		Edits: []Edit{{"_wake_peers", "and c.exclusive is null", ""}},
+		Edits: []Edit{{"_wake_waiter", "and c.exclusive is null", ""}},
 		Tests: "TestL35_LimitedTasks",
 	},
 }

@@ -4,33 +4,83 @@ package mutation
 var polling = []Mutation{
 	{
 		Name:  "empty claim that locks its lease",
-		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) then", "if false then"}},
+		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) or", "if"}},
 		Tests: "TestL34_",
 	},
 	{
 		Name:  "waiter that never passes its turn",
-		Edits: []Edit{{"_waiter_change", "then 'pass' else 'take' end", "then null else 'take' end"}},
+		Edits: []Edit{{"_waiter_change", "return 'rotate';", "return null;"}},
 		Tests: "TestL35_PeersTakeTurns",
 	},
 	{
 		Name:  "burst that wakes nobody else",
-		Edits: []Edit{{"_wake_peers", "return p_queues;", "return null;"}},
+		Edits: []Edit{{"_wake_waiter", "return array[p_queue];", "return null;"}},
 		Tests: "TestL35_FullWorkerPassesItsTurn",
 	},
 	{
 		Name:  "late notification that is not passed on",
-		Edits: []Edit{{"_update_waiters", "c.max_tasks = 0 and v_change is null", "false"}},
+		Edits: []Edit{{"_update_waiters", "p_state in ('busy', 'away') or", "v_change = 'leave' or"}},
 		Tests: "TestL35_FullWorkerPassesItsTurn",
 	},
 	{
 		Name:  "timer that is not handed over",
-		Edits: []Edit{{"_wake_peers", "c.now, v_first)", "c.now, null)"}},
+		Edits: []Edit{{"_wake_waiter", "c.now, v_due)", "c.now, null)"}},
 		Tests: "TestL19_L35_",
 	},
 	{
 		Name:  "waiter that runs out",
 		Edits: []Edit{{"_waiter_change", "then 'extend'", "then null"}},
 		Tests: "TestL35_WaiterLasts",
+	},
+	{
+		Name:  "open transaction that nobody watches",
+		Edits: []Edit{{"_update_watch", "pgqueue._has_open_writers(c.namespace, c.queues)", "false"}},
+		Tests: "TestL35_WakeModel",
+	},
+	{
+		Name:  "old snapshot that decides whom to wake",
+		Edits: []Edit{{"_was_replaced", "<> p_ctid", "is null"}},
+		Tests: "TestL35_WakeModel",
+	},
+	{
+		Name:  "retry that wakes nobody",
+		Edits: []Edit{{"_end_tasks", "if v_queues is not null then", "if false then"}},
+		Tests: "TestL35_WakeModel",
+	},
+	{
+		Name:  "reclaimed task that wakes nobody",
+		Edits: []Edit{{"_end_tasks", "if v_queues is not null then", "if not p_fence then"}},
+		Tests: "TestL35_Reclaimed",
+	},
+	{
+		Name:  "dead worker that gets its turn back",
+		Edits: []Edit{{"_next_waiter", "(l.id = any (p_absent)) is not true and l.id <", "l.id <"}},
+		Tests: "TestL35_PeersTakeTurns",
+	},
+	{
+		Name:  "lone waiter that runs out",
+		Edits: []Edit{{"_waiter_change", "p_served and w.since is not null then", "p_served and w.since is null then return null; elsif p_served then"}},
+		Tests: "TestL35_LoneWorker",
+	},
+	{
+		Name:  "resumed queue without a watch",
+		Edits: []Edit{{"resume_queue", "when not v_open", "when true"}},
+		Tests: "TestL35_OpenTransaction",
+	},
+	{
+		Name:  "timer for another type's task",
+		Edits: []Edit{{"_claim_queue", "case when v_claimable then", "case when true then"}},
+		Tests: "TestL19_NextPoll",
+	},
+	{
+		Name:  "step that counts all earlier ones",
+		Edits: []Edit{{"_add_step", "(v_recount or", "(true or"}},
+		Tests: "TestE1_StepReads",
+	},
+	{
+		Name:  "total size without the earlier steps",
+		Edits: []Edit{{"_add_step", "l.total_bytes + v_bytes", "v_bytes"}},
+		Tests: "TestE1_TotalSize",
 	},
 	{
 		Name:  "poll that visits every queue",

@@ -96,13 +96,13 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			jobs(t, e, 5, 10, options)
 			expect(5, time.Minute)
 			expect(0, time.Minute)
-			// Expired tasks do not count toward the batch size. A partial batch is claimed early, one second before one of its tasks would
-			// expire.
+			// Expired tasks do not count toward the batch size. A partial batch is claimed early, when one of its tasks is halfway to its
+			// expiry.
 			jobs(t, e, 11, 15, options+", expires_after => '1 s'")
 			clock.Forward(t, 2*time.Second)
 			jobs(t, e, 16, 16, options+", expires_after => '10 s'")
-			expect(0, 9*time.Second)
-			clock.Forward(t, 9*time.Second)
+			expect(0, 5*time.Second)
+			clock.Forward(t, 5*time.Second)
 			expect(2, 24*time.Hour)
 		})
 	}

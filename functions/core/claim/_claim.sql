@@ -13,7 +13,7 @@ as $$
 declare
 	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), p_max, p_max, 0, p_prefetch, p_prefetch_bytes, null, null,
 		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-		null, null)::pgqueue._claiming;
+		null, null, null, 'infinity')::pgqueue._claiming;
 	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];
@@ -24,34 +24,37 @@ declare
 	v_reads bigint;
 	v_wasted bigint;
 begin
-	if p_prefetch not between 0 and p_max then
-		raise exception using errcode = '22023', message = format('prefetch is %s, it must be from 0 to max_tasks (%s)', p_prefetch, p_max);
-	elsif p_prefetch_bytes < 0 then
-		raise exception using errcode = '22023', message = format('prefetch_bytes is %s, it must not be negative', p_prefetch_bytes);
+	if p_prefetch not between 0 and p_max or p_prefetch_bytes < 0 then
+		raise exception using errcode = '22023', message = case when p_prefetch not between 0 and p_max
+			then format('prefetch is %s, it must be from 0 to max_tasks (%s)', p_prefetch, p_max)
+			else format('prefetch_bytes is %s, it must not be negative', p_prefetch_bytes) end;
 	end if;
 
 	-- 1. Read the lease. _claim_queue locks it once there is a task to claim.
 	select coalesce(p_queues, l.queues, '{default}'), coalesce(l.claim_filter, l.task_names), l.batch_names, l.suspects, l.peer_key,
-		l.poll_state, {{ template "claims are screened" }},
+		l.poll_state, l.wait_for, {{ template "claims are screened" }},
 		(select true from pgqueue.claim_position p where p.namespace = p_namespace order by p.key desc, p.version desc limit 1)
-	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.screened, v_has_positions
+	into c.queues, c.task_names, c.batch_names, c.suspects, c.peer_key, c.poll_state, c.wait_for, c.screened, v_has_positions
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.id between p_lease_id and p_lease_id and l.expires_at > c.now
 	-- Renewals can leave index entries for dead versions of the lease's row. Entries with equal keys are sorted by ctid, and the newest
 	-- version usually comes last, so a backward scan finds it without visiting the dead ones.
 	order by l.id desc
 	limit 1;
-	c.gate := case when p_gated then {{ template "gate" }} end;
 	if not found then
 		perform pgqueue._reject_lease(p_lease_id);
-	elsif not (pg_try_advisory_lock_shared(c.gate) and pg_advisory_unlock_shared(c.gate)) then
-		c := pgqueue._await_gate(c, p_batch_of);
-		if not c.queued then
-			return c;
+	elsif p_gated then
+		c.gate := {{ template "gate" }};
+		if not (pg_try_advisory_lock_shared(c.gate) and pg_advisory_unlock_shared(c.gate)) then
+			c := pgqueue._await_gate(c, p_batch_of);
+			if not c.queued then
+				return c;
+			end if;
 		end if;
 	end if;
 	if num_nonnulls(c.suspects, c.batch_names, p_batch_of, p_batch_wait, p_queue_slots) > 0 then
 		c := pgqueue._on_claiming(c, p_batch_of, p_batch_wait, p_queue_slots);
+		c.next_due := '-infinity';
 	end if;
 
 	-- 2. Find out which parts of the index to read (see "Positions" in README.md).
@@ -71,6 +74,7 @@ begin
 		v_queue := v_queues[v_visits];
 		if v_queue = '*' then
 			c := pgqueue._claim_any_queue(c);
+			c.next_due := '-infinity';
 		else
 			v_found := pgqueue._claim_queue(p_namespace, v_queue, p_lease_id, c.task_names, c.suspect_floor,
 				least(c.remaining, (c.queue_limits -> v_queue)::integer), c.now,
@@ -78,8 +82,12 @@ begin
 			c.tasks := v_found.tasks;
 			if cardinality(c.tasks) > c.remaining - c.prefetch or {{ template "guard of _on_claimed" "v_found" }} then
 				c := pgqueue._screen_claim(c, v_queue, v_found);
+				c.next_due := '-infinity';
 			elsif c.tasks is not null then
 				c.remaining := c.remaining - cardinality(c.tasks);
+			end if;
+			if v_found.next_due is not null then
+				c.next_due := least(c.next_due, v_found.next_due);
 			end if;
 		end if;
 		if cardinality(c.tasks) > 0 then

@@ -2,6 +2,9 @@
 -- is null if no task was claimed, as when the queue is paused. The function scans each priority separately, highest first, so that each
 -- scan can stop at the first task that is not due. It locks the lease, which takes a transaction ID, only when it has seen a task to claim.
 --
+-- The field next_due is a by-product of the search. It is null for no delayed task, and -infinity if finding one would take more reads.
+-- It means nothing once p_limit is reached.
+--
 -- p_task_names: the types to claim, or null for all, and the lease's capabilities (see "Capabilities" in README.md).
 -- p_suspect_floor: skip the tasks whose crash_limit is at most this number (see _suspect_floor). Null skips none.
 -- p_ranges: the ranges of the claim's position (see "Positions" in README.md), or null to scan task_claim_idx from the front.
@@ -24,6 +27,9 @@ declare
 	v_locked boolean;
 	v_expires_at timestamptz;
 	v_ctids tid[];
+	v_run_after timestamptz;
+	v_served integer;
+	v_next_due timestamptz;
 begin
 	if p_explain_conflict then
 		begin
@@ -39,13 +45,14 @@ begin
 		-- Find the next lower priority and its first lane (see _lane). The lane for tasks without a fairness key sorts last. So if a
 		-- different lane is first, this priority has tasks with fairness keys, and must be claimed by round robin.
 		if p_ranges is null then
-			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}, t.expires_at
-			into v_priority, v_lane, v_due, v_claimable, v_expires_at
+			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}, t.expires_at, t.run_after
+			into v_priority, v_lane, v_due, v_claimable, v_expires_at, v_run_after
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
 			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after
 			limit 1;
 		else
+			v_next_due := '-infinity';
 			select r.priority, r.lane into v_priority, v_lane
 			from unnest(p_ranges) r
 			where r.queue = p_queue and r.priority < v_priority and r.run_after <= p_now
@@ -53,8 +60,13 @@ begin
 			limit 1;
 		end if;
 		exit when not found;
-		if not (v_due and v_claimable) then -- the first task of this priority does not show that there is one to claim
-			continue when not v_due and v_lane = {{ template "unkeyed lane" }};
+		if not (v_due and v_claimable) or v_priority = v_served then -- the first task does not show that there is one to claim
+			if not v_due and v_lane = {{ template "unkeyed lane" }} then
+				v_next_due := least(v_next_due, case when v_claimable then v_run_after else '-infinity' end);
+				continue;
+			end if;
+			v_next_due := '-infinity';
+			continue when v_priority = v_served;
 			if v_expires_at <= p_now then
 				p_ranges := pgqueue._skip_expired(p_namespace, p_queue, v_priority, p_queues, p_task_names, p_now);
 				if p_ranges is not null then -- begin this priority again, from the ranges
@@ -91,7 +103,15 @@ begin
 			end if;
 		end if;
 		v_remaining := p_limit - coalesce(cardinality(v_claimed.tasks), 0);
+		exit when v_remaining = 0;
+		if v_due then -- look at this priority once more: its first task is now a delayed one, if it has any
+			v_served := v_priority;
+			v_priority := v_priority + 1;
+		end if;
 	end loop;
+	if v_next_due is not null then
+		v_claimed.next_due := v_next_due;
+	end if;
 	return v_claimed;
 end
 $$;

@@ -1,9 +1,8 @@
 -- Makes running tasks READY again, without using up an attempt. The caller has locked the tasks. _end_tasks discards a task instead if it
 -- was cancelled, has expired or has been superseded by a newer task with the same active key (see _supersede).
--- statuses: the tasks' new statuses. woken: the queues that the caller should notify.
-create or replace function pgqueue._hand_back(
-	p_namespace text, p_task_ids uuid[], p_now timestamptz, out statuses pgqueue.task_status[], out woken text[])
-returns record
+-- Returns the tasks' new statuses.
+create or replace function pgqueue._hand_back(p_namespace text, p_task_ids uuid[], p_now timestamptz)
+returns pgqueue.task_status[]
 language plpgsql
 volatile
 as $$
@@ -11,7 +10,7 @@ declare
 	v_end record := pgqueue._end_tasks(p_namespace, p_task_ids, array_fill('READY'::pgqueue.task_status, array[cardinality(p_task_ids)]),
 		p_now, p_refund => true, p_fence => true);
 begin
-	statuses := v_end.statuses;
-	woken := array(select q from pgqueue._on_ended(p_namespace, v_end.ended) q);
+	perform pgqueue._notify(p_namespace, q) from pgqueue._on_ended(p_namespace, v_end.ended) q;
+	return v_end.statuses;
 end
 $$;

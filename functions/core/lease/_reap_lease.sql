@@ -26,7 +26,7 @@ begin
 				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_heartbeat_age, v_batch, v_failed);
 				exit when v_ids is null;
 				v_statuses := v_statuses || case when v_lost then pgqueue._reap_tasks(p_lease, v_ids, p_now)
-					else (pgqueue._hand_back(p_lease.namespace, v_ids, p_now)).statuses end;
+					else pgqueue._hand_back(p_lease.namespace, v_ids, p_now) end;
 				exit when v_batch > 1;
 			exception when others then
 				raise warning 'pgqueue.reap_lost: worker %, lease %, task %: % (%)', p_lease.worker, p_lease.id,

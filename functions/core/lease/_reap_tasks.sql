@@ -68,7 +68,7 @@ begin
 			update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id;
 		end if;
 	end if;
-	perform pgqueue._on_ended(p_lease.namespace, v_end.ended);
+	perform pgqueue._notify(p_lease.namespace, q) from pgqueue._on_ended(p_lease.namespace, v_end.ended) q;
 	return v_end.statuses;
 end
 $$;

@@ -20,7 +20,6 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_keep uuid[] := array_remove(coalesce(close_lease.keep, '{}'), null);
 	v_ids uuid[];
-	v_returned record;
 	v_queues text[];
 begin
 	perform from pgqueue.lease l where l.namespace = v_namespace and l.id = close_lease.lease_id and l.closed_at is null;
@@ -30,10 +29,9 @@ begin
 	perform pgqueue._await_lease(v_namespace, close_lease.lease_id, v_keep);
 	v_ids := pgqueue._lock_running(v_namespace, close_lease.lease_id, null, null, v_keep);
 	if v_ids is not null then
-		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
-		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
+		perform pgqueue._hand_back(v_namespace, v_ids, v_now);
 	end if;
-	v_queues := pgqueue._stop_waiting(v_namespace, close_lease.lease_id, v_now);
+	v_queues := pgqueue._stop_waiting(v_namespace, close_lease.lease_id, v_now, true);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
 	-- End the lease unless a task listed in v_keep is still running. At REPEATABLE READ and SERIALIZABLE, such a task may not be visible as
 	-- running, because its claim may have committed after the snapshot. At those levels, end the lease only if v_keep is empty.

@@ -20,7 +20,6 @@ declare
 	v_lock_timeout text;
 	v_ids uuid[];
 	v_queues text[];
-	v_returned record;
 begin
 	if cardinality(hand_back.task_ids) is distinct from cardinality(hand_back.lease_numbers) then
 		raise exception using errcode = '22023', message = format('task_ids has %s elements and lease_numbers %s, they must agree',
@@ -39,10 +38,10 @@ begin
 		limit 1
 	) t;
 	if v_ids is not null then
-		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
+		perform pgqueue._hand_back(v_namespace, v_ids, v_now);
 		-- Notify the tasks' queues unconditionally, because the calling worker may have turned their notifications off (see _set_polling).
 		-- The payload '*' wakes the workers that serve all queues.
-		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken || v_queues || array['*']) q;
+		perform pgqueue._notify(v_namespace, q) from unnest(v_queues || array['*']) q;
 	end if;
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);

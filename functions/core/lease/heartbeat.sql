@@ -38,7 +38,7 @@ begin
 	end if;
 	if heartbeat.task_ids is not null or heartbeat.lease_numbers is not null then
 		v_result := pgqueue._compare_tasks(v_namespace, heartbeat.lease_id, heartbeat.task_ids, heartbeat.lease_numbers, v_result);
-		v_queues := pgqueue._stop_waiting(v_namespace, heartbeat.lease_id, v_now);
+		v_queues := pgqueue._stop_waiting(v_namespace, heartbeat.lease_id, v_now, false);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
 	end if;
 	return v_result;

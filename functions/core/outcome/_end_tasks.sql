@@ -37,6 +37,8 @@ declare
 	v_lease_numbers integer[];
 	v_tallies pgqueue._tally[];
 	v_expired uuid[];
+	v_queues text[];
+	v_due timestamptz;
 begin
 	with item as materialized (
 		select i.ordinal, t.row_id, i.crash_limit, s.status, f.id as follower, x.expired,
@@ -103,15 +105,20 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		returning {{ template "to release" "t.status" }} as ended, t.id, t.expired
+		returning {{ template "to release" "t.status" }} as ended, t.id, t.expired, t.claimable, t.queue, t.run_after
 	)
 	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null),
 		(select array_agg(i.tally order by i.ordinal) from item i where (i.tally).status is not null),
 		(select array_agg(i.id order by i.ordinal) from item i where i.failed),
 		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.failed),
-		array_agg(w.id) filter (where w.expired)
-	into statuses, ended, v_tallies, v_failed, v_lease_numbers, v_expired
+		array_agg(w.id) filter (where w.expired), array_agg(distinct w.queue::text) filter (where w.claimable),
+		min(w.run_after) filter (where w.claimable)
+	into statuses, ended, v_tallies, v_failed, v_lease_numbers, v_expired, v_queues, v_due
 	from written w;
+	if v_queues is not null then -- the worker that had these tasks may be full, stopping or dead
+		perform pgqueue._notify(p_namespace, q)
+		from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, p_now, v_due) q;
+	end if;
 	if v_tallies is not null then
 		perform pgqueue._log_tallies(p_namespace, v_tallies);
 	end if;

@@ -20,6 +20,7 @@ begin
 	c.notify := array[]::text[]; -- poll adds to it
 	c.queued := pg_try_advisory_xact_lock(~c.gate);
 	if not c.queued then
+		c.next_due := '-infinity';
 		c.ranges := array[]::pgqueue._claim_range[];
 		return c;
 	end if;

@@ -1,5 +1,5 @@
--- For a lease with many queues: returns those whose waiter a poll must look at, so that the others cost nothing while nothing happens in
--- them. p_me and p_state: as in _waiter_change.
+-- For a lease with several queues: returns those whose waiter a poll must look at, in byte order. The first of the lease's queues is always
+-- among them. In a long list, the others cost nothing while nothing happens in them. p_me and p_state: as in _waiter_change.
 create or replace function pgqueue._queues_to_check(p_claim pgqueue._claiming, p_me pgqueue._waiter, p_state text)
 returns text[]
 language plpgsql
@@ -7,20 +7,31 @@ volatile
 as $$
 declare
 	c alias for p_claim;
-	v_changing text[];
-	v_with_tasks text[];
+	v_first text;
+	v_waiters pgqueue._waiter[];
+	v_watches pgqueue._watch[];
+	v_absent uuid[];
+	w pgqueue._waiter;
+	v_queues text[] := c.queues;
 begin
-	if p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled')) then
-		v_changing := pgqueue._changing_queues(c, c.queues, p_me, p_state);
-	elsif p_state = 'waiting' then
-		-- The waiters of all queues run out at about the same time, so one queue shows whether to extend them.
-		if pgqueue._changing_queues(c, array[c.queues[1 + floor(random() * cardinality(c.queues))::integer]], p_me, p_state) <> '{}' then
-			v_changing := pgqueue._changing_queues(c, c.queues, p_me, p_state);
+	if cardinality(c.queues) > {{ template "few queues" }} then
+		v_first := (select min(q collate "C") from unnest(c.queues) q);
+		select q.waiters, q.watches into v_waiters, v_watches
+		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_first and v_first
+		order by q.name desc limit 1;
+		w := pgqueue._waiter_of(v_waiters, p_me.peer_key);
+		v_absent := (pgqueue._watch_of(v_watches, p_me.peer_key)).absent;
+		v_queues := v_first || c.served;
+		if p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled'))
+			-- The waiters of all queues run out at about the same time, so one queue shows whether to extend them.
+			or p_state = 'waiting' and pgqueue._changing_queues(
+				c, array[c.queues[1 + floor(random() * cardinality(c.queues))::integer]], p_me, p_state, v_absent) <> '{}' then
+			v_queues := v_queues || pgqueue._changing_queues(c, c.queues, p_me, p_state, v_absent);
 		end if;
-	elsif c.served is not null and (p_state = 'polling' or p_state = c.poll_state and c.remaining <= coalesce(c.prefetch, 0)) then
-		return c.served;
+		if c.served is null or p_state <> 'polling' and (p_state = 'waiting' or w.lease_id is not null) then -- unless no peer is idle
+			v_queues := v_queues || pgqueue._queues_with_tasks(c.namespace, c.queues, c.ranges);
+		end if;
 	end if;
-	v_with_tasks := pgqueue._queues_with_tasks(c.namespace, c.queues, c.ranges);
-	return array(select distinct q from unnest(v_changing || c.served || v_with_tasks) q order by 1);
+	return array(select distinct q collate "C" from unnest(v_queues) q order by 1);
 end
 $$;

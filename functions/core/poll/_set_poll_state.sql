@@ -1,5 +1,5 @@
--- Records a lease's poll_state and peer_key. If a heartbeat has locked the lease, the function leaves that to the next poll.
-create or replace function pgqueue._set_poll_state(p_namespace text, p_lease_id uuid, p_peer_key bigint, p_state text)
+-- Records a lease's peer_key, poll_state and wait_for. If a heartbeat has locked the lease, the function leaves that to the next poll.
+create or replace function pgqueue._set_poll_state(p_namespace text, p_lease_id uuid, p_peer_key bigint, p_state text, p_wait_for interval)
 returns void
 language plpgsql
 volatile
@@ -14,7 +14,7 @@ begin
 		limit 1
 		for no key update skip locked
 	)
-	update pgqueue.lease l set peer_key = p_peer_key, poll_state = p_state from free f
+	update pgqueue.lease l set peer_key = p_peer_key, poll_state = p_state, wait_for = p_wait_for from free f
 	where l.namespace = p_namespace and l.ctid = f.row_id;
 end
 $$;

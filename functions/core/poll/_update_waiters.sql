@@ -1,6 +1,7 @@
--- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see "Waking one worker" in
--- README.md). It writes only what has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in
--- poll.
+{{- /* A waiter that has left a due task for this long may be dead. */ -}}
+{{- define "time to answer" }}interval '100 ms'{{ end -}}
+-- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
+-- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
 --
 -- notify: what the caller must pass to _notify. timed: the queues for whose delayed tasks this worker must set a timer. next_poll: how soon
 -- it must poll again because of these changes, or null.
@@ -19,76 +20,95 @@ declare
 		p_wait_for)::pgqueue._waiter;
 	v_queue text;
 	v_waiters pgqueue._waiter[];
-	v_has_tasks boolean;
+	v_watches pgqueue._watch[];
+	v_paused_at timestamptz;
 	w pgqueue._waiter;
+	v_watch pgqueue._watch;
 	v_change text;
 	v_new pgqueue._waiter;
-	v_next pgqueue._waiter;
-	v_passed text[];
-	v_settled boolean := true;
+	v_first_queue text;
+	v_first pgqueue._waiter;
+	v_gap boolean;
+	v_missing uuid;
+	v_unsettled boolean;
+	v_result record;
 begin
 	if c.peer_key is null then
-		v_me.peer_key := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
+		c.peer_key := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
+		v_me.peer_key := c.peer_key;
 	end if;
-	foreach v_queue in array case when cardinality(c.queues) > {{ template "few queues" }}
-			then pgqueue._queues_to_check(c, v_me, p_state) else c.queues end loop
-		select (
-				select q.waiters from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
-				order by q.name desc limit 1
-			), v_queue = '*' or c.ranges is not null or (
-				select true from pgqueue.task_live t where t.namespace = c.namespace and t.queue = v_queue and t.claimable limit 1)
-		into v_waiters, v_has_tasks;
-		w := pgqueue._waiter_of(v_waiters, v_me.peer_key);
-		v_change := pgqueue._waiter_change(w, v_me, p_state, v_queue = any (c.served), c.poll_state is null, c.exclusive);
-		if v_change is not null then
-			v_new := v_me;
-			if v_change = 'extend' then
-				v_new := w;
-				v_new.until := v_me.until;
-			elsif v_change = 'pass' then
-				if v_next.peer_key is null then
-					v_next := row(v_me.peer_key, pgqueue._next_waiter(c.namespace, v_me.peer_key, c.lease_id, c.now), false, c.now,
-						v_me.until, w.within)::pgqueue._waiter;
-				end if;
-				v_new := v_next;
-			elsif v_me.polling then
-				v_new.within := w.within; -- for the peer that comes next
-			end if;
-			if v_new.lease_id is null and p_state = 'waiting' then
-				null; -- no peer is idle, so this worker keeps its turn
-			elsif not pgqueue._set_waiter(c.namespace, v_queue, w, v_new, c.now) then
-				v_settled := false;
-			else
-				if v_change = 'pass' and v_new.lease_id is not null and v_has_tasks then
-					v_passed := v_passed || v_queue;
-				elsif v_change = 'take' and not v_me.polling and (w.polling or w.until <= c.now or c.poll_state is null) is not false then
-					next_poll := interval '0'; -- for the tasks that were enqueued without waking anyone since this claim
-				end if;
+	foreach v_queue in array case when cardinality(c.queues) > 1 then pgqueue._queues_to_check(c, v_me, p_state) else c.queues end loop
+		select q.waiters, q.watches, q.paused_at into v_waiters, v_watches, v_paused_at
+		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
+		order by q.name desc limit 1;
+		w := pgqueue._waiter_of(v_waiters, c.peer_key);
+		if v_watches is not null and v_first_queue is null then
+			v_watch := pgqueue._watch_of(v_watches, c.peer_key);
+		end if;
+
+		-- 1. Decide who has the turn.
+		v_change := pgqueue._waiter_change(w, v_me, p_state, v_watch.absent, v_queue = any (c.served), c.poll_state is null, c.exclusive);
+		if v_change <> 'doubt' then
+			v_new := pgqueue._changed_waiter(c.namespace, v_change, w, v_me, v_watch.absent);
+			if pgqueue._set_waiter(c.namespace, v_queue, c.peer_key, w, v_new, pgqueue._watch_of(v_watches, c.peer_key),
+				case when v_first_queue is null then v_watch end, c.now) then
+				v_gap := (v_gap or v_change = 'take' or v_change = 'leave' and (w.polling or p_state = 'away')) is true;
 				w := v_new;
+			elsif v_change in ('take', 'leave') then
+				v_unsettled := true;
+			end if;
+		elsif v_change is not null then
+			-- The tasks of an exclusive claim were due before they could start, so only a routine one shows that they were missed.
+			if c.tasks[1].run_after <= c.now - {{ template "time to answer" }} and (p_routine or c.exclusive is null) then
+				v_missing := w.lease_id;
 			end if;
 		end if;
-		if v_has_tasks then
-			if c.max_tasks = 0 and v_change is null then -- this worker was woken for a task just before it lost its turn
-				notify := notify || array_remove(array[pgqueue._waiters_to_wake(array[w], c.now, c.now)], null);
-			elsif p_state <> 'polling' and (p_routine and p_state = 'waiting' and w.lease_id <> c.lease_id) is not true then
-				timed := timed || v_queue;
-			end if;
+		if v_first_queue is null and (p_state <> 'away' or w.peer_key is not null) then -- former peers may not wait for all of its queues
+			v_first_queue := v_queue;
+			v_first := w;
+		end if;
+
+		-- 2. Tell the waiter of what this worker will not attend to.
+		if p_state in ('busy', 'away') or v_change = 'rotate' then
+			notify := notify || pgqueue._wake_waiter(c, v_queue, w, v_change, p_state);
+		end if;
+		if v_paused_at is null and p_state <> 'polling'
+			and (p_routine and c.served is null and p_state = 'waiting' and w.lease_id <> c.lease_id) is not true then
+			timed := timed || v_queue;
 		end if;
 	end loop;
-	if v_passed is not null then
-		notify := notify || pgqueue._wake_peers(c, v_passed, v_next, p_state = 'waiting');
+	if p_state = c.poll_state and (p_state <> 'waiting' or p_wait_for = c.wait_for)
+		and num_nonnulls(nullif(v_gap, false), v_missing, v_unsettled, v_watch.open) = 0 then
+		return;
 	end if;
-	if p_state is distinct from c.poll_state or not v_settled then
-		if p_state = 'waiting' or not v_settled then
-			-- Look again soon: either a row was locked, or a waiter that is leaving at this moment does not see this worker yet.
-			next_poll := least(next_poll, interval '50 ms' + interval '200 ms' * random());
-		end if;
-		if not v_settled then
-			p_state := 'unsettled';
-		end if;
-		if p_state is distinct from c.poll_state then
-			perform pgqueue._set_poll_state(c.namespace, c.lease_id, v_me.peer_key, p_state);
-		end if;
+
+	-- 3. Open transactions may notify a worker that no longer listens, and an unsettled poll may have failed to record a gap.
+	if p_state = 'away' and c.poll_state <> 'away' or c.poll_state = 'unsettled' and cardinality(c.queues) > 1 then
+		v_gap := true;
+	end if;
+	if v_first_queue is not null and (v_gap or v_watch.open or v_missing is not null or c.lease_id = any (v_watch.absent)) then
+		v_result := pgqueue._update_watch(c, v_first_queue, v_first, v_watch, v_gap, v_missing);
+		notify := notify || v_result.notify;
+		next_poll := v_result.next_poll;
+		v_unsettled := v_unsettled or not v_result.settled;
+	end if;
+	if v_missing is not null then -- give its turns to others, and ask it to poll if it is alive
+		c.served := null;
+		c.poll_state := 'unsettled';
+		v_result := pgqueue._update_waiters(c, p_state, p_wait_for, false);
+		notify := notify || v_result.notify || concat({{ template "lease mark" }}, v_missing);
+		next_poll := v_result.next_poll;
+		return;
+	end if;
+
+	-- 4. Record the worker's state.
+	if v_unsettled or p_state = 'waiting' and p_state is distinct from c.poll_state then
+		-- Look again soon: either a row was locked, or a waiter that is leaving at this moment does not see this worker yet.
+		next_poll := least(next_poll, interval '50 ms' + interval '200 ms' * random());
+	end if;
+	p_state := case when v_unsettled then 'unsettled' else p_state end;
+	if (p_state, p_wait_for) is distinct from (c.poll_state, c.wait_for) then
+		perform pgqueue._set_poll_state(c.namespace, c.lease_id, c.peer_key, p_state, p_wait_for);
 	end if;
 end
 $$;

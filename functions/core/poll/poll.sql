@@ -27,7 +27,6 @@ declare
 	c pgqueue._claiming;
 	v_has_room boolean;
 	v_waiting record;
-	v_due timestamptz;
 	v_last pgqueue.poll_result;
 begin
 	if poll.max_tasks not between 0 and 10000 then
@@ -46,28 +45,27 @@ begin
 
 	-- 2. Record which worker the next task wakes, and wake others for the tasks that this one leaves to them.
 	if poll.queue_slots is not null then
-		c := pgqueue._on_polled(c, poll.queue_slots, poll.routine);
+		c := pgqueue._on_polled(c, poll.queue_slots);
 	end if;
 	v_waiting := pgqueue._update_waiters(c, case when poll.wait_for is null then 'away' when not v_has_room then 'busy'
 		when poll.wait_for = interval '0' then 'polling' else 'waiting' end, poll.wait_for, poll.routine);
 	if c.notify is not null or v_waiting.notify is not null then
 		if not c.queued then -- it has not looked for delayed tasks either
 			c.next_poll := case when v_waiting.timed is not null then interval '0.25 seconds' end;
-		elsif c.queued and (not v_has_room or poll.queue_slots is not null) then -- peers have left their tasks to this poll
-			c.notify := c.notify || array(
-				select q from unnest(c.served) n cross join lateral pgqueue._queues_to_notify(v_namespace, n, c.now, c.now) q);
 		end if;
 		perform pgqueue._notify(v_namespace, q) from unnest(c.notify || v_waiting.notify) q;
 	end if;
 
 	-- 3. Tell the worker when to poll again, and which maintenance to take over.
-	v_last.next_poll := least(case when v_has_room then c.next_poll end, v_waiting.next_poll);
-	if v_has_room and v_waiting.timed is not null then
-		v_due := pgqueue._next_due(v_namespace, v_waiting.timed, coalesce(c.lease_names, c.task_names), c.now, c.ranges);
-		v_last.next_poll := least(v_last.next_poll, v_due - c.now);
-	end if;
-	if v_has_room and c.batch_due > c.now then
-		v_last.next_poll := least(v_last.next_poll, c.batch_due - c.now);
+	v_last.next_poll := v_waiting.next_poll;
+	if v_has_room then
+		if c.next_due <> 'infinity' and v_waiting.timed is not null then
+			if c.next_due = '-infinity' or not v_waiting.timed @> c.queues then
+				c.next_due := pgqueue._next_due(v_namespace, v_waiting.timed, coalesce(c.lease_names, c.task_names), c.now, c.ranges);
+			end if;
+			c.next_poll := least(c.next_poll, c.next_due - c.now);
+		end if;
+		v_last.next_poll := least(v_last.next_poll, c.next_poll, c.batch_due - c.now);
 	end if;
 	if v_last.next_poll is not null then
 		v_last.next_poll := greatest(least(v_last.next_poll, interval '24 hours') - (pgqueue._now() - c.now), interval '0');
@@ -80,7 +78,7 @@ end
 $$;
 comment on function pgqueue.poll is
 'The main call of a worker: it claims tasks as claim does, and then returns one more row, with a null id, that says when to poll again and which maintenance is overdue. Of the idle workers that have the same queues and task types, a new task wakes only one, and they take turns. An idle worker''s polls write nothing, except about twice a minute for all of them, and beside an old snapshot or a backlog of other task types.
-LISTEN on two channels. ''pgqueue:<lease_id>'' wakes this worker: poll even if it has no free slot, so that another is woken instead. ''pgqueue:<namespace>'' wakes all workers of the queue in its payload, or those of *: poll if a slot is free. Otherwise poll after next_poll or your usual interval, whichever is shorter.
+LISTEN on two channels. ''pgqueue:<lease_id>'' wakes this worker: poll even if it has no free slot, so that another is woken instead. ''pgqueue:<namespace>'' wakes all workers of the queue in its payload, or those of *: poll if a slot is free. Otherwise poll after your usual interval if a slot is free, and after next_poll even if none is.
 lease_id: from open_lease, which names the queues. max_tasks: the worker''s free slots, 0 to 10000; default 1.
 wait_for: the worker is woken for tasks that are due within this time; pass three times your usual interval. Pass 0 if you will poll again within milliseconds, which suppresses the notifications. Omit it if the worker does not listen, and, with max_tasks 0, when it begins to shut down.
 routine: true if only your interval or next_poll caused this poll. A delayed task then sets next_poll only for the worker whose turn it is, so keep an earlier next_poll until it has passed. Default false.

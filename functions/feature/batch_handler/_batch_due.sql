@@ -5,9 +5,9 @@
 -- p_ranges: the index ranges to read (see "Positions" in README.md), or null to scan task_claim_idx from the front.
 -- p_queue_limits: those of the claim, or null. Tasks do not count if the limit of their queue is 0.
 --
--- OUT due_at: the time at which the oldest due task will have waited p_wait, or one second before a due task expires if that is earlier. It
--- is null if no task is due, and -infinity (claim now) if the batch is full. It is also -infinity if counting stopped early, at v_max_rows
--- rows or v_max_lanes lanes (see _lane). Stopping early can thus make a batch start too soon, but never too late.
+-- OUT due_at: the time at which the oldest due task will have waited p_wait, or a due task half of the time until its expiry if that is
+-- earlier, but at least a second before the expiry. It is null if no task is due, and -infinity (claim now) if the batch is full or if
+-- counting stopped early, at v_max_rows rows or v_max_lanes lanes (see _lane). That can make a batch start too soon, but never too late.
 -- OUT tasks: the number of due tasks that were counted.
 create or replace function pgqueue._batch_due(
 	p_namespace text, p_queues text[], p_task_names text[], p_size integer, p_wait interval, p_now timestamptz,
@@ -20,7 +20,7 @@ declare
 	v_max_lanes constant integer := p_size + 100;
 	v_max_rows constant integer := p_size + 10000;
 	v_oldest timestamptz;
-	v_expiry timestamptz;
+	v_latest timestamptz;
 	v_cut_off boolean;
 	v_woken uuid[];
 	v_blocked bigint := bigint '0';
@@ -33,9 +33,10 @@ begin
 			return;
 		end if;
 	end if;
-	select count(*)::integer, min(m.run_after), min(m.expires_at), bool_or(m.ordinal = v_max_rows),
-		array_agg(m.id) filter (where m.waits_for is not null)
-	into tasks, v_oldest, v_expiry, v_cut_off, v_woken
+	select count(*)::integer, min(m.run_after),
+		min(m.expires_at - greatest((m.expires_at - m.run_after) / 2, interval '1 second')) filter (where isfinite(m.expires_at)),
+		bool_or(m.ordinal = v_max_rows), array_agg(m.id) filter (where m.waits_for is not null)
+	into tasks, v_oldest, v_latest, v_cut_off, v_woken
 	from (
 		select s.run_after, s.expires_at, s.waits_for, s.id, s.ordinal
 		from (
@@ -88,6 +89,6 @@ begin
 		) n;
 	end if;
 	due_at := case when tasks + v_blocked >= p_size or v_cut_off then '-infinity'
-		else least(pgqueue._add_delay(v_oldest, p_wait), v_expiry - interval '1 second') end;
+		else least(pgqueue._add_delay(v_oldest, p_wait), v_latest) end;
 end
 $$;

@@ -1,7 +1,7 @@
 -- Keeps a worker from being the only one that is woken for a queue in which it has no free slot after the claim p_claim. Such a worker is a
--- peer only of those that have the same full queues (see "Waking one worker" in README.md). The function gives up its turns among any other
+-- peer only of those that have the same full queues (see core/poll/README.md). The function gives up its turns among any other
 -- peers, and returns the claim with the new peer_key and without the full queues.
-create or replace function pgqueue._leave_full_queues(p_claim pgqueue._claiming, p_queue_slots jsonb, p_routine boolean)
+create or replace function pgqueue._leave_full_queues(p_claim pgqueue._claiming, p_queue_slots jsonb)
 returns pgqueue._claiming
 language plpgsql
 volatile
@@ -29,10 +29,6 @@ begin
 			if w.lease_id = c.lease_id then
 				-- It can still have a turn among former peers, if the row was locked or one of them passed it on as it left.
 				v_former_keys := array_remove(v_former_keys, w.peer_key) || w.peer_key;
-			elsif w.peer_key = v_usual_key and p_routine is not true and c.served is null then
-				-- An enqueue that began while this worker had the turn may have woken it only now. Waking a worker that has no full queue
-				-- cannot start a cycle.
-				c.notify := c.notify || pgqueue._wake_peers(c, case when v_queue = '*' then v_full else array[v_queue] end, w, true);
 			end if;
 		end loop;
 	end loop;

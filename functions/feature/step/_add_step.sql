@@ -17,20 +17,33 @@ declare
 	v_count bigint;
 	v_number integer;
 	v_total bigint;
+	v_recount boolean;
 	v_zero_retention boolean;
 	v_old record;
 begin
 	loop
-		select count(*) + 1, coalesce(max(s.number), 0) + 1, sum(s.bytes) + v_bytes,
+		-- The last step's number and total are upper bounds, so the others need to be counted only near a limit. A step with children is
+		-- inserted before its task is locked, so concurrent steps may be missing from its total.
+		select l.number + 1, l.number + bigint '1', l.total_bytes + v_bytes::bigint, l.kind = 'CHILDREN',
 			exists (select from pgqueue.retention r where r.namespace = p_namespace and r.retention = interval '0')
-		into v_count, v_number, v_total, v_zero_retention
-		from pgqueue.step s
-		where s.namespace = p_namespace and s.task_id = p_task_id;
+		into v_number, v_count, v_total, v_recount, v_zero_retention
+		from (select) o
+		left join (
+			select s.number, s.total_bytes, s.kind from pgqueue.step s
+			where s.namespace = p_namespace and s.task_id = p_task_id and s.total_bytes is not null
+			order by s.number desc limit 1
+		) l on true;
+		if (v_recount or v_count > {{ template "max steps" }} or v_total > {{ template "max step bytes" }}) is not false then
+			select greatest(max(s.number), count(*)::integer) + 1, count(*) + 1, coalesce(sum(s.bytes), 0) + v_bytes
+			into v_number, v_count, v_total
+			from pgqueue.step s
+			where s.namespace = p_namespace and s.task_id = p_task_id;
+		end if;
 		insert into pgqueue.step (
 			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result,
-			signals, group_id, until)
+			signals, group_id, until, total_bytes)
 		values (p_namespace, p_task_id, p_name, v_number, p_kind, p_state, p_lease_number, v_bytes, p_now, v_saved_at, p_deadline, p_result,
-			p_signals, p_group_id, p_until)
+			p_signals, p_group_id, p_until, v_total::integer)
 		on conflict do nothing;
 		exit when found;
 		select s.kind, s.state, s.signals, s.group_id, s.until into v_old

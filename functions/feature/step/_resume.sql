@@ -21,8 +21,6 @@ begin
 	set run_after = least(t.run_after, v_due), requeued_at = p_now
 	where t.namespace = p_namespace and t.id = p_task_id
 	returning t.queue into v_queue;
-	if v_due = p_now then
-		return query select q from pgqueue._queues_to_notify(p_namespace, v_queue, p_now, p_now) q;
-	end if;
+	return query select q from pgqueue._queues_to_notify(p_namespace, v_queue, p_now, v_due) q;
 end
 $$;

@@ -54,7 +54,9 @@ begin
 		v_jobs.jobs := array_remove(v_jobs.jobs, 'watch');
 		v_chore.position := case when not v_jobs.jobs && {{ template "jobs" }} then v_jobs.jobs::text end; -- for _watched_jobs
 	elsif run_job.job = 'archive' then
-		v_next := case when pgqueue.archive_step(v_namespace) then interval '0' else interval '2 seconds' end;
+		-- A step costs much the same for 5 tasks as for 50, and the job prune archives too. So this job only fills in for that one.
+		v_next := case when pgqueue._archive_step(v_namespace, v_now - interval '4.5 seconds', 5000) then interval '0'
+			else interval '3 seconds' end;
 	elsif run_job.job = 'prune' then
 		select case when p.tasks + p.windows > 0 then interval '0' else interval '5 seconds' end into v_next
 		from pgqueue.prune_step(v_namespace) p;
