@@ -55,6 +55,7 @@ func installNode(t *testing.T, source string) {
 	archives := t.TempDir()
 	app := install(filepath.Join(archives, outputIn(t, archives, "npm", "pack", "--silent", source)))
 	runDocumentedOrderExamples(t, "node", "js", app, ".mjs")
+	WantInOutput(t, outputIn(t, app, "node", "--input-type=commonjs", "-p", "require('pgqueue').version"), projectVersion(t))
 	checkNodeTypes(t, app)
 }
 
@@ -101,7 +102,7 @@ func checkNodeTypes(t *testing.T, app string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"@types", "drizzle-orm", "knex", "kysely"} {
+	for _, name := range []string{"@types", "drizzle-orm", "knex", "kysely", "pino", "postgres", "sequelize", "typeorm"} {
 		if err := os.Symlink(filepath.Join(modules, name), filepath.Join(app, "node_modules", name)); err != nil {
 			t.Fatal(err)
 		}

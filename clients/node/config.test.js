@@ -11,9 +11,15 @@ test('invalid settings', () => {
   for (const [name, value] of [
     ['queues', 'orders'], ['concurrency', '4'], ['concurrency', 2.5], ['concurrency', 0], ['prefetch', -1], ['prefetch', 10000],
     ['lease', '30'], ['poll', NaN], ['shutdown', null], ['grace', -1], ['pool', {}], ['logger', console.log], ['middleware', [1]],
+    ['strictKeys', 'yes'],
   ]) {
     assert.throws(() => new Worker({ ...valid, [name]: value }, {}), names(name), `${name}: ${value}`);
   }
+});
+
+test('an undefined setting takes its default', () => {
+  const unset = Object.fromEntries(Object.keys(configure(valid)).map((name) => [name, undefined]));
+  assert.deepEqual(configure({ ...unset, ...valid }), configure(valid));
 });
 
 test('environment', () => {

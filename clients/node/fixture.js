@@ -2,11 +2,13 @@
 import { after, beforeEach } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import pg from 'pg';
-import { Worker } from './worker/index.js';
+import { awaitResult, enqueue, Worker } from './worker/index.js';
 
 export const url = process.env.DATABASE_URL;
 export const pool = new pg.Pool({ connectionString: url });
 export const rows = async (text, ...values) => (await pool.query({ text, values, rowMode: 'array' })).rows;
+export const resultOf = ({ taskId }) => awaitResult(pool, taskId, { timeout: 60 });
+export const perform = async (name, payload, options) => resultOf(await enqueue(pool, name, payload, options));
 
 beforeEach(() => pool.query("delete from shop_order; select pgqueue.delete_namespace(namespace => 'default', force => true)"));
 after(() => pool.end());
@@ -19,11 +21,17 @@ export async function until(condition, ...values) {
   }
 }
 
+/** Returns a logger that keeps its warnings and errors. */
+export function recorder() {
+  const lines = [];
+  const log = (level) => (message, fields) => lines.push({ level, message, ...fields });
+  return { lines, warn: log('warn'), error: log('error') };
+}
+
 /** Calls work while a worker runs, and returns what the worker has logged. */
 export async function withWorker(options, handlers, work) {
-  const logged = [];
-  const log = (message, fields) => logged.push({ message, ...fields });
-  const worker = new Worker({ url, queues: ['default'], logger: { warn: log, error: log }, ...options }, handlers);
+  const logger = recorder();
+  const worker = new Worker({ url, queues: ['default'], logger, ...options }, handlers);
   const running = worker.run();
   try {
     await Promise.race([work(), running]);
@@ -31,5 +39,5 @@ export async function withWorker(options, handlers, work) {
     worker.stop();
     await running;
   }
-  return logged;
+  return logger.lines;
 }

@@ -2,16 +2,27 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { drizzle } from 'drizzle-orm/node-postgres';
+import { drizzle as drizzlePostgres } from 'drizzle-orm/postgres-js';
 import knex from 'knex';
 import { CompiledQuery, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
-import { pool, rows, url } from './fixture.js';
+import pg from 'pg';
+import postgres from 'postgres';
+import { Sequelize } from 'sequelize';
+import { DataSource } from 'typeorm';
+import { pool, rows, until, url } from './fixture.js';
 import * as pgqueue from './worker/index.js';
 
 const { declareSchedules, declareTask, enqueue, enqueueMany, sendSignal } = pgqueue;
 const builder = knex({ client: 'pg', connection: { connectionString: url } });
 const kysely = new Kysely({ dialect: new PostgresDialect({ pool }), plugins: [new ParseJSONResultsPlugin()] });
+const { host, port, user: username, password, database } = new pg.Client(url);
+const server = { host, port, username, password, database };
+const postgresJs = postgres({ ...server, transform: postgres.pascal, fetch_types: false });
+const onPostgresJs = drizzlePostgres(postgres(server));
+const sequelize = new Sequelize({ ...server, dialect: 'postgres', logging: false });
+const typeorm = await new DataSource({ ...server, type: 'postgres' }).initialize();
 
-after(() => builder.destroy());
+after(() => Promise.all([builder.destroy(), postgresJs.end(), onPostgresJs.$client.end(), sequelize.close(), typeorm.destroy()]));
 
 // Each calls work with the db argument and a function that runs SQL, and commits unless work throws.
 const transactions = {
@@ -28,6 +39,10 @@ const transactions = {
   knex: (work) => builder.transaction((trx) => work(trx, (sql) => trx.raw(sql))),
   kysely: (work) => kysely.transaction().execute((trx) => work(trx, (sql) => trx.executeQuery(CompiledQuery.raw(sql)))),
   drizzle: (work) => drizzle(pool).transaction((tx) => work(tx, (sql) => tx.execute(sql))),
+  'drizzle on postgres.js': (work) => onPostgresJs.transaction((tx) => work(tx, (sql) => tx.execute(sql))),
+  'postgres.js': (work) => postgresJs.begin((tx) => work(tx, (sql) => tx.unsafe(sql))),
+  typeorm: (work) => typeorm.transaction((manager) => work(manager, (sql) => manager.query(sql))),
+  sequelize: (work) => sequelize.transaction((transaction) => work(transaction, (sql) => sequelize.query(sql, { transaction }))),
 };
 
 for (const [name, transaction] of Object.entries(transactions)) {
@@ -70,7 +85,40 @@ for (const [name, transaction] of Object.entries(transactions)) {
       await enqueue(db, 'mail');
     }), pgqueue.StandbyError);
   });
+
+  test(`batches, declarations and their errors pass through ${name}`, async () => {
+    const runAfter = new Date('2100-01-02T03:04:05.678Z');
+    await transaction(async (db) => {
+      await declareTask(db, 'mail', { priority: 3, activeKeyRequired: false }, { release: 2n ** 60n });
+      await declareSchedules(db, 'shop', [{ name: 'a', every: 3600, task: { taskName: 'mail' } }]);
+      await enqueue(db, 'mail', { id: 2n ** 63n }, { runAfter });
+      await enqueueMany(db, [{ taskName: 'mail', payload: { id: 2n ** 63n }, runAfter }]);
+    });
+    assert.deepEqual(await rows("select payload ->> 'id', priority, run_after from pgqueue.task"), Array(2).fill([`${2n ** 63n}`, 3, runAfter]));
+    const batch = (activeKey) => transaction((db) => enqueueMany(db, [{ taskName: 'mail', activeKey }], { wait: false }));
+    await assert.rejects(batch(''), (error) => error instanceof pgqueue.InvalidKeyError && error.detail.ordinal === 1);
+    await transactions.pg(async (holder) => {
+      await enqueue(holder, 'mail', null, { activeKey: 'k' });
+      await assert.rejects(batch('k'), pgqueue.RaceError);
+    });
+  });
 }
+
+test('awaitResult outlasts a lost connection of each library', async () => {
+  const instances = [pool, builder, drizzle(pool), onPostgresJs, postgresJs, typeorm, sequelize, kysely];
+  const blocked = "from pg_stat_activity where datname = current_database() and wait_event = 'relation'";
+  const { taskId } = await enqueue(pool, 'mail');
+  await rows("select pgqueue.complete(id, lease_number, '7') from pgqueue.claim(pgqueue.open_lease('test'))");
+  let results;
+  pool.on('error', () => {}); // as pg requires
+  await transactions.pg(async (db) => {
+    await db.query('lock table pgqueue.task_live');
+    results = Promise.all(instances.map((instance) => pgqueue.awaitResult(instance, taskId, { timeout: 60 }).catch(String)));
+    await until(`count(*) = $1 ${blocked}`, instances.length);
+    await rows(`select pg_terminate_backend(pid) ${blocked}`);
+  });
+  assert.deepEqual(await results, instances.map(() => 7));
+});
 
 test('every SQL argument is an option', async () => {
   const [[names]] = await rows("select proargnames[3:] from pg_proc where oid = 'pgqueue.enqueue'::regproc");

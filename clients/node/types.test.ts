@@ -1,8 +1,13 @@
 // TestPackages compiles this beside the installed package and tasks.ts of docs/clients/node.md.
 import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
+import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
 import type { Knex } from 'knex';
 import type { Transaction } from 'kysely';
 import type { Pool } from 'pg';
+import type { Logger } from 'pino';
+import type { Sql, TransactionSql } from 'postgres';
+import type { Sequelize, Transaction as SequelizeTransaction } from 'sequelize';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { declareSchedules, enqueue, enqueueMany, type LargeInteger, type Steps, Worker } from 'pgqueue';
 
 declare module 'pgqueue' {
@@ -11,8 +16,18 @@ declare module 'pgqueue' {
   }
 }
 
-export async function check(pool: Pool, steps: Steps, db: NodePgDatabase | Knex.Transaction | Transaction<object>) {
-  await enqueue(db, 'report');
+type Db = NodePgDatabase | PostgresJsDatabase | Knex.Transaction | Transaction<object> | Sql | TransactionSql
+  | Sequelize | SequelizeTransaction | DataSource | EntityManager | QueryRunner;
+
+class Declined extends Error {}
+
+export async function check(pool: Pool, steps: Steps, db: Db, logger: Logger) {
+  await enqueue(db, 'report', undefined, { strictKeys: true, logger });
+  // @ts-expect-error: not a database
+  await enqueue(logger, 'report');
+  for (const errors of [[Declined], { Declined }]) await steps.run('card', () => 1, { errors });
+  await new Worker({ pool, queues: [], logger }, {}).stop();
+  new Worker({ pool, queues: [], logger: { warn: (message, fields) => message.trim() + fields.taskId, error() {} } }, {});
   await enqueue(db, 'refund', { account: 1n, at: new Date() }, { resourceCosts: { bank: 2 } });
   // @ts-expect-error: an unknown name
   await enqueue(db, 'reprot');

@@ -4,11 +4,9 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
-import { pool, rows, until, url, withWorker } from './fixture.js';
+import { perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { awaitResult, enqueue, enqueueMany, ResultTimeout, UnknownTaskError, Worker } from './worker/index.js';
 
-const resultOf = ({ taskId }) => awaitResult(pool, taskId, { timeout: 60 });
-const perform = async (name, payload, options) => resultOf(await enqueue(pool, name, payload, options));
 const bad = () => assert.fail();
 const sql = ({ payload, transaction }) => transaction(async (db) => (await db.query({ text: payload, rowMode: 'array' })).rows[0]);
 
@@ -20,7 +18,8 @@ test('middleware and logger', async () => {
     assert.equal(await perform('ok'), 'a(b(1))');
     await assert.rejects(perform('bad', null, { maxAttempts: 1 }), { status: 'FAILED', message: /outer$/ });
   });
-  assert.deepEqual(logged.map((line) => [line.taskName, line.attempt, line.error]), [['bad', 1, error]]);
+  assert.deepEqual(logged.map((line) => [line.level, line.taskName, line.attempt, line.error]),
+    [['warn', 'bad', 1, error], ['error', 'bad', 1, error]]);
   assert.deepEqual(await rows("select error_trace ~ 'inner', error_trace ~ 'secret' from pgqueue.attempt where error = 'outer'"), [[true, false]]);
 });
 
@@ -98,14 +97,18 @@ test('an exhausted pool delays neither heartbeats nor a cancellation', async (t)
   });
 });
 
-test('a shutdown leaves no session, not even a busy one', async () => {
-  const sessions = "from pg_stat_activity where application_name = 'leaving' and datname = current_database()";
-  await enqueue(pool, 'sql', 'select pg_sleep(600)');
-  await withWorker({ url: `${url}${url.includes('?') ? '&' : '?'}application_name=leaving`, shutdown: 0.01 }, { sql },
-    () => until(`count(*) = 1 ${sessions} and wait_event = 'PgSleep'`));
-  await until(`count(*) = 0 ${sessions}`);
-  assert.deepEqual(await rows('select status, attempt from pgqueue.task'), [['READY', 0]]);
-});
+for (const pipeline of [false, true]) {
+  test(`a shutdown leaves no session, not even a busy one${pipeline ? ' of a pool that pipelines' : ''}`, async () => {
+    const sessions = "from pg_stat_activity where application_name = 'leaving' and datname = current_database()";
+    const named = `${url}${url.includes('?') ? '&' : '?'}application_name=leaving`;
+    const own = pipeline ? new pg.Pool({ connectionString: named, pipeline }) : undefined;
+    await enqueue(pool, 'sql', 'select pg_sleep(600)');
+    await withWorker({ url: named, pool: own, shutdown: 0.01 }, { sql }, () => until(`count(*) = 1 ${sessions} and wait_event = 'PgSleep'`));
+    await own?.end();
+    await until(`count(*) = 0 ${sessions}`);
+    assert.deepEqual(await rows('select status, attempt from pgqueue.task'), [['READY', 0]]);
+  });
+}
 
 test('main stops handlers at a second signal, cleans up and sets the status', async (t) => {
   await enqueue(pool, 'hang');
@@ -134,13 +137,6 @@ test('awaitResult', async () => {
   const counting = { query: (...args) => ++queries && pool.query(...args) };
   const results = await Promise.all([taskId, taskId.toUpperCase()].map((id) => awaitResult(counting, id)));
   assert.deepEqual([results.join(), queries], ['9007199254740993,9007199254740993', 1]);
-});
-
-test('reported usage replaces the cost', async () => {
-  await rows("select pgqueue.declare_scope('llm', rate => 100, per => '1 hour')");
-  await withWorker({}, { ask: ({ reportUsage }) => reportUsage({ llm: 10 }) }, async () => {
-    for (let i = 0; i < 2; i++) assert.equal(await perform('ask', null, { resourceKeys: ['llm'], resourceCosts: { llm: 90 } }), null);
-  });
 });
 
 test('a value that JSON empties is stored, with one warning for each type of task', async () => {
@@ -197,7 +193,7 @@ test('with one slot, a task takes one poll and one plain completion', async (t) 
   const { mock } = t.mock.method(pg.Client.prototype, 'query');
   const worker = new Worker({ url, queues: ['default'], concurrency: 1 }, { one: ({ payload }) => payload && worker.stop() });
   await worker.run();
-  const calls = mock.calls.flatMap((call) => /pgqueue\.(poll|complete\w*)/.exec(call.arguments[0].text)?.[1] ?? []);
+  const calls = mock.calls.flatMap((call) => /pgqueue\.(poll(?!.*max_tasks => '0')|complete\w*)/.exec(call.arguments[0].text)?.[1] ?? []);
   assert.equal(calls.join(), 'poll,complete,poll,complete,poll,complete');
 });
 

@@ -1,10 +1,17 @@
 // The handlers of the conformance test, specified in integration/conformance.
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
 import { configFromEnv, Discard, RetryAfter, SignalTimeout, Snooze, Worker } from './worker/index.js';
 
 const HOUR = 3600;
+const { EMBEDDED, NO_POOL, POOL_SIZE } = process.env;
+const { url, ...settings } = configFromEnv(['default']);
+const pool = NO_POOL ? undefined : new pg.Pool({ connectionString: url, max: Number(POOL_SIZE ?? 10) });
+const log = (level) => (message, fields) => console.error(JSON.stringify({ level, message, ...fields, error: undefined }));
+const logger = { info: log('INFO'), warn: log('WARN'), error: log('ERROR') };
 const ignore = () => {};
 const isOpen = ({ payload }) => existsSync(`${process.env.GATES}/${payload}`);
 
@@ -60,7 +67,7 @@ async function pay(task) {
     await task.steps.run('card', () => {
       console.log('card', task.payload);
       if (!isOpen(task)) throw new Declined({ code: 51 });
-    }, { errors: [Declined] });
+    }, { errors: { Declined } });
     return 'card';
   } catch (error) {
     await announce(task, 'invoice');
@@ -113,6 +120,38 @@ const session = ({ payload, steps }) => steps.transaction('session', async (clie
   return rows[0].concat;
 });
 
+async function hog(task) {
+  const checkOut = () => new Promise((resolve, reject) => {
+    pool.connect((error, client) => (error ? reject(error) : resolve(client.on('error', ignore)))); // pg requires that of a borrower
+  });
+  const clients = [];
+  try {
+    while (clients.length < pool.options.max) clients.push(await checkOut());
+    await wait(task);
+  } finally {
+    for (const client of clients) client.off('error', ignore).release();
+  }
+}
+
+async function own(task) {
+  await task.setProgress(task.payload);
+  await task.getProgress();
+  await task.reportUsage({ llm: 3 });
+  await announce(task, 'first');
+  await task.steps.sleep('nap', 0.001);
+  await task.steps.awaitSignal('go', HOUR);
+  await task.steps.awaitAnySignal('any', HOUR, ['go']);
+  return parent(task);
+}
+
+const record = (task) => task.transaction(async (client) => {
+  await client.query('insert into effect (payload) values ($1)', [task.payload]);
+  await task.reportUsage({ llm: 3 });
+  await task.complete(client);
+});
+
+const bug = ({ payload }) => payload.user.email;
+
 const careless = {
   replace: (task) => task.steps.awaitSignal('paid', HOUR).catch(() => Promise.reject(new Discard('no payment'))),
   complete: (task) => task.steps.sleep('nap', HOUR).catch(() => write(task)),
@@ -137,7 +176,7 @@ const careless = {
   },
 };
 
-const worker = new Worker(configFromEnv(['default']), {
+const worker = new Worker({ ...settings, ...pool ? { pool } : { url }, strictKeys: true, logger }, {
   echo: ({ payload }) => payload,
   end({ payload }) {
     switch (payload) {
@@ -152,7 +191,7 @@ const worker = new Worker(configFromEnv(['default']), {
       default: throw new Error("boom '\\\0");
     }
   },
-  wait, write, order, pay, misuse, branches, parent, passon, session,
+  wait, write, order, pay, misuse, branches, parent, passon, session, hog, own, record, bug,
   careless: (task) => careless[task.payload](task),
   fields: (task) => ({
     id: task.id, name: task.name, queue: task.queue, payload: task.payload, metadata: task.metadata, resource_keys: task.resourceKeys,
@@ -173,4 +212,14 @@ const worker = new Worker(configFromEnv(['default']), {
 });
 const server = createServer(worker.healthHandler).listen(0, '127.0.0.1', () => console.log(`health 127.0.0.1:${server.address().port}`));
 process.on('SIGTERM', () => console.log('stopping'));
-await worker.main();
+if (EMBEDDED) {
+  worker.run().catch((error) => {
+    logger.error(`the worker failed: ${error}`, {});
+    process.exit(1);
+  });
+  if (EMBEDDED !== 'early') await once(process, 'SIGTERM');
+  await worker.stop();
+  await pool?.end();
+  process.exit(0);
+}
+await worker.main({ cleanup: () => pool?.end() });

@@ -35,7 +35,7 @@ export class LongDecimal extends Number {
   toJSON(): unknown;
 }
 
-/** Each message is complete without its fields. */
+/** Each message is complete without its fields. A logger of pino gets the fields first, and the error as err. */
 export interface Logger {
   info?(message: string, fields: LogFields): unknown;
   warn(message: string, fields: LogFields): unknown;
@@ -47,6 +47,8 @@ export interface LogFields {
   taskName?: string;
   attempt?: number;
   error?: unknown;
+  /** Of a failed attempt's error and its causes. */
+  stack?: string;
 }
 
 /** Wraps each run of a handler, and returns its result. next() throws Suspended at a sleep or wait. */
@@ -57,7 +59,7 @@ export interface Options extends Settings {
 }
 
 export interface PoolOptions extends Settings {
-  /** Takes the place of url. The worker never ends it, and opens two more connections with its settings, for the lease and for LISTEN. */
+  /** Takes the place of url. The worker never ends it, and opens a few more connections with its settings. */
   pool: Pool;
 }
 
@@ -76,6 +78,8 @@ export interface Settings {
   /** For a handler to return after it was told to stop. */
   grace?: number;
   exitWhenEmpty?: boolean;
+  /** As in CheckOptions, for the handlers' children and enqueues. */
+  strictKeys?: boolean;
   logger?: Logger;
   /** The first is outermost. */
   middleware?: readonly Middleware[];
@@ -96,8 +100,8 @@ export class Worker {
   main(options?: { cleanup?: () => unknown }): Promise<never>;
   /** Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler. */
   run(): Promise<void>;
-  /** Starts a graceful shutdown. */
-  stop(): void;
+  /** Shuts down gracefully, and resolves once run() has ended. It never rejects. In one of the worker's handlers, it does not wait. */
+  stop(): Promise<void>;
   /** Reports the worker's state without calling the database. */
   health(): Health;
   /** A listener for http.createServer, or an Express route, that serves health() as JSON with status 200 or 503. */
@@ -154,7 +158,7 @@ export abstract class Task<Payload = any> {
   getProgress(): Promise<any>;
   /** Stores any JSON value. Inside a transaction of this task, it commits with that transaction. */
   setProgress(value: unknown): Promise<void>;
-  /** Replaces this attempt's resourceCosts with the totals that it has used so far. */
+  /** Replaces this attempt's resourceCosts with the totals that it has used so far. Warns of a key that the task lacks. */
   reportUsage(usage: Record<string, number>): Promise<void>;
 }
 
@@ -207,16 +211,21 @@ export type Stored<T> = T extends LargeInteger | LongDecimal ? T | number
 export type ErrorClass = abstract new (...args: any[]) => Error;
 
 export interface StepOptions {
-  /** Your error classes that the handler tests with instanceof. An error of another class arrives as a copy, in every run. */
-  errors?: readonly ErrorClass[];
+  /**
+   * Your error classes that the handler tests with instanceof. An error of another class arrives as a copy, in every run.
+   * They are stored under their keys, as in { Declined }. An array uses the classes' names, which a minifier changes.
+   */
+  errors?: Readonly<Record<string, ErrorClass>> | readonly ErrorClass[];
 }
 
-/** A client or pool of pg, a transaction or instance of Knex, Kysely or Drizzle, or any object with pg's query method. */
+/** A client, pool or transaction of one of these libraries, or any object with pg's query method. */
 export type Queryable =
-  | { query(text: string, values: any[]): PromiseLike<{ rows: any[] }> }
-  | { raw(text: string, values: any[]): PromiseLike<any> }
-  | { executeQuery(query: any): PromiseLike<{ rows: any[] }>; withoutPlugins(): unknown }
-  | { execute(text: string): PromiseLike<{ rows: any[] }> };
+  | { query(text: string, values: any[]): PromiseLike<{ rows: any[] } | any[]> } // pg, TypeORM
+  | { unsafe(text: string, values: any[]): PromiseLike<unknown> } // postgres.js
+  | { getQueryInterface(): unknown } | { afterCommit(hook: () => void): unknown } // Sequelize
+  | { raw(text: string, values: any[]): PromiseLike<any> } // Knex
+  | { executeQuery(query: any): PromiseLike<{ rows: any[] }>; withoutPlugins(): unknown } // Kysely
+  | { execute(text: string): PromiseLike<{ rows: any[] } | any[]> }; // Drizzle
 
 /** The arguments of the SQL function pgqueue.enqueue. */
 export interface EnqueueOptions extends TaskOptions, CallOptions {}
@@ -251,7 +260,14 @@ export interface TaskOptions {
   expiresAfter?: number;
 }
 
-export interface CallOptions {
+/** In a handler, these default to the worker's. */
+export interface CheckOptions {
+  /** Throws instead of warning if a key is undefined or null, or if JSON empties a value of the request, such as a Set. */
+  strictKeys?: boolean;
+  logger?: Logger;
+}
+
+export interface CallOptions extends CheckOptions {
   groupId?: string;
   wait?: boolean;
   namespace?: string;
@@ -312,8 +328,11 @@ export interface TaskSettings extends Pick<TaskOptions, 'queue' | 'priority' | '
   | 'windowLength' | 'windowKeyOnly' | 'resourceKeys' | 'fairnessKey' | 'sequenceKey' | 'continueSequence' | 'expiresAfter'> {
   activeKeyRequired?: boolean;
   activeKeySelector?: string;
+  /** Builds the key from fields of the payload, as in 'order:{$.shop}:{$.id}'. */
+  activeKeyTemplate?: string;
   windowKeyRequired?: boolean;
   windowKeySelector?: string;
+  windowKeyTemplate?: string;
   onDuplicate?: 'REUSE' | 'LATEST';
   resourceCosts?: Record<string, number | string>;
   onFailure?: TaskName;
@@ -331,11 +350,10 @@ export interface Schedule {
   catchUp?: number;
 }
 
-export interface DeclareOptions {
+export interface DeclareOptions extends CheckOptions {
   /** The database ignores the declaration if a higher release has made one. */
   release?: number | bigint;
   namespace?: string;
-  logger?: Logger;
 }
 
 /** Replaces a type's declaration. Logs and returns the reasons if the database ignores it. */
@@ -364,6 +382,7 @@ export interface TestOptions extends Pick<TaskOptions, 'metadata' | 'resourceKey
   name?: string;
   /** What the functions of transactions get, such as a mock. Nothing begins or commits on it. */
   client?: unknown;
+  strictKeys?: boolean;
   middleware?: readonly Middleware[];
 }
 

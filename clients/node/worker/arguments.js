@@ -1,6 +1,6 @@
 // Checks and encodes arguments. A value that the server cannot parse would abort the caller's transaction.
 import { inspect } from 'node:util';
-import { InvalidArgumentError } from './errors.js';
+import { InvalidArgumentError, InvalidKeyError } from './errors.js';
 import { stringifyJson } from './json.js';
 import { interval } from './time.js';
 
@@ -144,8 +144,9 @@ export function asJsonArray(name, items, encodeItem) {
     try {
       return encodeItem(item);
     } catch (error) {
-      if (!(error instanceof InvalidArgumentError)) throw error;
-      throw new InvalidArgumentError(`${name}[${i}]: ${error.message}`, { detail: { ordinal: i + 1 }, cause: error });
+      const Kind = error instanceof InvalidKeyError ? InvalidKeyError : InvalidArgumentError;
+      if (!(error instanceof Kind)) throw error;
+      throw new Kind(`${name}[${i}]: ${error.message}`, { detail: { ordinal: i + 1 }, cause: error });
     }
   });
   return new Encoded(`[${texts.join()}]`);

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import pg from 'pg';
 import { query } from './database.js';
+import { reportLost } from './log.js';
 import { now, pause } from './time.js';
 
 /** @import { Database } from './database.js' */
@@ -40,12 +41,13 @@ export class Maintenance {
   /** @param {string} job */
   async run(job) {
     const sql = this.#db.statement('run_job', { runner: this.#runner, job },
-      'extract(epoch from next_run)::float8 as seconds, to_jsonb(overdue) as overdue');
+      'extract(epoch from next_run)::float8 as seconds, to_jsonb(overdue) as overdue, lost::integer');
     let { timeout } = this.#db;
     await this.#standBy(job);
     while (!this.#done.aborted) {
       try {
-        const [{ seconds, overdue }] = await this.#db.query(sql, timeout);
+        const [{ seconds, overdue, lost }] = await this.#db.query(sql, timeout);
+        reportLost(this.#db.log, lost);
         timeout = this.#db.timeout;
         this.#overdue.set(job, new AbortController());
         this.report(overdue);
@@ -76,6 +78,11 @@ export class Maintenance {
 export async function listen(db, lease, wake, done) {
   const { queues, namespace } = db.config;
   const own = `pgqueue:${lease.id}`;
+  const setListening = (/** @type {boolean} */ listening) => {
+    lease.listening = listening;
+    lease.mustPoll = true;
+    wake();
+  };
   while (!done.aborted && lease.current()) {
     const ended = new AbortController();
     const end = () => ended.abort();
@@ -85,12 +92,11 @@ export async function listen(db, lease, wake, done) {
       client = await db.own.connect();
       client.on('error', end);
       client.on('notification', ({ channel, payload = '*' }) => {
-        if (channel === own) lease.called = true;
+        if (channel === own) lease.mustPoll = true;
         if (channel === own || payload === '*' || queues.includes('*') || queues.includes(payload)) wake();
       });
       await query(client, `listen ${pg.escapeIdentifier(`pgqueue:${namespace}`)}; listen ${pg.escapeIdentifier(own)}`, db.timeout);
-      lease.listening = true;
-      wake(); // for notifications missed while disconnected
+      setListening(true); // the poll also makes up for missed notifications
       while (!ended.signal.aborted && lease.current()) {
         await query(client, 'select 1', db.timeout); // detects a silent connection
         await pause(db.timeout, ended.signal);
@@ -98,7 +104,7 @@ export async function listen(db, lease, wake, done) {
     } catch (error) {
       if (!done.aborted) db.log.warn(`listen: ${error}`, { error });
     } finally {
-      lease.listening = false;
+      if (lease.listening) setListening(false);
       done.removeEventListener('abort', end);
       if (client) void db.own.discard(client);
     }

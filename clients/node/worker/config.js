@@ -11,6 +11,7 @@ const defaults = {
   shutdown: 20,
   grace: 5,
   exitWhenEmpty: false,
+  strictKeys: false,
   logger: consoleLogger,
   middleware: [],
 };
@@ -31,8 +32,8 @@ function envNumber(name, fallback) {
 
 /** @param {Options} options @returns {Config} */
 export function configure(options) {
-  /** @type {Config} */
-  const config = { ...defaults, ...options };
+  const given = Object.entries({ ...options }).filter(([, value]) => value !== undefined);
+  const config = /** @type {Config} */ ({ ...defaults, queues: options?.queues, ...Object.fromEntries(given) });
   if (typeof config.queues === 'string') throw invalid('queues', config.queues, 'an array of names');
   if (!Number.isInteger(config.concurrency) || config.concurrency < 1 || config.concurrency > 10000) {
     throw invalid('concurrency', config.concurrency, 'an integer from 1 to 10000');
@@ -43,6 +44,7 @@ export function configure(options) {
   for (const name of /** @type {const} */ (['lease', 'poll', 'shutdown', 'grace'])) {
     if (!Number.isFinite(config[name]) || config[name] <= 0) throw invalid(name, config[name], 'a positive number of seconds');
   }
+  if (typeof config.strictKeys !== 'boolean') throw invalid('strictKeys', config.strictKeys, 'true or false');
   const { pool, logger, middleware } = config;
   // These objects are not printed, because they can hold passwords.
   if (pool && !(pool.options && typeof pool.connect === 'function')) throw new RangeError('pool is not a Pool of pg');

@@ -1,5 +1,7 @@
 // Connects to the primary with the URLs that Go and the CLI accept. pg itself takes one host, and ignores connect_timeout.
+import { promisify } from 'node:util';
 import pg from 'pg';
+import { withRemedy } from './errors.js';
 import { within } from './time.js';
 
 const HOST_TIMEOUT = 3; // seconds for each of several hosts, unless the URL has connect_timeout
@@ -80,6 +82,7 @@ export async function connectLike(pool, timeout) {
   return open(client, 1000 * timeout, false, async () => {
     if (!await within(timeout, options.onConnect?.(client))) throw new Error("the pool's onConnect timed out");
     pool.emit('connect', client);
+    if (options.verify && !await within(timeout, promisify(options.verify)(client))) throw new Error("the pool's verify timed out");
   });
 }
 
@@ -103,5 +106,5 @@ async function open(client, milliseconds, checkWritable, setUp) {
 
 /** @param {string} url @returns {Promise<pg.Client>} */
 export function connect(url) {
-  return new Connector(url).connect();
+  return new Connector(url).connect().catch((error) => Promise.reject(withRemedy(error)));
 }

@@ -3,7 +3,7 @@ import pg from 'pg';
 import { connectLike, Connector } from './connector.js';
 import { parseJson } from './json.js';
 import { guarded } from './log.js';
-import { BorrowedPool, OwnPool } from './pools.js';
+import { BorrowedPool, Lanes, OwnPool } from './pools.js';
 import { interval } from './time.js';
 
 /** @typedef {string | number | boolean | (string | number | undefined)[] | undefined} Value */
@@ -15,16 +15,18 @@ const PARSERS = { [BOOL]: (text) => text === 't', [INT4]: Number, [FLOAT8]: Numb
 /** @type {any} */
 const types = { getTypeParser: (/** @type {number} */ oid) => PARSERS[oid] ?? String };
 
+/** Returns a value in PostgreSQL's input syntax. @param {unknown} value */
+export function inputText(value) {
+  if (!Array.isArray(value)) return String(value);
+  return `{${value.map((item) => (item === undefined ? 'null' : `"${String(item).replace(/["\\]/g, '\\$&')}"`)).join()}}`;
+}
+
 /**
  * Quotes a value. Bind parameters would not allow a statement and its settings to share one round trip.
  * @param {Value} value @returns {string}
  */
 export function literal(value) {
-  if (value === undefined) return 'null';
-  if (Array.isArray(value)) {
-    return literal(`{${value.map((item) => (item === undefined ? 'null' : `"${String(item).replace(/["\\]/g, '\\$&')}"`)).join()}}`);
-  }
-  return pg.escapeLiteral(String(value));
+  return value === undefined ? 'null' : pg.escapeLiteral(inputText(value));
 }
 
 /**
@@ -41,6 +43,7 @@ export async function query(client, text, timeout) {
 export class Database {
   /** @type {Set<Promise<unknown>>} */
   #finishing = new Set();
+  #lanes = new Lanes();
 
   /** @param {import('./config.js').Config} config */
   constructor(config) {
@@ -69,19 +72,25 @@ export class Database {
   }
 
   /**
-   * Runs one statement in its own transaction.
+   * Runs one statement in its own transaction, and never waits for the application's pool. Outcomes, maintenance, steps, waits, children,
+   * progress and usage all come through here. Only a task's transaction, which runs the application's SQL, needs that pool.
    * @param {string} sql
    */
-  async query(sql, timeout = this.timeout, pool = this.pool) {
+  query(sql, timeout = this.timeout) {
+    return this.pool.available ? this.#run(sql, timeout, this.pool) : this.#lanes.run(() => this.#run(sql, timeout, this.own));
+  }
+
+  /** @param {string} sql @param {number} timeout @param {OwnPool | BorrowedPool} pool */
+  async #run(sql, timeout, pool) {
     const setup = `set transaction isolation level read committed; set local statement_timeout = ${literal(interval(timeout))}; `;
     const { client, rows } = await this.acquire(setup + sql, { timeout, pool });
     pool.release(client);
     return rows;
   }
 
-  /** Like query, but never waits for the application's pool. @param {string} sql */
+  /** Like query, but waits for no other call either: for leases, claims and aborts. @param {string} sql */
   urgent(sql) {
-    return this.query(sql, this.timeout, this.own);
+    return this.#run(sql, this.timeout, this.own);
   }
 
   /** @param {Promise<unknown>} call must not reject */

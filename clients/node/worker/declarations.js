@@ -1,6 +1,6 @@
 // Declares task types and schedules.
 import { asJsonArray, asJsonObject, asText, Encoded, snakeCase, withTypes } from './arguments.js';
-import { consoleLogger } from './log.js';
+import { KeyChecks } from './key-checks.js';
 import { asItem } from './producer.js';
 import { call } from './queryable.js';
 
@@ -10,14 +10,14 @@ import { call } from './queryable.js';
 /** @type {Record<keyof TaskSettings, SqlType>} */
 const SETTINGS = {
   queue: 'text', priority: 'integer', maxAttempts: 'integer', backoff: 'interval', maxBackoff: 'interval', timeout: 'interval', lease: 'interval',
-  activeKeyRequired: 'boolean', activeKeySelector: 'text', onDuplicate: 'text',
-  windowKeyRequired: 'boolean', windowKeySelector: 'text', windowLength: 'interval', windowKeyOnly: 'boolean',
+  activeKeyRequired: 'boolean', activeKeySelector: 'text', activeKeyTemplate: 'text', onDuplicate: 'text',
+  windowKeyRequired: 'boolean', windowKeySelector: 'text', windowKeyTemplate: 'text', windowLength: 'interval', windowKeyOnly: 'boolean',
   resourceKeys: 'text[]', resourceCosts: 'jsonb', fairnessKey: 'text', sequenceKey: 'text', continueSequence: 'boolean',
   onFailure: 'text', onFailureDiscarded: 'boolean', expiresAfter: 'interval', maxPayloadBytes: 'integer',
 };
 // A declaration resets these if it omits them, and keeps any that a later schema adds. Some arguments are parts of one setting.
-const KNOWN_SETTINGS = ['activeKey', 'windowKey', ...Object.keys(SETTINGS).filter((name) => !/(Required|Selector|Length|Discarded)$/.test(name))]
-  .map(snakeCase);
+const PART = /(Required|Selector|Template|Length|Discarded)$/;
+const KNOWN_SETTINGS = ['activeKey', 'windowKey', ...Object.keys(SETTINGS).filter((name) => !PART.test(name))].map(snakeCase);
 /** @type {Record<keyof Schedule, SqlType>} */
 const SCHEDULE = { name: 'text', task: 'jsonb', cron: 'text', every: 'interval', zone: 'text', catchUp: 'interval' };
 
@@ -30,8 +30,9 @@ export async function declareTask(db, taskName, settings, options) {
 
 /** @param {Queryable} db @param {string} owner @param {readonly Schedule[]} schedules @param {DeclareOptions} [options] */
 export async function declareSchedules(db, owner, schedules, options) {
+  const checks = new KeyChecks(options);
   const list = asJsonArray('schedules', schedules, (schedule) => (
-    asJsonObject(withTypes({ ...schedule, task: new Encoded(asItem(schedule?.task)) }, SCHEDULE))));
+    asJsonObject(withTypes({ ...schedule, task: new Encoded(asItem(schedule?.task, checks)) }, SCHEDULE))));
   return declare(db, 'declare_schedules', ['owner', owner], [['owner', 'text', asText('owner', owner)], ['schedules', 'jsonb', list]], options);
 }
 
@@ -39,11 +40,12 @@ export async function declareSchedules(db, owner, schedules, options) {
  * @param {Queryable} db @param {string} declaration @param {[kind: string, name: string]} subject @param {Argument[]} args
  * @param {DeclareOptions} [options] @returns {Promise<string[]>}
  */
-async function declare(db, declaration, [kind, name], args, { logger = consoleLogger, ...options } = {}) {
+async function declare(db, declaration, [kind, name], args, { strictKeys, logger, ...options } = {}) {
+  const { log } = new KeyChecks({ strictKeys, logger });
   const common = withTypes(options, { release: 'bigint', namespace: 'text' });
   await call(db, declaration, 'true', [...args, ...common]);
   if (!options.release) return [];
   const warnings = await call(db, 'declaration_warnings', 'to_jsonb(r)', [['kind', 'text', kind], ['names', 'text[]', [name]], ...common]);
-  for (const warning of warnings) logger.warn(warning, {});
+  for (const warning of warnings) log.warn(warning, {});
   return warnings;
 }

@@ -81,29 +81,54 @@ export class RaceError extends QueueError { static code = '40001'; }
 export class InvalidArgumentError extends QueueError { static code = '22023'; }
 export class StandbyError extends QueueError { static code = '25006'; }
 
-/** @type {Map<string, typeof QueueError>} */
-export const BY_CODE = new Map([
+const REJECTIONS = {
   ConflictError, CompositionConflictError, KeyMismatchError, KeyRequiredError, KeySelectorError, InvalidKeyError,
   InvalidWindowError, UnknownTaskError, InvalidStateError, RaceError, InvalidArgumentError, StandbyError,
-].map((kind) => [kind.code, kind]));
+};
+
+// These names are stored with attempts and steps. A minifier renames classes, but not properties.
+for (const [value, kind] of Object.entries({
+  Discard, Snooze, RetryAfter, SignalTimeout, Suspended, NoKey, ResultTimeout, ChildTimeout, Unsuccessful,
+  Timeout, Cancelled, LeaseLost, Shutdown, QueueError, ...REJECTIONS,
+})) Object.defineProperty(kind, 'name', { value });
+
+/** @type {Map<string, typeof QueueError>} */
+export const BY_CODE = new Map(Object.values(REJECTIONS).map((kind) => [kind.code, kind]));
 for (const code of ['22004', '22P02', '22P05']) BY_CODE.set(code, InvalidArgumentError);
+
+const UNKNOWN_CA = /SELF_SIGNED_CERT|^UNABLE_TO_(VERIFY_LEAF_SIGNATURE|GET_ISSUER_CERT)/;
+const NETWORK_CODES = [
+  'EAI_AGAIN', 'ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOENT', 'ENOTFOUND', 'EPIPE', 'ETIMEDOUT',
+  'CONNECTION_CLOSED', 'CONNECT_TIMEOUT', // of postgres.js
+];
+
+/** Sequelize wraps the driver's error. @param {any} error */
+const driverError = (error) => error?.original ?? error ?? {};
 
 /**
  * Returns the queue's error for a driver's, or the error itself if there is none. The caller may use another copy of pg.
  * @param {any} error @returns {unknown}
  */
 export function translate(error) {
-  const code = error?.code;
+  const { code, detail, constraint, constraint_name: constraintName } = driverError(error);
   if (code === 'PQ011') return new LeaseLost(error.message, { cause: error });
   const Kind = BY_CODE.get(code);
-  if (!Kind || (Kind === RaceError && error.constraint !== 'unique_enqueue_race')) return withRemedy(error);
-  return new Kind(error.message, { code, detail: parseDetail(error.detail), cause: error });
+  if (!Kind || (Kind === RaceError && (constraint ?? constraintName) !== 'unique_enqueue_race')) return withRemedy(error);
+  return new Kind(error.message, { code, detail: parseDetail(detail), cause: error });
 }
 
-/** Adds what to do about a missing schema or function. The error keeps its class and code. @param {any} error @returns {unknown} */
+/** Adds what to do about a mistake in the setup. The error keeps its class and code. @param {any} error @returns {unknown} */
 export function withRemedy(error) {
-  if (!['3F000', '42883'].includes(sqlstate(error)) || !/\bpgqueue\b/.test(error.message)) return error;
-  const message = `${error.message}; to install or upgrade the schema, run pgqueue migrate`;
+  const { code } = driverError(error);
+  let remedy;
+  if (UNKNOWN_CA.test(code)) {
+    remedy = 'to trust a private CA, put sslmode=verify-full&sslrootcert=FILE in the URL';
+  } else if (['3F000', '42883'].includes(code) && /\bpgqueue\b/.test(error.message)) {
+    remedy = 'to install or upgrade the schema, run pgqueue migrate';
+  } else {
+    return error;
+  }
+  const message = `${error.message}; ${remedy}`;
   return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
 }
 
@@ -126,6 +151,16 @@ export function sqlstate(error) {
  * @param {unknown} error
  */
 export const isTransient = (error) => /^(08|53|57|55P03|25006|25P03|$)/.test(sqlstate(error));
+
+/**
+ * Whether the application's library has lost a connection or cannot open one. Unlike isTransient, it is false for an unknown error,
+ * such as that of a client which will never reconnect.
+ * @param {unknown} error
+ */
+export function isDisconnect(error) {
+  const { code, message } = driverError(error);
+  return /^(08|57P0[1235]|53300)/.test(code) || NETWORK_CODES.includes(code) || /Connection terminated (unexpectedly|due to)/.test(message);
+}
 
 /**
  * Whether a value was rejected as invalid or too large.

@@ -81,13 +81,20 @@ export function parseJson(text) {
   return root[0];
 }
 
-/** @typedef {(className: string) => void} OnEmptied is told of an object whose contents JSON cannot see, such as a Map */
+/** @typedef {(what: string, into: string) => void} OnEmptied is told of a value whose contents JSON cannot see, such as a Map */
 
-/** @param {unknown} value @param {OnEmptied} report */
-function checkEmptied(value, report) {
-  if (typeof value !== 'object' || !value || Array.isArray(value)) return;
-  const className = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object';
-  if (className !== 'Object' && !types.isBoxedPrimitive(value) && !Object.keys(value).length) report(className);
+/** @param {unknown} original @param {unknown} value after toJSON @param {OnEmptied} report */
+function checkEmptied(original, value, report) {
+  if ((typeof value === 'number' && !Number.isFinite(value)) || (value === null && types.isDate(original))) {
+    report(String(value ?? original), 'null');
+  } else if (typeof value === 'symbol') {
+    report('Symbol', 'nothing');
+  } else if (typeof value === 'object' && value && !Array.isArray(value)) {
+    const kind = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object';
+    const className = kind && kind !== 'Object' ? kind : Object(value)[Symbol.toStringTag] ?? kind; // an iterator has only a tag
+    if (className === 'Object' || types.isBoxedPrimitive(value)) return;
+    if (types.isMap(value) || types.isSet(value) || !Object.keys(value).length) report(className, '{}');
+  }
 }
 
 /**
@@ -96,7 +103,7 @@ function checkEmptied(value, report) {
  */
 export function stringifyJson(value, onEmptied) {
   return JSON.stringify(value, function mark(key, converted) {
-    if (onEmptied) checkEmptied(converted, onEmptied);
+    if (onEmptied) checkEmptied(this[key], converted, onEmptied);
     const exact = [this[key], converted].find((item) => item instanceof LargeInteger || item instanceof LongDecimal);
     return exact || typeof converted === 'bigint' ? `${MARK}${exact ?? converted}` : converted;
   })?.replace(MARKED, '$1');

@@ -1,7 +1,7 @@
 // The lease under which a worker holds its tasks.
 import { hostname } from 'node:os';
 import { withRemedy } from './errors.js';
-import { countTasks } from './log.js';
+import { countTasks, reportLost } from './log.js';
 import { interval, now } from './time.js';
 
 /** @import { Database } from './database.js' */
@@ -29,7 +29,7 @@ export class Lease {
   renewAt = 0;
   retired = false; // the server may disagree about its tasks, so it takes no more
   listening = false; // notifications on the lease's channel reach the worker
-  called = false; // a task has woken this worker and no other, so it must claim the task or pass it on
+  mustPoll = false; // even without a free slot: a task has woken this worker and no other, or whether it can be woken has changed
 
   /** @param {Database} db @param {string[]} taskNames @param {string} instance */
   static async open(db, taskNames, instance) {
@@ -114,20 +114,22 @@ export class Lease {
     }
   }
 
-  /** Has another worker woken for the tasks that this one cannot take. @param {boolean} stopping */
+  /** Has another worker woken for the tasks that this one cannot take. @param {boolean} stopping @returns {Promise<number | null>} */
   async passOn(stopping) {
-    await this.#poll({ max_tasks: 0 }, this.listening && !stopping);
+    return (await this.#poll({ max_tasks: 0 }, this.listening && !stopping))[0].next_poll;
   }
 
   /** @param {import('./database.js').Args} args @param {boolean} listening */
   #poll(args, listening) {
-    this.called = false;
+    this.mustPoll = false;
     return this.#call('poll', { lease_id: this.id, wait_for: listening ? interval(3 * this.#db.config.poll) : undefined, ...args }, COLUMNS);
   }
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */
   async drained() {
-    return !((await this.#call('reap_lost', {}, 'requeued + lost + discarded > 0 as more'))[0].more
+    const [reaped] = await this.#call('reap_lost', {}, 'requeued + lost + discarded > 0 as more, lost::integer');
+    reportLost(this.#db.log, reaped.lost);
+    return !(reaped.more
       || (await this.#call('run_schedules', {}, "r <= interval '0' as more"))[0].more
       || (await this.#call('drain_step', { lease_id: this.id }, 'r as more'))[0].more);
   }

@@ -1,25 +1,37 @@
 // The application's logger.
 
-/** @import { Logger } from './api.js' */
+/** @import { LogFields, Logger } from './api.js' */
+
+/** @param {string} message @param {LogFields} fields */
+const withStack = (message, { stack }) => (stack ? `${message}\n${stack}` : message);
 
 /** @type {Logger} */
 export const consoleLogger = {
   info: (message) => console.warn(message), // stdout belongs to the application
-  warn: (message) => console.warn(message),
-  error: (message) => console.error(message),
+  warn: (message, fields) => console.warn(withStack(message, fields)),
+  error: (message, fields) => console.error(withStack(message, fields)),
 };
 
-/** Keeps a logger that throws from interrupting a heartbeat or an outcome. @param {Logger} logger @returns {Required<Logger>} */
+/** @type {WeakMap<Logger, Required<Logger>>} one for each logger, so that warnOnce recognizes it */
+const guards = new WeakMap();
+
+/** @param {object} logger @returns {logger is Record<keyof Logger, (fields: object, message: string) => void>} */
+const isPino = (logger) => Symbol.for('pino.serializers') in logger;
+
+/** Keeps a logger that throws from interrupting a heartbeat or an outcome. @param {Logger} logger */
 export function guarded(logger) {
   /** @param {keyof Logger} level @returns {Logger['warn']} */
   const method = (level) => async (message, fields) => {
     try {
-      await logger[level]?.(message, fields);
+      const { error: err, ...rest } = fields;
+      await (isPino(logger) ? logger[level]({ ...rest, stack: undefined, err }, message) : logger[level]?.(message, fields));
     } catch (error) {
       console.error('%s (the logger failed: %s)', message, error);
     }
   };
-  return { info: method('info'), warn: method('warn'), error: method('error') };
+  const guard = guards.get(logger) ?? { info: method('info'), warn: method('warn'), error: method('error') };
+  guards.set(logger, guard);
+  return guard;
 }
 
 /** @param {{id: string, name: string, attempt: number}} task @param {unknown} [error] */
@@ -37,3 +49,9 @@ export function warnOnce(log, subject, ...warning) {
 
 /** @param {number} count */
 export const countTasks = (count) => `${count} task${count === 1 ? '' : 's'}`;
+
+/** The database reports each lost task to one worker. @param {Logger} log @param {number} count */
+export function reportLost(log, count) {
+  if (!count) return;
+  log.error(`${countTasks(count)} became LOST: a worker died during the last attempt (pgqueue tasks --status LOST)`, {});
+}

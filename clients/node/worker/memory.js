@@ -1,6 +1,7 @@
 // Keeps a TestTask's steps, signals and children in memory. testing.test.js compares it with the database.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
+import { asJson } from './arguments.js';
 import { InvalidArgumentError } from './errors.js';
 import { parseJson } from './json.js';
 
@@ -47,7 +48,6 @@ export class MemoryStore {
   #functions = {
     guard: () => ({}),
     complete: ({ result }) => Object.assign(this.values, { result }),
-    report_usage: ({ usage }) => Object.assign(this.usage, decode(usage)),
     set_progress: ({ progress }) => {
       this.values.progress = progress;
       return { r: 'OK' };
@@ -125,6 +125,11 @@ export class MemoryStore {
   /** @param {unknown} _client @param {string} name @param {object} args */
   async callOn(_client, name, args) {
     await this.call(name, args);
+  }
+
+  /** @param {Record<string, number>} usage */
+  async reportUsage(usage) {
+    Object.assign(this.usage, decode(asJson('usage', usage)));
   }
 
   /** @param {string} wait */

@@ -17,9 +17,22 @@ const MAX_BATCH = 1000;
 const MAX_TRACE = 64000;
 const MAX_TRACED_ERRORS = 20;
 
+/** @type {WeakSet<any>} the discards that no handler has asked for */
+const unintended = new WeakSet();
+
 /** @param {string} what has run @param {unknown} cause */
-export const unstorable = (what, cause) => new Discard(
-  `${what} ran, but its result cannot be stored; return a smaller or plainer value, such as an ID: ${messageOf(cause)}`, { cause });
+export function unstorable(what, cause) {
+  const error = new Discard(
+    `${what} ran, but its result cannot be stored; return a smaller or plainer value, such as an ID: ${messageOf(cause)}`, { cause });
+  unintended.add(error);
+  return error;
+}
+
+/** @param {Task} task @param {string} what @param {Outcome} outcome @returns {[string, import('./api.js').LogFields]} */
+export const describeFailure = (task, what, { args, error }) => [
+  `task ${task.id} (${task.name}) ${what}: ${args.error_type ?? 'Error'}: ${args.error}`,
+  { ...about(task, error), stack: args.error_trace?.toString() },
+];
 
 /** @param {unknown} thrown @returns {Outcome} */
 export function failure(thrown) {
@@ -64,23 +77,34 @@ export class OutcomeWriter {
    * Retrying is safe: lease_number makes a repeated write a no-op.
    * @param {Task} task @param {Lease} lease @param {Outcome} outcome
    */
-  async write(task, lease, { name, args }) {
-    const result = /** @type {string | undefined} */ (args.result);
+  async write(task, lease, outcome) {
+    const result = /** @type {string | undefined} */ (outcome.args.result);
     const { concurrency, prefetch } = this.#db.config;
     const alone = concurrency + prefetch === 1; // no batch can form, and complete is cheaper than complete_many
-    if (name === 'complete' && !alone && (result?.length ?? 0) <= MAX_BATCHED_RESULT && await this.#join(task, result)) return;
+    if (outcome.name === 'complete' && !alone && (result?.length ?? 0) <= MAX_BATCHED_RESULT && await this.#join(task, result)) return;
+    let unanswered = false;
     do {
+      const { name, args } = outcome;
       try {
         const key = { task_id: task.id, lease_number: task.leaseNumber };
-        const [{ r }] = await this.#db.call(name, { ...key, ...args }, name === 'fail' ? 'result as r' : 'r');
+        const [{ r, status }] = await this.#db.call(name, { ...key, ...args }, name === 'fail' ? 'result as r, status' : 'r');
         if (r !== 'OK') this.#tooLate(task);
+        if (name === 'fail' && (r === 'OK' || unanswered)) this.#reportIfFinal(task, outcome, r === 'OK' ? status : undefined);
         return;
       } catch (error) {
         this.#db.log.warn(`task ${task.id}: ${name}: ${error}`, about(task, error));
-        if (isBadValue(error)) ({ name, args } = failure(name === 'complete' ? unstorable('the handler', error) : error));
+        if (isBadValue(error)) outcome = failure(name === 'complete' ? unstorable('the handler', error) : error);
+        else unanswered = true;
       }
       await pause(0.5);
     } while (lease.held() && !this.#db.pool.closed);
+    this.#db.log.error(`task ${task.id} (${task.name}): its outcome could not be written, so it may run again`, about(task));
+  }
+
+  /** @param {Task} task @param {Outcome} outcome @param {string} [status] unknown if the answer to the write was lost */
+  #reportIfFinal(task, outcome, status) {
+    const failed = status ? status === 'FAILED' : task.attempt >= task.maxAttempts && !outcome.args.discard;
+    if (failed || unintended.has(outcome.error)) this.#db.log.error(...describeFailure(task, 'failed permanently', outcome));
   }
 
   /** @param {Task} task @param {string} [result] @returns {Promise<boolean>} */

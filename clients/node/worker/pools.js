@@ -5,6 +5,28 @@ import { now, within } from './time.js';
 /** @import { Logger } from './api.js' */
 
 const CLOSE_TIMEOUT = 1; // seconds for the server to acknowledge the end of a connection
+const LANES = 4;
+const SLOW_CALL = 1; // seconds
+
+/** @type {WeakMap<pg.Pool, (error: Error) => unknown>} the error listener of the worker that stopped last */
+const lastListeners = new WeakMap();
+
+/** Lets a few calls run at once. A slow one stops counting, so that calls which wait for locks do not block the others. */
+export class Lanes {
+  #free = LANES;
+  /** @type {((value?: unknown) => void)[]} */
+  #waiting = [];
+
+  /** @template T @param {() => Promise<T>} call */
+  async run(call) {
+    if (--this.#free < 0) await new Promise((resolve) => this.#waiting.push(resolve));
+    const result = call();
+    await within(SLOW_CALL, Promise.allSettled([result]));
+    this.#free++;
+    this.#waiting.shift()?.();
+    return result;
+  }
+}
 
 /** Has no limit, so that a heartbeat never waits for a handler. */
 export class OwnPool {
@@ -17,6 +39,7 @@ export class OwnPool {
   closed = false;
   /** SQL for whether the application has set up the session, in a way that a reset would undo. */
   customized = 'false';
+  available = true;
 
   /** @param {() => Promise<pg.Client>} connect @param {Logger} log */
   constructor(connect, log) {
@@ -29,6 +52,7 @@ export class OwnPool {
   }
 
   async connect() {
+    if (this.closed) throw new Error('the worker has stopped');
     const client = await this.#connect();
     this.#open.add(client);
     client.on('error', (error) => { // without a listener, a dropped connection ends the process
@@ -83,7 +107,16 @@ export class BorrowedPool {
     pool.on('error', this.#report);
   }
 
-  #report = (/** @type {Error} */ error) => this.#log.warn(`connection: ${error}`, { error });
+  #report = (/** @type {Error} */ error) => {
+    if ('client' in error) Object.defineProperty(error, 'client', { enumerable: false }); // a logger would print the whole connection
+    this.#log.warn(`connection: ${error}`, { error });
+  };
+
+  /** Whether acquire would get a connection without waiting for another user of the pool. */
+  get available() {
+    const { ending, totalCount, idleCount, waitingCount, options } = this.#pool;
+    return !ending && !this.closed && totalCount - idleCount + waitingCount < options.max;
+  }
 
   /** pg_settings omits the role and custom settings, so any hook counts. PgBouncer sets the two names itself. */
   get customized() {
@@ -100,11 +133,14 @@ export class BorrowedPool {
       signal.throwIfAborted();
       const giveUp = () => reject(new Error('the pool has no free connection', { cause: signal.reason }));
       signal.addEventListener('abort', giveUp);
-      this.#pool.connect().then((client) => {
+      // With a promise, the client would have no error listener while pg parses the rest of a packet, which can end the process.
+      this.#pool.connect((error, client) => {
+        signal.removeEventListener('abort', giveUp);
+        if (!client) return reject(error);
         if (!signal.aborted && !this.closed) return resolve(this.#borrow(client));
         client.release();
         reject(new Error('the worker has stopped'));
-      }, reject).finally(() => signal.removeEventListener('abort', giveUp));
+      });
     });
   }
 
@@ -139,6 +175,9 @@ export class BorrowedPool {
   close() {
     this.closed = true;
     for (const client of this.#borrowed.keys()) this.discard(client);
-    this.#pool.off('error', this.#report);
+    // Connections can still fail while they or the pool are ending, so one listener stays.
+    const previous = lastListeners.get(this.#pool);
+    if (previous && previous !== this.#report) this.#pool.off('error', previous);
+    lastListeners.set(this.#pool, this.#report);
   }
 }

@@ -1,6 +1,7 @@
 // Enqueues tasks and sends signals in the caller's transaction.
 import { asBoolean, asJsonArray, asJsonObject, asStepName, asText, withTypes } from './arguments.js';
 import { BY_CODE, QueueError, UnknownTaskError } from './errors.js';
+import { KeyChecks } from './key-checks.js';
 import { call } from './queryable.js';
 import { fromEpoch } from './time.js';
 
@@ -15,7 +16,7 @@ const TASK_OPTIONS = {
   resourceKeys: 'text[]', resourceCosts: 'jsonb', fairnessKey: 'text', sequenceKey: 'text', continueSequence: 'boolean',
   metadata: 'jsonb', scheduledAt: 'timestamptz', expiresAt: 'timestamptz', expiresAfter: 'interval',
 };
-/** @type {Record<keyof CallOptions, SqlType>} */
+/** @type {Record<Exclude<keyof CallOptions, 'strictKeys' | 'logger'>, SqlType>} */
 const CALL_OPTIONS = { groupId: 'uuid', wait: 'boolean', namespace: 'text' };
 const ENQUEUE_OPTIONS = { ...TASK_OPTIONS, ...CALL_OPTIONS };
 /** @type {Record<string, SqlType>} */
@@ -29,27 +30,29 @@ const RECEIPT = `to_jsonb(r) || jsonb_build_object(
   'run_after', extract(epoch from r.run_after), 'created_at', extract(epoch from r.created_at))`;
 
 /** @param {Queryable} db @param {string} taskName @param {unknown} [payload] @param {EnqueueOptions} [options] @returns {Promise<Receipt>} */
-export async function enqueue(db, taskName, payload, { unique, ...options } = {}) {
-  const [r] = await call(db, asBoolean('unique', unique ?? false) ? 'try_enqueue_unique' : 'try_enqueue', RECEIPT, [
+export async function enqueue(db, taskName, payload, { unique, strictKeys, logger, ...options } = {}) {
+  const checks = new KeyChecks({ strictKeys, logger });
+  const [r] = await call(db, asBoolean('unique', unique ?? false) ? 'try_enqueue_unique' : 'try_enqueue', RECEIPT, checks.request(taskName, [
     ['taskName', 'text', asText('taskName', taskName)], ['payload', 'jsonb', payload], ...withTypes(options, ENQUEUE_OPTIONS),
-  ]);
+  ]));
   if (r.error_code) throw rejection(r);
-  return receipt(r);
+  return checks.receipt(receipt(r));
 }
 
 /** @param {Queryable} db @param {readonly BatchRequest[]} requests @param {BatchOptions} [options] @returns {Promise<any[]>} */
 export async function enqueueMany(db, requests, options) {
+  const { strictKeys, logger, ...rest } = options ?? {};
+  const checks = new KeyChecks({ strictKeys, logger });
   const rows = await call(db, 'enqueue_many', RECEIPT, [
-    ['items', 'jsonb', asJsonArray('requests', requests, (request) => asItem(request, BATCH_ITEM))],
-    ...withTypes({ ...options }, { ...CALL_OPTIONS, continueOnConflict: 'boolean' }),
+    ['items', 'jsonb', asJsonArray('requests', requests, (request) => asItem(request, checks, BATCH_ITEM))],
+    ...withTypes(rest, { ...CALL_OPTIONS, continueOnConflict: 'boolean' }),
   ]);
-  return rows.map((r) => (r.error_code ? rejection(r) : receipt(r)));
+  return rows.map((r) => (r.error_code ? rejection(r) : checks.receipt(receipt(r))));
 }
 
-/** Encodes a request as an item of enqueue_many. @param {any} request */
-export function asItem(request, fields = ITEM) {
-  asText('taskName', request?.taskName);
-  return asJsonObject(withTypes(request, fields));
+/** Encodes a request as an item of enqueue_many. @param {any} request @param {KeyChecks} checks */
+export function asItem(request, checks, fields = ITEM) {
+  return asJsonObject(checks.request(asText('taskName', request?.taskName), withTypes(request, fields)));
 }
 
 /** @param {any} r */

@@ -1,6 +1,6 @@
 // Calls a SQL function through the application's database library, without importing that library.
 import { encode } from './arguments.js';
-import { literal } from './database.js';
+import { inputText, literal } from './database.js';
 import { InvalidArgumentError, translate } from './errors.js';
 import { parseJson } from './json.js';
 
@@ -13,11 +13,11 @@ import { parseJson } from './json.js';
 export async function call(db, name, result, args) {
   const given = encode(args);
   const { placeholder, run } = adapt(db);
-  const named = given.map(([argument, type, value], i) => `${argument} => ${placeholder(i, value)}::${type}`);
+  // Every parameter is text, because a library may convert other types: postgres.js would encode JSON again.
+  const named = given.map(([argument, type, value], i) => `${argument} => ${placeholder(i, value)}::text::${type}`);
   const sql = `select (${result})::text as result from pgqueue.${name}(${named.join(', ')}) r`;
   try {
-    const { rows } = await run(sql, given.map(([, , value]) => value));
-    return rows.map((row) => parseJson(row.result));
+    return texts(await run(sql, given.map(([, , value]) => inputText(value)))).map(parseJson);
   } catch (error) {
     throw translate(error);
   }
@@ -25,17 +25,30 @@ export async function call(db, name, result, args) {
 
 /** Two calls return the same text only within one transaction. @param {Queryable} db @returns {Promise<string>} */
 export async function transactionStart(db) {
-  return (await adapt(db).run('select extract(epoch from transaction_timestamp())::text as result', [])).rows[0].result;
+  return texts(await adapt(db).run('select extract(epoch from transaction_timestamp())::text as result', []))[0];
+}
+
+/** Returns the only column, which a library may have renamed. Some return only the rows. @param {any} result @returns {string[]} */
+function texts(result) {
+  const rows = result?.rows ?? result;
+  const values = Array.isArray(rows) && Array.from(rows, (row) => row?.result ?? Object.values(row ?? {})[0]);
+  if (values && values.every((value) => typeof value === 'string')) return values;
+  throw new TypeError('db.query must resolve to { rows } or an array of rows; the statement may have run, so roll back');
 }
 
 /**
  * @param {any} db
- * @returns {{placeholder: (index: number, value: any) => string, run: (sql: string, values: unknown[]) => Promise<{rows: any[]}>}}
+ * @returns {{placeholder: (index: number, value: any) => string, run: (sql: string, values: unknown[]) => Promise<unknown>}}
  */
 function adapt(db) {
   const has = (/** @type {string} */ method) => typeof db?.[method] === 'function';
   const numbered = (/** @type {number} */ index) => `$${index + 1}`;
-  if (has('query')) return { placeholder: numbered, run: (sql, values) => db.query(sql, values) };
+  if (has('getQueryInterface') || (has('afterCommit') && db.sequelize)) { // Sequelize
+    const [sequelize, transaction] = has('afterCommit') ? [db.sequelize, db] : [db];
+    return { placeholder: numbered, run: (sql, bind) => sequelize.query(sql, { bind, transaction, type: 'SELECT', useMaster: true }) };
+  }
+  if (has('query')) return { placeholder: numbered, run: (sql, values) => db.query(sql, values) }; // pg and TypeORM
+  if (has('unsafe')) return { placeholder: numbered, run: (sql, values) => db.unsafe(sql, values) }; // postgres.js
   if (has('raw')) return { placeholder: () => '?', run: (sql, values) => db.raw(sql, values) }; // Knex
   if (has('executeQuery')) { // Kysely, whose plugins could parse the result
     return {
@@ -48,10 +61,9 @@ function adapt(db) {
   if (has('execute')) { // Drizzle, which binds parameters only in its own classes, and wraps the driver's errors
     return {
       placeholder: (_, value) => literal(value),
-      run: (sql) => db.execute(sql).then(
-        (/** @type {any} */ result) => ({ rows: result.rows ?? result }), // some of its drivers return only the rows
-        (/** @type {Error} */ error) => Promise.reject(error.cause ?? error)),
+      run: (sql) => db.execute(sql).then(undefined, (/** @type {Error} */ error) => Promise.reject(error.cause ?? error)),
     };
   }
-  throw new InvalidArgumentError('db must be a client or pool of pg, or a transaction or instance of Knex, Kysely or Drizzle');
+  throw new InvalidArgumentError(
+    'db must be a client or pool of pg, or a transaction or instance of postgres.js, TypeORM, Sequelize, Knex, Kysely or Drizzle');
 }

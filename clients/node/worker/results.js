@@ -1,14 +1,24 @@
 // Waits for the results of tasks. All waits on one db and namespace share a query.
 import { asText, asUuid, encode, withTypes } from './arguments.js';
 import { readableResult } from './envelope.js';
-import { InvalidStateError, ResultTimeout, UnknownTaskError, Unsuccessful } from './errors.js';
+import { InvalidStateError, isDisconnect, ResultTimeout, UnknownTaskError, Unsuccessful } from './errors.js';
 import { call, transactionStart } from './queryable.js';
-import { pause } from './time.js';
+import { now, pause } from './time.js';
 
 /** @import { AwaitOptions, Queryable } from './api.js' */
-/** @typedef {{taskId: string, resolve: (row: any) => void, reject: (error: unknown) => void, transactions: string[]}} Waiter */
+/**
+ * @typedef {object} Waiter
+ * @property {string} taskId
+ * @property {(row: any) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {string[]} transactions
+ * @property {number} patience for how many seconds of an outage it waits
+ * @property {{since: number, cause: unknown}} [outage]
+ */
 
 const POLL = 0.05;
+const RECONNECT = 0.5;
+const MAX_OUTAGE = 60; // for a wait without a timeout, which a wrong URL must not hang
 
 /** @type {WeakMap<Queryable, Map<string, Set<Waiter>>>} */
 const waiting = new WeakMap();
@@ -21,7 +31,8 @@ export async function awaitResult(db, id, { signal, ...options } = {}) {
   const waiters = waitersOf(db, asText('namespace', options.namespace ?? 'default'));
   const ended = new AbortController();
   const row = await new Promise((resolve, reject) => {
-    const waiter = { taskId, resolve, reject, transactions: [] };
+    /** @type {Waiter} */
+    const waiter = { taskId, resolve, reject, transactions: [], patience: options.timeout ? Infinity : MAX_OUTAGE };
     const abort = () => reject(signal?.reason);
     waiters.add(waiter);
     signal?.addEventListener('abort', abort);
@@ -29,7 +40,8 @@ export async function awaitResult(db, id, { signal, ...options } = {}) {
       waiters.delete(waiter);
       signal?.removeEventListener('abort', abort);
     });
-    void pause(options.timeout ?? Infinity, ended.signal).then(() => reject(new ResultTimeout(`timed out waiting for task ${taskId}`)));
+    void pause(options.timeout ?? Infinity, ended.signal)
+      .then(() => reject(new ResultTimeout(`timed out waiting for task ${taskId}`, waiter.outage)));
   }).finally(() => ended.abort());
   if (!row.status) throw new UnknownTaskError(`unknown task: ${taskId} was pruned, is not committed, or is in another namespace`);
   if (row.status !== 'SUCCESSFUL') throw Unsuccessful.of('task', row);
@@ -51,16 +63,22 @@ function waitersOf(db, namespace) {
 async function poll(db, namespace, waiters, retire) {
   while (waiters.size) {
     const asked = [...waiters];
+    let delay = POLL;
     try {
       const ids = [...new Set(asked.map(({ taskId }) => taskId))];
       const rows = await call(db, 'list_settled', 'to_jsonb(r)', [['taskIds', 'uuid[]', ids], ['namespace', 'text', namespace]]);
+      for (const waiter of asked) waiter.outage = undefined;
       const settled = new Map(rows.map((row) => [row.task_id, row]));
       for (const { taskId, resolve } of asked) if (settled.has(taskId)) resolve(settled.get(taskId));
       await rejectInTransaction(db, asked.filter(({ taskId, transactions }) => !settled.has(taskId) && transactions.length < 2));
     } catch (error) {
-      for (const { reject } of asked) reject(error);
+      for (const waiter of asked) {
+        waiter.outage = { since: waiter.outage?.since ?? now(), cause: error };
+        if (!isDisconnect(error) || now() - waiter.outage.since >= waiter.patience) waiter.reject(error);
+        else delay = RECONNECT;
+      }
     }
-    await pause(POLL);
+    await pause(delay);
   }
   retire();
 }

@@ -5,7 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import { asInterval, asJson, asJsonArray, asStepName, asTexts } from './arguments.js';
 import { Children } from './children.js';
 import { leaveIfEncrypted } from './envelope.js';
-import { causes, dump, KNOWN_CLASSES, load, messageOf } from './error-copy.js';
+import { ErrorClasses } from './error-classes.js';
+import { causes, dump, load, messageOf } from './error-copy.js';
 import { Discard, InvalidArgumentError, isBadValue, isTransient, SignalTimeout, Snooze, sqlstate, Suspended } from './errors.js';
 import { parseJson } from './json.js';
 import { unstorable } from './outcomes.js';
@@ -20,7 +21,9 @@ import { asItem } from './producer.js';
  * @property {import('./store.js').Store} store
  * @property {<T>(work: (client: pg.Client) => Promise<T>) => Promise<T>} transaction
  * @property {(what: string, error: unknown) => void} warn
+ * @property {(advice: string) => void} advise
  * @property {(name: string, value: unknown) => string} encode
+ * @property {import('./key-checks.js').KeyChecks} checks
  */
 /**
  * @typedef {object} Failure The error of a step. It is stored before the next step or wait, and deleted if the handler ends with it.
@@ -127,7 +130,8 @@ export class Steps {
   /** @param {string} name @param {readonly import('./api.js').Request[]} requests */
   spawn(name, requests) {
     const enqueue = async () => {
-      const args = { name: asStepName('name', name, MAX_CHILDREN_NAME), items: asJsonArray('requests', requests, asItem).text };
+      const items = asJsonArray('requests', requests, (request) => asItem(request, this.#host.checks)).text;
+      const args = { name: asStepName('name', name, MAX_CHILDREN_NAME), items };
       return (await this.#host.store.call('spawn_children', args, 'jsonb_agg(task_id order by ordinal) as ids')).ids ?? [];
     };
     // Only after a rejected request is it certain that no child runs beside the handler's fallback.
@@ -159,14 +163,15 @@ export class Steps {
    * @param {(fail: (error: unknown) => unknown) => Promise<unknown>} execute @returns {Promise<any>}
    */
   #step(kind, name, work, options, execute) {
-    const known = [...options?.errors ?? [], ...KNOWN_CLASSES];
     return this.#track(async () => {
       if (typeof work !== 'function') throw this.#halt(new InvalidArgumentError(`step "${name}" needs a function`));
+      const known = this.#orHalt(() => new ErrorClasses(name, options?.errors));
+      if (known.unstable.length) this.#host.advise("a step's error classes look minified; list them by name, as in errors: { Declined }");
       this.#failedWaits = [];
       const saved = await this.#begin(name, kind, false);
       if (!saved) return execute((error) => this.#fail(name, error, known));
       if (saved.state !== 'FAILED') return saved.result;
-      const error = load(saved.result, known);
+      const error = this.#orHalt(() => load(saved.result, known));
       this.#failures.push({ name, error, saved: Promise.resolve() });
       throw error;
     });
@@ -259,7 +264,7 @@ export class Steps {
 
   /**
    * Notes the error of a step's function, unless that was only interrupted or asks to run again. Returns what to throw.
-   * @param {string} name @param {unknown} original @param {import('./api.js').ErrorClass[]} known
+   * @param {string} name @param {unknown} original @param {ErrorClasses} known
    */
   #fail(name, original, known) {
     if (this.#host.signal.aborted) return this.#halt(this.#host.signal.reason);
@@ -269,10 +274,10 @@ export class Steps {
       return original;
     }
     try {
-      const json = asJson('error', dump(original));
+      const json = asJson('error', dump(original, known));
       let error = original;
       // A class that later runs cannot restore must not match in this one either, or they would take different branches.
-      if (!(original instanceof Error && known.some((kind) => kind === original.constructor))) {
+      if (!(original instanceof Error && known.nameOf(original.constructor) !== undefined)) {
         error = Object.assign(load(parseJson(json), known), original instanceof Error && { stack: original.stack });
       }
       this.#failures.push({ name, error, original, json });
@@ -289,6 +294,15 @@ export class Steps {
   #halt(error) {
     this.#halted ??= { error };
     return error;
+  }
+
+  /** @template T @param {() => T} work */
+  #orHalt(work) {
+    try {
+      return work();
+    } catch (error) {
+      throw this.#halt(error);
+    }
   }
 
   /** @param {string} name @param {unknown} error */

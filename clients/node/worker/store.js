@@ -1,14 +1,15 @@
 // The database calls and transactions of one run of a task. memory.js has the counterpart for tests.
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { asJson } from './arguments.js';
 import { literal, query } from './database.js';
 import { isTransient, translate } from './errors.js';
-import { about } from './log.js';
+import { about, warnOnce } from './log.js';
 import { interval, now, pause } from './time.js';
 
 /** @import pg from 'pg' */
 /** @import { Args, Database } from './database.js' */
 /** @import { Task } from './task.js' */
-/** @typedef {Pick<DatabaseStore, 'call' | 'callOn' | 'children' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
+/** @typedef {Pick<DatabaseStore, 'call' | 'callOn' | 'children' | 'reportUsage' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
 
 // One message, so that a transaction pooler cannot lend the session out in between. DISCARD ALL would also drop prepared statements and plans.
 const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
@@ -50,7 +51,7 @@ export class DatabaseStore {
    * @param {string} name @param {Args} args @returns {Promise<any>}
    */
   async call(name, args, columns = 'r') {
-    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns)))[0];
+    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#client()))[0];
   }
 
   /** @param {pg.Client} client @param {string} name @param {Args} args */
@@ -60,15 +61,29 @@ export class DatabaseStore {
 
   /** @param {string} wait @returns {Promise<import('./children.js').Row[]>} */
   children(wait) {
-    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }));
+    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#client());
   }
 
-  /** @param {string} sql */
-  async #rows(sql) {
-    const client = this.#client();
+  /**
+   * Never joins the task's transaction: a rollback would undo the report, and until then its locks would delay other tasks.
+   * @param {Record<string, number>} usage
+   */
+  async reportUsage(usage) {
+    const { id, name, resourceKeys } = this.#task;
+    const own = { ...usage };
+    for (const key of Object.keys(usage).filter((candidate) => !resourceKeys.includes(candidate))) {
+      delete own[key];
+      warnOnce(this.#db.log, `${name} usage ${key.split(':')[0]}`, // there can be a key for each customer
+        `task ${id} (${name}): ignoring the usage of "${key}", which is not among its resource keys`, about(this.#task));
+    }
+    await this.#rows(this.#db.statement('report_usage', { ...this.#key, usage: asJson('usage', own) }));
+  }
+
+  /** @param {string} sql @param {pg.Client} [client] */
+  async #rows(sql, client) {
     this.#calls++;
     try {
-      return await (client ? query(client, sql, this.#db.timeout) : this.#persist(sql));
+      return await (client ? query(client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -79,13 +94,13 @@ export class DatabaseStore {
 
   /**
    * Outlasts a short outage. A stop ends the repeats but not a call, so a step that has run is still saved.
-   * @param {string} sql
+   * @template T @param {() => Promise<T>} call
    */
-  async #persist(sql) {
+  async #persist(call) {
     const giveUpAt = now() + this.#db.config.lease;
     for (let delay = 0.05; ; delay = Math.min(2 * delay, 1)) {
       try {
-        return await this.#db.query(sql);
+        return await call();
       } catch (error) {
         if (!isTransient(error) || now() >= giveUpAt) throw error;
         await pause(delay, this.#task.signal);
@@ -134,11 +149,9 @@ export class DatabaseStore {
         set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
-      return await this.#db.acquire(sql, { signal });
-    } catch (error) { // a stale pooled connection should not cost an attempt
-      signal.throwIfAborted();
-      this.#warn('reconnecting', error);
-      return this.#db.acquire(sql, { signal });
+      return await this.#persist(() => this.#db.acquire(sql, { signal })); // after a restart, every pooled connection can be stale
+    } catch (error) {
+      throw signal.reason ?? error;
     }
   }
 

@@ -1,9 +1,11 @@
 // One run of a task: the handler's API, and deciding the outcome.
-import { asJson, asValue } from './arguments.js';
+import { asValue } from './arguments.js';
+import { runAsHandler } from './context.js';
 import { leaveIfEncrypted } from './envelope.js';
 import { InvalidArgumentError, isBadValue, LeaseLost, Shutdown, Snooze } from './errors.js';
+import { KeyChecks } from './key-checks.js';
 import { about, warnOnce } from './log.js';
-import { failure, unstorable } from './outcomes.js';
+import { describeFailure, failure, unstorable } from './outcomes.js';
 import { Steps } from './steps.js';
 import { fromEpoch, now } from './time.js';
 
@@ -11,7 +13,7 @@ import { fromEpoch, now } from './time.js';
 export { Cancelled, Discard, LeaseLost, Shutdown, Snooze, Timeout } from './errors.js';
 
 /** @import pg from 'pg' */
-/** @import { Logger, Middleware } from './api.js' */
+/** @import { Middleware } from './api.js' */
 /** @import { Claimed } from './lease.js' */
 /** @import { Outcome } from './outcomes.js' */
 /** @import { Store } from './store.js' */
@@ -20,6 +22,7 @@ export { Cancelled, Discard, LeaseLost, Shutdown, Snooze, Timeout } from './erro
 export class Task {
   #store;
   #log;
+  #context;
   #completed = false;
   #controller = new AbortController();
   /** Aborted when the handler must stop. Pass it to everything that the handler awaits. */
@@ -28,8 +31,9 @@ export class Task {
   deadline = Infinity;
   running = false;
 
-  /** @param {Claimed} row @param {string} namespace @param {Logger} log @param {(task: Task) => Store} openStore */
-  constructor(row, namespace, log, openStore) {
+  /** @param {Claimed} row @param {import('./context.js').Environment} environment @param {(task: Task) => Store} openStore */
+  constructor(row, { namespace, log, strictKeys }, openStore) {
+    this.#context = { namespace, log, strictKeys, task: this };
     this.#log = log;
     this.id = row.id;
     this.name = row.name;
@@ -55,6 +59,8 @@ export class Task {
       transaction: (work) => this.#transaction(work),
       encode: (name, value) => this.#encode(name, value),
       warn: (what, error) => log.warn(`task ${this.id}: ${what}: ${error}`, about(this, error)),
+      advise: (advice) => this.#advise(advice, advice),
+      checks: new KeyChecks({}, this.#context),
     });
     // Handlers can destructure their task.
     Object.assign(this, {
@@ -127,9 +133,10 @@ export class Task {
 
   /** Works after a stop too, because the resource has been used all the same. @param {Record<string, number>} usage */
   async reportUsage(usage) {
-    // A rollback would undo the report, and until then its locks would delay other tasks.
-    if (this.#store.inTransaction()) throw new InvalidArgumentError('reportUsage cannot run inside a transaction of this task');
-    await this.#store.call('report_usage', { usage: asJson('usage', usage) });
+    if (typeof usage !== 'object' || !usage || Array.isArray(usage)) throw new InvalidArgumentError('usage must be like { llm: 523 }');
+    // The report would wait for the locks of that completion.
+    if (this.#completed && this.#store.inTransaction()) throw new InvalidArgumentError('call reportUsage before complete');
+    await this.#store.reportUsage(usage);
   }
 
   /**
@@ -160,7 +167,7 @@ export class Task {
     this.deadline = now() + (this.timeout ?? Infinity);
     let result, ending;
     try {
-      result = await next(0);
+      result = await runAsHandler(this.#context, () => next(0));
     } catch (error) {
       ending = { error };
     }
@@ -168,7 +175,7 @@ export class Task {
     if (!this.#completed) ending = await this.steps.finish(ending).catch((error) => ({ error }));
     this.running = false;
     const outcome = ending ? this.#afterError(ending.error) : this.#success(this.#completed ? undefined : result);
-    if (outcome?.name === 'fail') this.#log.warn(`task ${this.id} (${this.name}) failed: ${outcome.args.error}`, about(this, outcome.error));
+    if (outcome?.name === 'fail') this.#log.warn(...describeFailure(this, 'failed', outcome));
     return this.#completed ? undefined : outcome;
   }
 
@@ -196,7 +203,12 @@ export class Task {
 
   /** @param {string} name @param {unknown} value */
   #encode(name, value) {
-    return asValue(name, value, (className) => warnOnce(this.#log, `${this.name} ${className}`,
-      `task ${this.id} (${this.name}): JSON turns the ${className} in its ${name} into {}; await it or convert it to plain data`, about(this)));
+    return asValue(name, value, (what, into) => (
+      this.#advise(what, `JSON turns the ${what} in its ${name} into ${into}; await it or convert it to plain data`)));
+  }
+
+  /** Warns once for each task name and subject. @param {string} subject @param {string} advice */
+  #advise(subject, advice) {
+    warnOnce(this.#log, `${this.name} ${subject}`, `task ${this.id} (${this.name}): ${advice}`, about(this));
   }
 }

@@ -47,7 +47,7 @@ export class TestTask {
   }
 
   #claim() {
-    const { name = 'test', metadata, resourceKeys = [], maxAttempts = 10, scheduledAt } = this.#options;
+    const { name = 'test', metadata, resourceKeys = [], maxAttempts = 10, scheduledAt, strictKeys = false } = this.#options;
     const time = (Date.now() + this.#store.now) / 1000;
     this.#status = 'RUNNING';
     return new Task({
@@ -55,7 +55,7 @@ export class TestTask {
       resource_keys: [...resourceKeys], priority: 0, attempt: this.#attempts + 1, max_attempts: maxAttempts, lease_number: ++this.#runs,
       fence: resourceKeys.length ? String(this.#runs) : null, timeout: null,
       run_after: time, scheduled_at: scheduledAt ? scheduledAt.getTime() / 1000 : null, created_at: time, claimed_at: time,
-    }, 'default', silent, () => this.#store);
+    }, { namespace: 'default', log: silent, strictKeys }, () => this.#store);
   }
 
   /** @param {number} seconds */

@@ -4,9 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { JOBS, listen, Maintenance } from './background.js';
 import { configure } from './config.js';
+import { callingHandler } from './context.js';
 import { Database } from './database.js';
 import { causes } from './error-copy.js';
-import { Cancelled, LeaseLost, Shutdown, sqlstate, Timeout } from './errors.js';
+import { Cancelled, isTransient, LeaseLost, Shutdown, sqlstate, Timeout } from './errors.js';
 import { Vitals } from './health.js';
 import { Lease } from './lease.js';
 import { about, countTasks } from './log.js';
@@ -16,6 +17,7 @@ import { Task } from './task.js';
 import { now, pause, within } from './time.js';
 
 const MAX_PREFETCH_WAIT = 1; // seconds for a claimed task to get a slot
+const LAST_CALLS = 1; // seconds at a shutdown for the calls under way, which may open a lease, claim tasks or find lost ones
 
 export class Worker {
   #config;
@@ -25,6 +27,9 @@ export class Worker {
   #vitals;
   #maintenance;
   #active = false;
+  /** @type {Promise<unknown> | undefined} fulfilled when run() has ended */
+  #ended;
+  #interrupted = false; // the shutdown has stopped a task, which only closing its lease returns without using an attempt
   #drained = false; // exitWhenEmpty ends the worker, which needs no log
   #instance = randomUUID();
   /** @type {Set<Lease>} all but the newest are retired */
@@ -66,13 +71,17 @@ export class Worker {
     response.end(JSON.stringify(health));
   };
 
-  /** Starts a graceful shutdown. */
-  stop() {
+  /** Starts a graceful shutdown, and waits for its end. Errors go to the caller of run(). */
+  async stop() {
     if (this.#shutdownAt === Infinity && !this.#drained) {
       const waiting = this.#running ? `: waiting up to ${this.#config.shutdown} s for ${countTasks(this.#running)}` : '';
       this.#db.log.info(`shutting down${waiting}`, {});
+      for (const lease of this.#leases) lease.mustPoll = true;
+      this.#wakeUp();
     }
     this.#shutdownAt = Math.min(this.#shutdownAt, now() + this.#config.shutdown);
+    const caller = callingHandler();
+    if (!caller || !this.#tasks.has(caller.task)) await this.#ended; // a handler would wait for itself
   }
 
   /**
@@ -82,7 +91,7 @@ export class Worker {
   async main({ cleanup } = {}) {
     let signals = 0;
     const onSignal = () => {
-      this.stop();
+      void this.stop();
       if (++signals > 1) this.#shutdownAt = Math.min(this.#shutdownAt, now());
     };
     process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
@@ -100,10 +109,20 @@ export class Worker {
 
   /** Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler. */
   async run() {
-    await this.#openLease(); // fails fast on bad settings
+    const running = this.#run();
+    this.#ended = Promise.allSettled([running]);
+    await running;
+  }
+
+  async #run() {
+    try {
+      if (this.#shutdownAt === Infinity) await this.#openLease(); // fails fast on bad settings
+    } catch (error) {
+      if (this.#shutdownAt === Infinity || !isTransient(error)) throw error;
+      this.#db.log.warn(`stopped while starting: ${error}`, { error });
+    }
     this.#active = true;
-    void this.#dispatch();
-    for (const job of JOBS) void this.#maintenance.run(job);
+    const loops = [this.#dispatch(), ...JOBS.map((job) => this.#maintenance.run(job))];
     while (this.#supervise()) {
       this.#startPrefetched();
       this.#db.own.closeIdle(this.#config.lease);
@@ -112,16 +131,31 @@ export class Worker {
     this.#active = false;
     this.#done.abort();
     this.#wakeUp();
+    await within(LAST_CALLS, Promise.all(loops));
     try {
-      // A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
-      for (const lease of this.#leases) {
-        if (lease.held()) await lease.close([...this.#stuck]);
-      }
+      const giveUpAt = now() + this.#config.grace;
+      for (const lease of this.#leases) await this.#closeLease(lease, giveUpAt);
     } finally {
       await this.#db.close();
     }
     if (this.#stuck.size) throw new Error(`stuck handlers: tasks ${[...this.#stuck].join(', ')}`);
     if (!this.#drained) this.#db.log.info('the worker has stopped', {});
+  }
+
+  /** @param {Lease} lease @param {number} giveUpAt */
+  async #closeLease(lease, giveUpAt) {
+    while (lease.held()) {
+      try {
+        // A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
+        return await lease.close([...this.#stuck]);
+      } catch (error) {
+        const late = now() >= giveUpAt;
+        if (!isTransient(error) || (late && this.#interrupted)) throw error;
+        this.#db.log.warn(`${late ? 'leaving the lease to expire' : 'retrying close_lease'}: ${error}`, { error });
+        if (late) return;
+        await pause(Math.min(0.5, giveUpAt - now()));
+      }
+    }
   }
 
   async #openLease() {
@@ -139,6 +173,7 @@ export class Worker {
       if (!lease.held()) task.stop(new LeaseLost('the lease is lost'));
       else if (now() >= task.deadline) task.stop(new Timeout('the attempt timed out'));
       else if (now() >= this.#shutdownAt) task.stop(new Shutdown('the worker is shutting down'));
+      this.#interrupted ||= now() >= this.#shutdownAt;
 
       if (!task.ignoresStop(grace)) busy = true;
       else if (!(task.signal.reason instanceof Shutdown)) this.#giveUp(task, lease);
@@ -150,7 +185,7 @@ export class Worker {
   #giveUp(task, lease) {
     if (!this.#stuck.has(task.id)) this.#db.log.error(`task ${task.id} (${task.name}) is stuck, shutting down: ${task.signal.reason}`, about(task));
     this.#stuck.add(task.id);
-    this.stop();
+    void this.stop();
     // It may be running elsewhere, so do not wait for other tasks to finish.
     if (!lease.held() || task.signal.reason instanceof LeaseLost) this.#shutdownAt = Math.min(this.#shutdownAt, now());
   }
@@ -200,8 +235,10 @@ export class Worker {
       await this.#openLease();
       this.#wakeUp();
     } else if (!lease || stopping || !this.#room().slots) {
-      if (!lease?.called) return now() + this.#config.lease;
-      await lease.passOn(stopping);
+      if (!lease) return now() + this.#config.lease;
+      const sent = now();
+      if (!lease.mustPoll && sent < this.#timer) return this.#timer;
+      this.#setTimer(sent, await lease.passOn(stopping));
     } else if (now() < this.#claimAt) {
       return this.#claimAt;
     } else {
@@ -239,20 +276,26 @@ export class Worker {
     this.#vitals.claimSucceeded();
     if (overdue) this.#maintenance.report(overdue);
     if (this.#done.signal.aborted || !lease.held()) return;
+    const { namespace, strictKeys } = this.#config;
     for (const row of rows) {
-      const task = new Task(row, this.#config.namespace, this.#db.log, (owner) => new DatabaseStore(this.#db, owner));
+      const task = new Task(row, { namespace, strictKeys, log: this.#db.log }, (owner) => new DatabaseStore(this.#db, owner));
       this.#tasks.set(task, lease);
       if (this.#running < this.#config.concurrency) void this.#execute(task, lease);
       else this.#prefetched.push({ task, lease, until: now() + MAX_PREFETCH_WAIT });
     }
-    if (this.#timer <= sent) this.#timer = Infinity;
-    if (nextPoll !== null) this.#timer = Math.min(this.#timer, now() + nextPoll);
+    this.#setTimer(sent, nextPoll);
     this.#claimAt = Math.min(this.#timer, now() + this.#config.poll);
     if (this.#config.exitWhenEmpty && !running && !rows.length) {
       this.#drained = await lease.drained();
-      if (this.#drained) this.stop();
+      if (this.#drained) void this.stop();
       this.#claimAt = now() + 0.1;
     }
+  }
+
+  /** @param {number} sent when the poll began @param {number | null} nextPoll */
+  #setTimer(sent, nextPoll) {
+    if (this.#timer <= sent) this.#timer = Infinity;
+    if (nextPoll !== null) this.#timer = Math.min(this.#timer, now() + nextPoll);
   }
 
   /** How many more tasks the worker can start now, and how many it can hold besides. */
