@@ -90,6 +90,11 @@ func (q *pgqueueQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
+func (q *pgqueueQueue) enqueueDelayed(ctx context.Context) error {
+	_, err := plainOrder.Enqueue(ctx, q.client, newOrder(0), pgqueue.WithDelay(24*time.Hour))
+	return err
+}
+
 func (q *pgqueueQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	if !q.grouped {
 		return q.loadInto(ctx, tasks, delayHalf, pgqueue.TaskID{})

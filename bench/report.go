@@ -156,6 +156,8 @@ func (g group) remarks(v variant) string {
 		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
 		addRemark("tuned River p50 %.2f ms", median(pick(v.Samples, extra("peer_p50_ms"))))
 		addRemark("p99 %.2f ms (WAL and CPU average both)", median(pick(v.Samples, extra("peer_p99_ms"))))
+		addRemark("from the enqueue's return p50 %.2f ms", median(pick(v.Samples, extra("returned_p50_ms"))))
+		addRemark("tuned River %.2f ms", median(pick(v.Samples, extra("peer_returned_p50_ms"))))
 	case "W10":
 		addRemark("p99 before %.2f ms", median(pick(v.Samples, extra("baseline_p99_ms"))))
 		addRemark("beside the pruners %.2f ms", median(pick(v.Samples, extra("p99_ms"))))

@@ -120,6 +120,11 @@ func (q *riverQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
+func (q *riverQueue) enqueueDelayed(ctx context.Context) error {
+	_, err := q.client.Insert(ctx, riverArgs(newOrder(0)), &river.InsertOpts{ScheduledAt: time.Now().Add(24 * time.Hour)})
+	return err
+}
+
 func (q *riverQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 	later := &river.InsertOpts{ScheduledAt: time.Now().Add(time.Hour)}
 	return batches(tasks, func(from, to int) error {

@@ -38,6 +38,20 @@ type queue interface {
 	work(ctx context.Context, config workConfig) error
 }
 
+// delayer is a queue that the workloads for idle workers give one delayed task, as most real queues have.
+type delayer interface {
+	// enqueueDelayed enqueues a task that is due in a day.
+	enqueueDelayed(ctx context.Context) error
+}
+
+// addDelayed enqueues that task if q is a delayer, and returns the number of tasks that it has added.
+func addDelayed(ctx context.Context, q queue) (int, error) {
+	if d, ok := q.(delayer); ok {
+		return 1, d.enqueueDelayed(ctx)
+	}
+	return 0, nil
+}
+
 type workConfig struct {
 	concurrency int
 	handle      func()

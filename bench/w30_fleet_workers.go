@@ -31,6 +31,7 @@ type fleet struct {
 	instance *instance
 	pool     *pgxpool.Pool // one connection, for the producer and for reading the counters
 	producer queue
+	delayed  int           // tasks that stay pending
 	offset   time.Duration // when tasks are sent within each fleetGap, so that the fleets of a group do not work at the same moments
 	calls    atomic.Int64  // round trips of the workers
 
@@ -58,6 +59,9 @@ func newFleet(ctx context.Context, spec fleetSpec, room int) (_ *fleet, err erro
 		return nil, err
 	}
 	if f.pool, f.producer, err = f.instance.connect(ctx, 1); err != nil {
+		return nil, err
+	}
+	if f.delayed, err = addDelayed(ctx, f.producer); err != nil {
 		return nil, err
 	}
 	return f, f.server.checkpoint(ctx)
@@ -103,7 +107,7 @@ func (f *fleet) run(ctx context.Context, measure func(context.Context) error) er
 	if err != nil {
 		return err
 	}
-	if found != (counts{settled: len(f.runs)}) {
+	if found != (counts{pending: f.delayed, settled: len(f.runs)}) {
 		return fmt.Errorf("%d tasks are pending and %d settled of %d", found.pending, found.settled, len(f.runs))
 	}
 	return f.checkRuns()

@@ -92,10 +92,9 @@ func (e *env) latencyOf(ctx context.Context, tasks int, gap func(took time.Durat
 			if err := pause(ctx, wait); err != nil {
 				return s, err
 			}
-			if took, err = pickUp(ctx, w.producer, n, w.started, w.ended); err != nil {
+			if took, err = w.pickUp(ctx, n); err != nil {
 				return s, err
 			}
-			w.latencies = append(w.latencies, took.Seconds()*1000)
 		}
 	}
 	if s, err = e.since(ctx, start, tasks*len(workers), time.Since(start.at)); err != nil {
@@ -106,6 +105,7 @@ func (e *env) latencyOf(ctx context.Context, tasks int, gap func(took time.Durat
 	for _, w := range workers {
 		sorted := slices.Sorted(slices.Values(w.latencies[warm:]))
 		s.Extra[prefix+"p50_ms"], s.Extra[prefix+"p99_ms"] = percentile(sorted, 50), percentile(sorted, 99)
+		s.Extra[prefix+"returned_p50_ms"] = percentile(slices.Sorted(slices.Values(w.afterReturn[warm:])), 50)
 		prefix = "peer_"
 		err = errors.Join(err, w.finish(ctx))
 	}
@@ -119,7 +119,9 @@ type idleWorker struct {
 	started   chan time.Time
 	ended     chan error
 	stop      context.CancelFunc
-	latencies []float64
+	delayed   int
+
+	latencies, afterReturn []float64 // in ms, from the call of enqueue and from its return
 }
 
 // startIdle empties the system's tables, and starts a worker in this process. The connections of the worker and of its producer stay open
@@ -137,13 +139,17 @@ func (e *env) startIdle(ctx context.Context, system system) (*idleWorker, error)
 		return nil, err
 	}
 	context.AfterFunc(ctx, pool.Close)
+	delayed, err := addDelayed(ctx, producer)
+	if err != nil {
+		return nil, err
+	}
 	workerPool, worker, err := i.connect(ctx, workerConnections)
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, workerPool.Close)
 	working, stop := context.WithCancel(ctx)
-	w := &idleWorker{instance: i, producer: producer, started: make(chan time.Time, 1), ended: make(chan error, 1), stop: stop}
+	w := &idleWorker{instance: i, producer: producer, started: make(chan time.Time, 1), ended: make(chan error, 1), stop: stop, delayed: delayed}
 	go func() {
 		w.ended <- worker.work(working, workConfig{concurrency: idleConcurrency, handle: func() { w.started <- time.Now() }})
 	}()
@@ -160,23 +166,27 @@ func (w *idleWorker) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if found.pending != 0 || found.settled != noHistory && found.settled != len(w.latencies) {
+	if found.pending != w.delayed || found.settled != noHistory && found.settled != len(w.latencies) {
 		return fmt.Errorf("%s: %d tasks are pending and %d settled of %d", w.instance.name, found.pending, found.settled, len(w.latencies))
 	}
 	return w.instance.cleanUp(ctx, false)
 }
 
-func pickUp(ctx context.Context, q queue, number int, started <-chan time.Time, ended <-chan error) (time.Duration, error) {
+// pickUp enqueues a task, and records and returns the time until its handler starts.
+func (w *idleWorker) pickUp(ctx context.Context, number int) (time.Duration, error) {
 	called := time.Now()
-	if err := q.enqueuePlain(ctx, number); err != nil {
+	if err := w.producer.enqueuePlain(ctx, number); err != nil {
 		return 0, err
 	}
+	returned := time.Now()
 	timeout := time.NewTimer(10 * time.Second)
 	defer timeout.Stop()
 	select {
-	case at := <-started:
+	case at := <-w.started:
+		w.latencies = append(w.latencies, at.Sub(called).Seconds()*1000)
+		w.afterReturn = append(w.afterReturn, at.Sub(returned).Seconds()*1000)
 		return at.Sub(called), nil
-	case err := <-ended:
+	case err := <-w.ended:
 		return 0, errors.Join(errors.New("the worker ended"), err)
 	case <-timeout.C:
 		return 0, errors.New("no handler started within 10 s")
