@@ -114,12 +114,12 @@ func (e *env) latencyOf(ctx context.Context, tasks int, gap func(took time.Durat
 
 // idleWorker holds a worker that was started on empty tables, and the producer that enqueues tasks for it.
 type idleWorker struct {
-	instance  *instance
-	producer  queue
-	started   chan time.Time
-	ended     chan error
-	stop      context.CancelFunc
-	delayed   int
+	instance *instance
+	producer queue
+	started  chan time.Time
+	ended    chan error
+	stop     context.CancelFunc
+	delayed  int
 
 	latencies, afterReturn []float64 // in ms, from the call of enqueue and from its return
 }

@@ -36,10 +36,10 @@ type claimPacer struct {
 
 	listening   bool // notifications reached the worker at its last claim
 	streaming   bool
-	lastTasksAt time.Time // when a claim last returned tasks
+	lastTasksAt time.Time     // when a claim last returned tasks
 	pause       time.Duration // between periodic polls: shorter than poll for a while if the worker does not listen
-	nextPoll    time.Time // the earliest time at which the database has asked for a claim; zero if there is none
-	routine     bool      // only the passing of time causes the next claim
+	nextPoll    time.Time     // the earliest time at which the database has asked for a claim; zero if there is none
+	routine     bool          // only the passing of time causes the next claim
 
 	wokenSoon   bool // the worker's last wait was ended by a wake-up and lasted less than idleAfter.
 	futileWakes int
