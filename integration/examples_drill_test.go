@@ -79,10 +79,9 @@ func (c *conformanceEnv) drill(t *testing.T, hog string) {
 		total += perIncident
 	}
 	start := func() *Process {
-		since := Value[string](t, c.pool, "select now()::text")
+		known := Value[[]string](t, c.pool, "select array(select worker from pgqueue.lease)")
 		c.spawn(t)
-		c.p.Stdout.Await(t, "health ", 1)
-		c.await(t, c.p, "open a lease", "pgqueue.list_workers() where started_at > $1::text::timestamptz", since)
+		c.await(t, c.p, "open a lease", "pgqueue.lease where worker <> all ($1)", known)
 		return c.p
 	}
 	stop := func(p *Process) {

@@ -26,7 +26,8 @@ func newCertificates(t *testing.T) (caFile, server string) {
 	noError(t, err)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	noError(t, err)
-	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	name := pkix.Name{CommonName: rand.Text()}
+	ca := &x509.Certificate{Subject: name, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	sign := func(c *x509.Certificate, subject *ecdsa.PrivateKey) string {
 		c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 		der, err := x509.CreateCertificate(rand.Reader, c, ca, subject.Public(), caKey)
