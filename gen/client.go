@@ -32,6 +32,9 @@ type args struct {
 func (a *args) add(name, cast string, value any) {
 	if len(a.values) > 0 {
 		a.text.WriteString(", ")
+	} else { // enough for most calls
+		a.text.Grow(192)
+		a.values = make([]any, 0, 8)
 	}
 	a.values = append(a.values, a.encode(value))
 	a.text.WriteString(name + " => $" + strconv.Itoa(len(a.values)) + "::" + cast)

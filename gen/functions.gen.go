@@ -3573,7 +3573,7 @@ func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	optional(&a, "expires_after", "interval", p.ExpiresAfter)
 	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	optionalSlice(&a, "resource_costs", "jsonb", p.ResourceCosts)
-	return one(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
+	return onePacked(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
 }
 
 // EnqueueArraysParams are the arguments of pgqueue.enqueue_arrays, which [EnqueueArrays] describes. Nil fields are omitted, so
@@ -3784,7 +3784,7 @@ func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, 
 	optional(&a, "expires_after", "interval", p.ExpiresAfter)
 	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	optionalSlice(&a, "resource_costs", "jsonb", p.ResourceCosts)
-	return one(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
+	return onePacked(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
 }
 
 // ExpandIDParams are the arguments of pgqueue.expand_id, which [ExpandID] describes. Nil fields are omitted, so the function's
@@ -6977,7 +6977,7 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 	optional(&a, "expires_after", "interval", p.ExpiresAfter)
 	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	optionalSlice(&a, "resource_costs", "jsonb", p.ResourceCosts)
-	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
+	return onePacked(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
 }
 
 // TryEnqueueUniqueParams are the arguments of pgqueue.try_enqueue_unique, which [TryEnqueueUnique] describes. Nil fields are
@@ -7051,7 +7051,7 @@ func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Rec
 	optional(&a, "expires_after", "interval", p.ExpiresAfter)
 	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	optionalSlice(&a, "resource_costs", "jsonb", p.ResourceCosts)
-	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
+	return onePacked(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
 }
 
 // UniqueKeyParams are the arguments of pgqueue.unique_key, which [UniqueKey] describes. Nil fields are omitted, so the

@@ -216,6 +216,8 @@ func (e emitter) result(f function) (returns, call string) {
 	helper, list := "one", ""
 	if r.set {
 		helper, list = "many", "[]"
+	} else if strings.Contains(f.sql, "enqueue") { // called once per task
+		helper = "onePacked"
 	}
 	return fmt.Sprintf("(%s%s, error)", list, r.typ), fmt.Sprintf("%s(ctx, db, %s, %q, &a, %s)", helper, columns, f.sql, targets)
 }

@@ -59,7 +59,7 @@ begin
 	while r.lock_key is not null loop
 		-- Most keys are new, so check that the key has a row before running the larger query for its holder. Trying the insert first would
 		-- make a duplicate wait for an open transaction that has completed the holder.
-		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
+		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
 		order by l.key desc limit 1;
 		if not found then
 			v_id_time := coalesce(v_id_time, pgqueue._now());

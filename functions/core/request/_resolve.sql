@@ -17,11 +17,12 @@ declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
 	v_resolve_keys boolean;
-	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
-		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
-		and (octet_length(r.active_key) <@ int4range '[1,512]'
-			and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
+	v_valid boolean := (pgqueue._valid_key(r.active_key) and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
 begin
+	if y.name is null then -- a declaration has checked both names
+		v_valid := v_valid and octet_length(p_namespace) <@ int4range '[1,48]' and octet_length(r.task_name) <@ int4range '[1,200]'
+			and p_namespace || r.task_name !~ E'[\u0001-\u001f\u007f-\u009f]';
+	end if;
 	if num_nonnulls(r.queue, r.priority, r.max_attempts, y.queue, y.priority, y.max_attempts) > 0 then
 		v_valid := v_valid and (r.priority <@ int4range '[-100,100]' and r.max_attempts <@ int4range '[1,10000]'
 			and octet_length(r.queue) <= 200 and r.queue !~ E'^[*]?$|[\u0001-\u001f\u007f-\u009f]') is not false;
@@ -32,14 +33,15 @@ begin
 	if r.metadata is not null then
 		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
 	end if;
-	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
-		if y.policy is not null then
-			-- Reuse the type's precomputed policy if the request changes none of its four durations. The durations are compared byte by
-			-- byte, because the = operator considers '1 month', which is an invalid setting, equal to '30 days', which is valid.
-			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
-				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
-		end if;
-		if r.policy is null then
+	if y.policy is not null then
+		-- Reuse the type's precomputed policy if the request has no durations, or the same ones. They are compared byte by byte, because
+		-- the = operator considers '1 month', which is an invalid setting, equal to '30 days', which is valid.
+		r.policy := case when coalesce(r.backoff, r.max_backoff, r.timeout, r.lease) is null
+			or array_send(array[r.backoff, r.max_backoff, r.timeout, r.lease])
+				= array_send(array[y.backoff, y.max_backoff, y.timeout, y.lease]) then y.policy end;
+	end if;
+	if r.policy is null then
+		if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff),
 				coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease));
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;

@@ -13,8 +13,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('share_keys', share_keys.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_problem text := coalesce(pgqueue._name_error('task_name', share_keys.task_name, 200),
-		pgqueue._name_error('former_name', share_keys.former_name, 200));
+	v_problem text := coalesce(pgqueue._name_error('namespace', v_namespace, 48),
+		pgqueue._name_error('task_name', share_keys.task_name, 200), pgqueue._name_error('former_name', share_keys.former_name, 200));
 	v_key_name text := share_keys.task_name;
 	v_known boolean;
 begin
