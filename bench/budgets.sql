@@ -12,6 +12,8 @@ $$;
 select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true);
 select pgqueue.declare_task('windowed', timeout => '1 minute', window_key_required => true, window_length => '1 day');
 select pgqueue.declare_task('latest', timeout => '1 minute', active_key_required => true, on_duplicate => 'LATEST');
+select pgqueue.declare_task('by_selector', timeout => '1 minute', active_key_selector => '$.order_id');
+select pgqueue.declare_task('by_template', timeout => '1 minute', active_key_template => 'order:{$.tenant}:{$.order_id}');
 select pgqueue.declare_task('selected', timeout => '1 minute', active_key_selector => '$.order_id',
 	resource_keys => array['tenant:{$.tenant}'], fairness_key => 'tenant:{$.tenant}');
 select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true, namespace => 'work');

@@ -32,3 +32,6 @@
 {{- /* The time until the next wake_step, if a job has found a task to unblock. Normally the transaction that ends a wait unblocks the
 task, but it can miss one that is being enqueued concurrently. If a task has just been missed, another is likely to be missed soon. */ -}}
 {{- define "after a missed wake-up" }}interval '0.1 seconds'{{ end -}}
+
+{{- /* The member of a request's metadata that lists, with commas between them, the other members that a tracing propagator added. */ -}}
+{{- define "trace fields" }}'pgqueue.trace_fields'{{ end -}}

@@ -151,6 +151,7 @@
 {{ template "core/key/_window_key.sql" . }}
 {{ template "core/key/_derived_key.sql" . }}
 {{ template "core/key/_key_name.sql" . }}
+{{ template "core/key/_without_trace.sql" . }}
 {{ template "core/key/_fingerprint.sql" . }}
 {{ template "core/key/_legacy_resource_key_order.sql" . }}
 {{ template "core/key/_matches_legacy_fingerprint.sql" . }}

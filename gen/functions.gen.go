@@ -4211,8 +4211,9 @@ type FingerprintParams struct {
 // and the sequence key. Enqueues with the same window key and different fingerprints conflict (PQ001).
 //
 // The queue defaults to 'default' and the priority to 0; a declared type's defaults are not applied. The hash excludes the
-// policy (max_attempts, backoff, timeout, lease, continue_sequence, expiry, resource_costs), the window length and the metadata
-// fields traceparent and tracestate. Empty metadata counts as none.
+// policy (max_attempts, backoff, timeout, lease, continue_sequence, expiry, resource_costs), the window length and the trace
+// context: the metadata fields traceparent, tracestate and pgqueue.trace_fields, and those that the last one lists, separated
+// by commas. Empty metadata counts as none.
 func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)

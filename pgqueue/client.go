@@ -21,6 +21,13 @@ const schemaNeeded = 35
 type Config struct {
 	// Namespace is the namespace of the client's tasks. Defaults to "default".
 	Namespace string
+	// StrictKeys rejects the requests of a [TaskType] that may not be deduplicated as intended. By default they are enqueued, with one
+	// warning per type. New programs should set it. It applies to:
+	//
+	//   - an empty key in WithActiveKey or WithWindowKey ([ErrInvalidKey])
+	//   - an option whose key or window differs from the type's ([ErrKeyMismatch])
+	//   - arguments that lose data as JSON, through invalid UTF-8 or a nested struct without exported fields ([ErrInvalidArgument])
+	StrictKeys bool
 	// Middleware wraps the client's enqueues and its workers' handlers. The first element is the outermost wrapper.
 	Middleware []Middleware
 	// NoCoalescing makes the client send each Enqueue call separately. By default, concurrent calls are batched into one transaction for
@@ -52,6 +59,7 @@ type Client struct {
 	pool       *pgxpool.Pool // nil in a client from NewSQLClient
 	db         *conn.DB
 	namespace  string
+	strictKeys bool
 	log        *slog.Logger
 	middleware []Middleware
 	hooks      Hooks
@@ -82,7 +90,7 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 	}
 	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
 	c.release, c.declarations = optional(config.Release), newOwnDeclarations()
-	c.warned = new(sync.Map)
+	c.warned, c.strictKeys = new(sync.Map), config.StrictKeys
 	if c.namespace == "" {
 		c.namespace = "default"
 	}

@@ -92,6 +92,7 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 		Backoff: optional(o.Backoff), MaxBackoff: optional(o.MaxBackoff), Timeout: optional(o.Timeout), Lease: optional(o.Lease),
 		WindowLength: optional(o.Window), KnownSettings: knownSettings,
 		ExpiresAfter: optional(o.ExpiresAfter), WindowKeyOnly: optional(o.WindowKeyOnly),
+		ActiveKeyTemplate: optional(o.ActiveKeyTemplate), WindowKeyTemplate: optional(o.WindowKeyTemplate),
 	}
 	yes, whole := true, "$"
 	if o.UniqueWhileActive != nil {
@@ -120,6 +121,7 @@ func typeArguments(p gen.DeclareTaskParams) map[string]any {
 		"active_key_required": p.ActiveKeyRequired, "active_key_selector": p.ActiveKeySelector, "window_key_required": p.WindowKeyRequired,
 		"window_key_only": p.WindowKeyOnly, "on_failure": p.OnFailure, "on_failure_discarded": p.OnFailureDiscarded,
 		"continue_sequence": p.ContinueSequence, "known_settings": p.KnownSettings,
+		"active_key_template": p.ActiveKeyTemplate, "window_key_template": p.WindowKeyTemplate,
 	}
 	for name, d := range map[string]*time.Duration{
 		"backoff": p.Backoff, "max_backoff": p.MaxBackoff, "timeout": p.Timeout, "lease": p.Lease, "window_length": p.WindowLength,
@@ -131,8 +133,9 @@ func typeArguments(p gen.DeclareTaskParams) map[string]any {
 }
 
 // Register declares task types in the database. A declared type's defaults also apply to enqueues from SQL or other languages. If the type
-// has an active key or window key, the database rejects enqueues that lack that key. Calling Register is optional, unless the type sets
-// [TaskOptions.OnFailure]. The client's database role needs the privileges that pgqueue.grant_admin grants.
+// has an active key or window key, the database rejects enqueues that lack that key, or builds it from a template (see
+// [TaskOptions.ActiveKeyTemplate]). Calling Register is optional, unless the type sets [TaskOptions.OnFailure]. The client's database role
+// needs the privileges that pgqueue.grant_admin grants.
 //
 // Register replaces an earlier declaration, but keeps that declaration's resource_keys, resource_costs, fairness_key, sequence_key and
 // max_payload_bytes, which only pgqueue.declare_task can set. [TaskOptions.ResourceKeys], ResourceCosts, FairnessKey and SequenceKey are

@@ -36,24 +36,37 @@ func encodeValue(what string, v any) (json.RawMessage, error) {
 // encode returns args as a JSON payload. It returns an error in two cases in which encoding/json would silently lose data. The first is a
 // struct with only unexported fields, which is encoded as {}. The second is invalid UTF-8 in a type with UniquePayload. encoding/json
 // replaces the invalid bytes, so different arguments could get the same payload and be treated as duplicates.
-func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
-	payload, err := marshal("payload", args)
-	if err != nil {
-		return nil, err
+//
+// A nested struct of that kind, and invalid UTF-8 in another type, are only problems. They matter for any type, because the database may
+// have a declaration that takes a key from the payload.
+func (t *TaskType[T]) encode(args T) (payload json.RawMessage, problems []keyProblem, err error) {
+	if payload, err = marshal("payload", args); err != nil {
+		return nil, nil, err
 	}
 	o := &t.options
 	// Arguments with only unexported fields are allowed if the type has key functions, because the fields may exist only to compute keys.
 	// They are never allowed with UniquePayload, because all tasks would have the payload {} and be duplicates of each other.
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
-	if string(payload) == "{}" && (o.UniquePayload || !keysReadArgs) && onlyUnexported(args) {
-		return nil, invalidArgument("%T has only unexported fields, so its payload is always {}: export them or implement json.Marshaler", args)
+	const remedy = "export them or implement json.Marshaler"
+	if string(payload) == "{}" && onlyUnexported(args) {
+		if o.UniquePayload || !keysReadArgs {
+			return nil, nil, invalidArgument("%T has only unexported fields, so its payload is always {}: %s", args, remedy)
+		}
+	} else if bytes.Contains(payload, []byte("{}")) {
+		if lost := emptiedStruct(reflect.ValueOf(args), map[reflect.Value]bool{}); lost != nil {
+			problems = append(problems, lossyPayload(fmt.Sprintf("%s has only unexported fields: %s", lost, remedy)))
+		}
 	}
 	// encoding/json writes \ufffd for invalid UTF-8. A valid json.RawMessage can contain that escape too, so if the payload has it, check
 	// whether args really contains invalid UTF-8.
-	if o.UniquePayload && bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
-		return nil, invalidArgument("a string is not valid UTF-8, so UniquePayload cannot tell it from others: use []byte for binary data")
+	if bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
+		if o.UniquePayload {
+			return nil, nil, invalidArgument(
+				"a string is not valid UTF-8, so UniquePayload cannot tell it from others: use []byte for binary data")
+		}
+		problems = append(problems, lossyPayload("a string is not valid UTF-8: use []byte for binary data"))
 	}
-	return payload, nil
+	return payload, problems, nil
 }
 
 // onlyUnexported reports whether args is a struct that holds data but has no field that JSON could encode.

@@ -38,6 +38,9 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 		if members[i].GroupID != (TaskID{}) {
 			return Receipt{}, invalidArgument("member %d: GroupID (WithGroup) is set, but an enqueue joins only one group; set it on the last task instead", i+1)
 		}
+		if err := c.strictError(&members[i]); err != nil {
+			return Receipt{}, fmt.Errorf("member %d: %w", i+1, err)
+		}
 	}
 	group, err := c.OpenGroupTx(ctx, tx, last)
 	if err != nil || group.Disposition == Reused {

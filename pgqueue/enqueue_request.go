@@ -20,7 +20,7 @@ type Request struct {
 	// without Latest.
 	Unique bool
 	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
-	// characters.
+	// characters. Empty means that the request passes no key.
 	ActiveKey string
 	// WindowKey is an idempotency key. For the duration Window after the first request is accepted, repeating the request returns the same
 	// task.
@@ -82,8 +82,7 @@ type Request struct {
 	err error // an error from building the request, which is returned when it is enqueued; see TaskType.Request
 	// byPayload makes Unique derive an active key from the payload even if the request has a window key; see TaskOptions.UniquePayload.
 	byPayload bool
-	// replacedKeys names the keys that the type computed and an EnqueueOption then replaced.
-	replacedKeys []string
+	problems  []keyProblem
 }
 
 // bind copies the fields of a.requests to the arguments of an SQL call. Each line below names three possible destinations for a field: a
@@ -236,6 +235,10 @@ type TaskOptions[T any] struct {
 	// request returns the same task, and a different request with that key fails with ErrConflict.
 	UniqueRequest func(args T) string
 	Window        time.Duration
+	// ActiveKeyTemplate and WindowKeyTemplate, such as "order:{$.shop}:{$.id}", describe the keys that UniqueWhileActive and UniqueRequest
+	// return, with JSON paths into the payload. After Client.Register, the database builds the same keys for producers that pass none, and
+	// rejects other keys with ErrKeyMismatch. They cannot be used with a Codec.
+	ActiveKeyTemplate, WindowKeyTemplate string
 	// WindowKeyOnly compares requests only by the key that UniqueRequest returns. A different request with the same key then returns the
 	// first request's task instead of ErrConflict.
 	WindowKeyOnly bool
@@ -281,6 +284,10 @@ func (o *TaskOptions[T]) conflict() string {
 		return "UniqueRequest and a positive Window must be set together"
 	case o.WindowKeyOnly && o.UniqueRequest == nil:
 		return "WindowKeyOnly needs UniqueRequest"
+	case o.ActiveKeyTemplate != "" && o.UniqueWhileActive == nil: // or the type would have no key until it is registered
+		return "ActiveKeyTemplate needs UniqueWhileActive"
+	case o.WindowKeyTemplate != "" && o.UniqueRequest == nil:
+		return "WindowKeyTemplate needs UniqueRequest"
 	case o.ExpiresAfter < 0:
 		return "ExpiresAfter must not be negative"
 	case o.Latest && !o.UniquePayload && o.UniqueWhileActive == nil:
@@ -296,7 +303,7 @@ func (o *TaskOptions[T]) conflict() string {
 // fill builds the request for args in *r, and stores any error in r.err. It does not return the Request by value, because the struct is
 // large and a batch would have to copy one for each task.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
-	payload, err := t.encode(args)
+	payload, problems, err := t.encode(args)
 	if err != nil {
 		r.err = fmt.Errorf("pgqueue: arguments of task %s: %w", t.name, err)
 		return
@@ -306,7 +313,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
 		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost, ContinueSequence: o.ContinueSequence,
-		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly,
+		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly, problems: problems,
 	}
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
@@ -386,13 +393,23 @@ func withExpiry(at time.Time, after time.Duration) EnqueueOption {
 // WithGroup adds the task to an open group; see [Client.OpenGroup].
 func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = id } }
 
-// WithActiveKey sets the active key. If that replaces one that the type computes, the client logs a warning, once per type.
-func WithActiveKey(key string) EnqueueOption { return func(r *Request) { r.ActiveKey = key } }
+// WithActiveKey sets the active key. If it is empty, or replaces one that the type computes, see [Config.StrictKeys].
+func WithActiveKey(key string) EnqueueOption {
+	return func(r *Request) {
+		if r.ActiveKey = key; key == "" {
+			r.note(emptyOption("active_key"))
+		}
+	}
+}
 
-// WithWindowKey sets the window key. If that replaces one that the type computes, the client logs a warning, once per type. The window is
-// rounded to milliseconds.
+// WithWindowKey sets the window key. The window is rounded to milliseconds. If the key is empty, or either differs from the type's, see
+// [Config.StrictKeys].
 func WithWindowKey(key string, window time.Duration) EnqueueOption {
-	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
+	return func(r *Request) {
+		if r.WindowKey, r.Window = key, wholeMilliseconds(window); key == "" {
+			r.note(emptyOption("window_key"))
+		}
+	}
 }
 
 // WithWindowKeyOnly compares only the window key; see [Request.WindowKeyOnly].

@@ -57,8 +57,9 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 		if name == "OnFailureDiscarded" {
 			with.options.OnFailure, without.options.OnFailure = &TaskType[int]{}, &TaskType[int]{}
 		}
-		// A Request has no field for the OnFailure options, which take effect only through Register.
-		if !strings.HasPrefix(name, "OnFailure") && reflect.DeepEqual(with.Request(1), without.Request(1)) {
+		// A Request has no field for the OnFailure options and the templates, which take effect only through Register.
+		if !strings.HasPrefix(name, "OnFailure") && !strings.HasSuffix(name, "Template") &&
+			reflect.DeepEqual(with.Request(1), without.Request(1)) {
 			t.Errorf("Request drops TaskOptions.%s", name)
 		}
 		// Register omits five options. ResourceKeys, ResourceCosts and FairnessKey are Go functions, which the database cannot call.

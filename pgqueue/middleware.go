@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,10 +42,13 @@ var errRequests = errors.New("pgqueue: a middleware changed the number of reques
 
 // withMiddleware calls send, wrapped in the client's Enqueue middleware, and returns one outcome per request. It returns errRequests if a
 // middleware changes the number of requests or outcomes.
-func (c *Client) withMiddleware(ctx context.Context, requests []Request, send EnqueueFunc) ([]Outcome, error) {
-	for i := range requests {
-		c.warnOfReplacedKeys(ctx, &requests[i])
-	}
+func (c *Client) withMiddleware(ctx context.Context, requests []Request, send EnqueueFunc) (outcomes []Outcome, err error) {
+	requests = c.checkAllKeys(ctx, requests)
+	defer func() {
+		for i := range outcomes {
+			c.warnOfOwnTask(ctx, &outcomes[i].Receipt)
+		}
+	}()
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Enqueue != nil }) {
 		return send(ctx, requests)
 	}
@@ -58,7 +63,7 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 			next = m.Enqueue(next)
 		}
 	}
-	outcomes, err := next(ctx, slices.Clone(requests))
+	outcomes, err = next(ctx, slices.Clone(requests))
 	if err == nil && len(outcomes) != len(requests) {
 		err = errRequests
 	}
@@ -70,8 +75,10 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
 	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {
-		c.warnOfReplacedKeys(ctx, &r)
-		return hooked(ctx, r)
+		c.checkKeys(ctx, &r)
+		receipt, err := hooked(ctx, r)
+		c.warnOfOwnTask(ctx, &receipt)
+		return receipt, err
 	}
 	outcomes, err := c.withMiddleware(ctx, []Request{r}, func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		receipt, err := hooked(ctx, requests[0])
@@ -114,9 +121,13 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 	return next(ctx, newTask(c, r, r.Payload))
 }
 
-// SetTrace adds the fields of a trace context (traceparent, tracestate) to the request's metadata. It does nothing if the metadata is set
-// to something other than a JSON object. The trace fields are ignored when requests with the same window key are compared, because a
-// repeated request has a different span.
+// traceFields is the member of a request's metadata that tells the database which others belong to the trace context. It is a string,
+// because handlers may decode the metadata as a map of strings.
+const traceFields = "pgqueue.trace_fields"
+
+// SetTrace adds the fields of a trace context, such as traceparent and baggage, to the request's metadata. It does nothing if the metadata
+// is set to something other than a JSON object. The fields are ignored when requests with the same window key are compared, because a
+// repeated request has a different span. To that end, it lists all but traceparent and tracestate in the field pgqueue.trace_fields.
 func (r *Request) SetTrace(members map[string]string) {
 	if len(members) == 0 {
 		return
@@ -124,6 +135,18 @@ func (r *Request) SetTrace(members map[string]string) {
 	metadata := map[string]json.RawMessage{}
 	if r.Metadata != nil && json.Unmarshal(r.Metadata, &metadata) != nil || metadata == nil {
 		return // the metadata is not a JSON object, so the trace fields cannot be added
+	}
+	var earlier string
+	if listed, ok := metadata[traceFields]; ok && json.Unmarshal(listed, &earlier) != nil {
+		r.err = invalidArgument("the metadata's field %s is %s, it must be a string", traceFields, clip(listed))
+		return
+	}
+	names := slices.AppendSeq(strings.Split(earlier, ","), maps.Keys(members))
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" || name == "traceparent" || name == "tracestate" })
+	if len(names) > 0 {
+		slices.Sort(names)
+		members = maps.Clone(members)
+		members[traceFields] = strings.Join(slices.Compact(names), ",")
 	}
 	for name, value := range members {
 		text, err := json.Marshal(value)

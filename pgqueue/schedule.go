@@ -103,7 +103,7 @@ func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.T
 }
 
 func (c *Client) scheduleParams(ctx context.Context, s Schedule) (gen.DeclareScheduleParams, error) {
-	c.warnOfReplacedKeys(ctx, &s.task)
+	c.checkKeys(ctx, &s.task)
 	task, err := s.item(c.codec)
 	return gen.DeclareScheduleParams{
 		Name: s.options.Name, Task: task, Cron: optional(s.options.Cron), Every: optional(s.options.Every), Zone: optional(s.options.Zone),
@@ -146,7 +146,7 @@ func (c *Client) logCronWarning(ctx context.Context, s Schedule, warning *string
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items, names := make([]map[string]any, len(all)), make([]string, len(all))
 	for i, s := range all {
-		c.warnOfReplacedKeys(ctx, &s.task)
+		c.checkKeys(ctx, &s.task)
 		task, err := s.item(c.codec)
 		if err != nil {
 			return err

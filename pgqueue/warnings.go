@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"bytes"
-	"context"
 	"encoding"
 	"encoding/json"
 	"reflect"
@@ -15,29 +14,6 @@ import (
 func (c *Client) firstWarning(taskName, subject string) bool {
 	_, warned := c.warned.LoadOrStore([2]string{taskName, subject}, true)
 	return !warned
-}
-
-// applyOptions applies an enqueue's options to the request that its type has built, and notes which computed keys they replace.
-func (r *Request) applyOptions(options []EnqueueOption) {
-	active, window := r.ActiveKey, r.WindowKey
-	for _, option := range options {
-		option(r)
-	}
-	if r.ActiveKey != active && (active != "" || r.byPayload) {
-		r.replacedKeys = append(r.replacedKeys, "active_key")
-	}
-	if r.WindowKey != window && window != "" {
-		r.replacedKeys = append(r.replacedKeys, "window_key")
-	}
-}
-
-func (c *Client) warnOfReplacedKeys(ctx context.Context, r *Request) {
-	for _, key := range r.replacedKeys {
-		if c.firstWarning(r.TaskName, key) {
-			c.log.WarnContext(ctx, "an enqueue option replaces a key that the task type computes, so the task does not match others with the same arguments",
-				"name", r.TaskName, "key", key)
-		}
-	}
 }
 
 // encodeResult encodes the result of a step, and warns if that empties a struct.

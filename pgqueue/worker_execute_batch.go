@@ -38,6 +38,7 @@ var errLeftBatch = errors.New("the task's batch has ended without it")
 type batchRound struct {
 	w           *Worker
 	batchType   *batchType
+	runs        []*run
 	start       time.Time
 	stackMarker *run // a dummy run that marks the batch handler's goroutine in stack dumps; see run.invoke
 
@@ -77,7 +78,7 @@ func (w *Worker) executeRounds(typ *batchType, runs []*run) {
 		return
 	}
 	b := &batchRound{
-		w: w, batchType: typ, start: time.Now(), stackMarker: &run{},
+		w: w, batchType: typ, runs: runs, start: time.Now(), stackMarker: &run{},
 		joined: make(chan *batchMember), left: make(chan *run), done: make(chan struct{}),
 	}
 	b.execute(runs)

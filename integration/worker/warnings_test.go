@@ -14,41 +14,6 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func TestReplacedKeysWarnOnce(t *testing.T) {
-	t.Parallel()
-	e, ctx := NewEnv(t), t.Context()
-	client, log := releaseClient(t, e, 0)
-	type options = pgqueue.TaskOptions[int]
-	key := func(int) string { return "computed" }
-	for name, c := range map[string]struct {
-		options  options
-		option   pgqueue.EnqueueOption
-		warnings int
-	}{
-		"active":  {options{UniqueWhileActive: key}, pgqueue.WithActiveKey("other"), 1},
-		"payload": {options{UniquePayload: true}, pgqueue.WithActiveKey("other"), 1},
-		"window":  {options{UniqueRequest: key, Window: time.Hour}, pgqueue.WithWindowKey("other", time.Hour), 1},
-		"same":    {options{UniqueWhileActive: key}, pgqueue.WithActiveKey("computed"), 0},
-		"added":   {options{UniqueWhileActive: key}, pgqueue.WithWindowKey("other", time.Hour), 0},
-	} {
-		for path, send := range map[string]func(pgqueue.Request) error{
-			"single": func(r pgqueue.Request) error { return ErrorOf(client.Enqueue(ctx, r)) },
-			"graph": func(r pgqueue.Request) error {
-				return ErrorOf(client.EnqueueGraph(ctx, pgqueue.Chain(r), pgqueue.GraphOptions{}))
-			},
-			"schedule": func(r pgqueue.Request) error {
-				return ErrorOf(client.Schedule(ctx, r.Schedule(pgqueue.ScheduleOptions{Name: name, Every: time.Hour})))
-			},
-		} {
-			r := pgqueue.Define(name+"_"+path, c.options).Request(1, c.option)
-			NoError(t, errors.Join(send(r), send(r)))
-			if got := strings.Count(log.String(), "name="+r.TaskName); got != c.warnings || got > 0 && r.ActiveKey+r.WindowKey != "other" {
-				t.Errorf("%d warnings for %+v", got, r)
-			}
-		}
-	}
-}
-
 func TestEmptiedStepResultsWarnOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

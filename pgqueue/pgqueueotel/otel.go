@@ -29,8 +29,8 @@ import (
 type Config struct {
 	TracerProvider trace.TracerProvider
 	MeterProvider  metric.MeterProvider
-	// Propagator encodes the trace context in a task's metadata. Defaults to W3C Trace Context. pgqueue ignores that format's fields when
-	// it compares requests with the same window key, so a repeated request from another trace does not cause a conflict.
+	// Propagator encodes the trace context in a task's metadata. Defaults to W3C Trace Context. What it adds is ignored when requests with
+	// the same window key are compared. What it extracts, such as baggage, is in the handler's context.
 	Propagator propagation.TextMapPropagator
 }
 
@@ -194,7 +194,8 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 			trace.WithAttributes(attribute.String("pgqueue.task.id", task.ID.String()), attribute.Int("pgqueue.attempt", task.Attempt)),
 			trace.WithAttributes(attribute.String("messaging.message.id", task.ID.String())),
 		}
-		if from := h.extract(task.Metadata); from.IsValid() {
+		ctx, from := h.extract(ctx, task.Metadata)
+		if from.IsValid() {
 			options = append(options, trace.WithLinks(trace.Link{SpanContext: from}))
 		}
 		ctx, span := h.tracer.Start(ctx, "execute "+task.Name, options...)
@@ -227,11 +228,12 @@ func outcome(ctx context.Context, err error) string {
 	return "failure"
 }
 
-// extract returns the span context that the enqueue stored in a task's metadata. The result is invalid if there is none.
-func (h *telemetry) extract(metadata json.RawMessage) trace.SpanContext {
+// extract adds to ctx what the enqueue stored in a task's metadata, such as baggage. It returns the enqueue's span separately, because a
+// run only links to it. That span is invalid if there is none.
+func (h *telemetry) extract(ctx context.Context, metadata json.RawMessage) (context.Context, trace.SpanContext) {
 	members := map[string]any{}
 	if metadata == nil || json.Unmarshal(metadata, &members) != nil {
-		return trace.SpanContext{}
+		return ctx, trace.SpanContext{}
 	}
 	carrier := propagation.MapCarrier{}
 	for name, value := range members {
@@ -239,7 +241,8 @@ func (h *telemetry) extract(metadata json.RawMessage) trace.SpanContext {
 			carrier[name] = text
 		}
 	}
-	return trace.SpanContextFromContext(h.propagator.Extract(context.Background(), carrier))
+	extracted := h.propagator.Extract(trace.ContextWithSpanContext(ctx, trace.SpanContext{}), carrier)
+	return trace.ContextWithSpan(extracted, trace.SpanFromContext(ctx)), trace.SpanContextFromContext(extracted)
 }
 
 func (h *telemetry) onClaimed(ctx context.Context, _ string, tasks int, took time.Duration, err error) {

@@ -19,8 +19,7 @@ select pgqueue._sha256(jsonb_build_array(
 		extract(hour from p_request.delay) * 3600 + extract(minute from p_request.delay) * 60 + extract(second from p_request.delay))
 	end,
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), pgqueue._comparable(p_request.payload),
-	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}')
-		else p_request.metadata end)
+	pgqueue._without_trace(p_request.metadata, p_request.metadata ->> {{ template "trace fields" }}))
 	-- The fairness key and sequence key are hashed only if set, so that the fingerprints stored by versions without these fields stay
 	-- valid. The sequence key gets the prefix U+0001, which no fairness key contains, so that the two kinds of key cannot hash alike.
 	|| to_jsonb(array_remove(array[p_request.fairness_key, E'\x01' || p_request.sequence_key], null)))

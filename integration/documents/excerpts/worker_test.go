@@ -83,7 +83,7 @@ func TestReadme(t *testing.T) {
 func TestFirstWorker(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, _ *pgqueue.Client) error {
 		ctx, send := untilSent(ctx, t)
-		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
 		if err != nil {
 			return err
 		}
