@@ -214,7 +214,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name: "key's length counted in characters",
-		Edits: []Edit{{"_valid_key", "octet_length(p_key)", "length(p_key)"}},
+		Edits: []Edit{{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}},
 		Tests: "TestK_",
 	},
 	{

@@ -1,8 +1,8 @@
 -- Prepares an enqueue request (see _new_request) for insertion. Validates the request, applies the defaults and keys of its task type,
 -- computes its policy and key hashes, and returns it. Every request, single or batched, is resolved once. The function writes nothing.
 --
--- If the request is invalid, its field `refusal` is set to an error receipt for the first violated rule. p_type is null if the task type
--- has not been declared.
+-- If the request is invalid, its field `refusal` is set to an error receipt for the first violated rule. p_type.name is null if the
+-- task type has not been declared.
 --
 -- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
 -- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
@@ -17,11 +17,21 @@ declare
 	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	-- True if _resolve_keys must run because the request needs more than a hash of r.active_key, for example because it has a window key.
 	v_resolve_keys boolean;
-	v_valid boolean := (pgqueue._valid_key(r.active_key) and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
+	v_valid boolean;
 begin
-	if y.name is null then -- a declaration has checked both names
-		v_valid := v_valid and octet_length(p_namespace) <@ int4range '[1,48]' and octet_length(r.task_name) <@ int4range '[1,200]'
-			and p_namespace || r.task_name !~ E'[\u0001-\u001f\u007f-\u009f]';
+	if y.name is null then
+		v_valid := octet_length(p_namespace) <@ int4range '[1,48]' and octet_length(r.task_name) <@ int4range '[1,200]'
+			and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
+			and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, 1048576)) is not false;
+	else -- the declaration has checked both names
+		v_valid := (pgqueue._valid_key(r.active_key) and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
+		if y.policy is not null then
+			-- Reuse the type's precomputed policy if the request has no durations, or the same ones. They are compared byte by byte,
+			-- because the = operator considers '1 month', which is an invalid setting, equal to '30 days', which is valid.
+			r.policy := case when coalesce(r.backoff, r.max_backoff, r.timeout, r.lease) is null
+				or array_send(array[r.backoff, r.max_backoff, r.timeout, r.lease])
+					= array_send(array[y.backoff, y.max_backoff, y.timeout, y.lease]) then y.policy end;
+		end if;
 	end if;
 	if num_nonnulls(r.queue, r.priority, r.max_attempts, y.queue, y.priority, y.max_attempts) > 0 then
 		v_valid := v_valid and (r.priority <@ int4range '[-100,100]' and r.max_attempts <@ int4range '[1,10000]'
@@ -32,13 +42,6 @@ begin
 	end if;
 	if r.metadata is not null then
 		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
-	end if;
-	if y.policy is not null then
-		-- Reuse the type's precomputed policy if the request has no durations, or the same ones. They are compared byte by byte, because
-		-- the = operator considers '1 month', which is an invalid setting, equal to '30 days', which is valid.
-		r.policy := case when coalesce(r.backoff, r.max_backoff, r.timeout, r.lease) is null
-			or array_send(array[r.backoff, r.max_backoff, r.timeout, r.lease])
-				= array_send(array[y.backoff, y.max_backoff, y.timeout, y.lease]) then y.policy end;
 	end if;
 	if r.policy is null then
 		if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then

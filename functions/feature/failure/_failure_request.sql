@@ -27,6 +27,7 @@ begin
 	where y.namespace = p_namespace and y.name = p_task_name;
 	select t.payload, t.metadata, t.policy, t.fairness_key::text into v_failed from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_failed_id;
+	v_type.name := p_task_name;
 	v_type.max_payload_bytes := coalesce(v_type.max_payload_bytes, v_no_limit);
 	begin
 		steps := pgqueue._step_results(p_namespace, p_failed_id);
