@@ -256,6 +256,7 @@ func TestL19_NextPollBesideOtherTasks(t *testing.T) {
 	} {
 		f.EnqueueItems(t, `[{"task_name": "a"}, {`+c.item+`}]`)
 		f.wantNextPoll(c.item, f.poll("a", 10, 1), Ptr(c.want*time.Hour))
+		f.wantNextPoll(c.item+", idle", f.poll("a", 10, 0), Ptr(c.want*time.Hour))
 	}
 	f.join("b", gen.OpenLeaseParams{Queues: []string{"second", "third"}})
 	Exec(t, f.Pool, "select pgqueue.pause_queue('second', $1)", f.NS)

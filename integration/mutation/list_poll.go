@@ -4,7 +4,7 @@ package mutation
 var polling = []Mutation{
 	{
 		Name:  "empty claim that locks its lease",
-		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) or", "if"}},
+		Edits: []Edit{{"_claim_queue", "if not (v_due and v_claimable) then", "if false then"}},
 		Tests: "TestL34_",
 	},
 	{
@@ -69,7 +69,7 @@ var polling = []Mutation{
 	},
 	{
 		Name:  "timer for another type's task",
-		Edits: []Edit{{"_claim_queue", "case when v_claimable then", "case when true then"}},
+		Edits: []Edit{{"_claim_queue", "then t.run_after else '-infinity'", "then t.run_after else t.run_after"}},
 		Tests: "TestL19_NextPoll",
 	},
 	{

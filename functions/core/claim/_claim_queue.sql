@@ -28,7 +28,7 @@ declare
 	v_expires_at timestamptz;
 	v_ctids tid[];
 	v_run_after timestamptz;
-	v_served integer;
+	v_lower boolean;
 	v_next_due timestamptz;
 begin
 	if p_explain_conflict then
@@ -60,13 +60,12 @@ begin
 			limit 1;
 		end if;
 		exit when not found;
-		if not (v_due and v_claimable) or v_priority = v_served then -- the first task does not show that there is one to claim
+		if not (v_due and v_claimable) then -- the first task of this priority does not show that there is one to claim
 			if not v_due and v_lane = {{ template "unkeyed lane" }} then
 				v_next_due := least(v_next_due, case when v_claimable then v_run_after else '-infinity' end);
 				continue;
 			end if;
 			v_next_due := '-infinity';
-			continue when v_priority = v_served;
 			if v_expires_at <= p_now then
 				p_ranges := pgqueue._skip_expired(p_namespace, p_queue, v_priority, p_queues, p_task_names, p_now);
 				if p_ranges is not null then -- begin this priority again, from the ranges
@@ -104,9 +103,22 @@ begin
 		end if;
 		v_remaining := p_limit - coalesce(cardinality(v_claimed.tasks), 0);
 		exit when v_remaining = 0;
-		if v_due then -- look at this priority once more: its first task is now a delayed one, if it has any
-			v_served := v_priority;
-			v_priority := v_priority + 1;
+		if v_due and v_lane = {{ template "unkeyed lane" }} then -- usually nothing but delayed tasks is left, and one query shows that
+			select least(v_next_due, (
+					select case when (t.name = any (p_task_names)) is not false and pgqueue._is_capable(p_task_names, t.policy)
+						then t.run_after else '-infinity' end
+					from pgqueue.task_live t
+					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority
+						and t.lane = {{ template "unkeyed lane" }} and t.run_after > p_now
+					order by t.run_after limit 1
+				)), (
+					select true from pgqueue.task_live t
+					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
+					order by t.priority desc limit 1)
+			into v_next_due, v_lower;
+			exit when v_lower is null;
+		else
+			v_next_due := '-infinity';
 		end if;
 	end loop;
 	if v_next_due is not null then
