@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -57,17 +58,22 @@ func TestExampleConformance(t *testing.T) {
 		{"older task", (*conformanceEnv).olderTask, nil},
 		{"private CA", (*conformanceEnv).privateCA, nil},
 	}
+	djangoSample := []string{"outcomes", "full pool", "stop while starting", "failure log", "older task"}
 	for name, worker := range conformanceWorkers {
 		for _, scenario := range scenarios {
 			if !scenarioApplies(name, scenario.name) {
 				continue
 			}
 			t.Run(name+"/"+scenario.name, func(t *testing.T) {
-				t.Parallel()
 				newEnv := newConformanceEnv
 				if scenario.name == "restart" || scenario.name == "private CA" {
+					slow.Long(t)
 					newEnv = newDedicatedEnv
 				}
+				if name == "node url" && scenario.name != "idle connections" || name == "django" && !slices.Contains(djangoSample, scenario.name) {
+					slow.Long(t)
+				}
+				t.Parallel()
 				c := newEnv(t, programs, worker)
 				c.set(scenario.env...)
 				scenario.run(c, t)

@@ -162,6 +162,7 @@ func (c *conformanceEnv) stopEmbedded(t *testing.T) {
 	c.reaches(t, "a", "SUCCESSFUL 1")
 }
 
+// failureLog, L16: a failed attempt is logged with its class and stack, and a final failure once as an error.
 func (c *conformanceEnv) failureLog(t *testing.T) {
 	c.orphan(t, "lost", 1)
 	c.launch(t)

@@ -72,7 +72,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE"), StrictKeys: true})
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {

@@ -61,7 +61,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
 	if err != nil {
 		log.Fatal(err)
 	}
