@@ -70,7 +70,8 @@ func TestExampleConformance(t *testing.T) {
 					slow.Long(t)
 					newEnv = newDedicatedEnv
 				}
-				if name == "node url" && scenario.name != "idle connections" || name == "django" && !slices.Contains(djangoSample, scenario.name) {
+				if name == "node url" && scenario.name != "idle connections" ||
+					name == "django" && !slices.Contains(djangoSample, scenario.name) {
 					slow.Long(t)
 				}
 				t.Parallel()
@@ -97,7 +98,8 @@ func scenarioApplies(worker, scenario string) bool {
 	case "django": // Django manages the tasks' connections, and the worker is a command. Its steps are those of the Python worker.
 		return !among("clean session", "idle connections", "stop embedded", "careless handlers")
 	case "psycopg2":
-		return among("outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session", "health", "restart")
+		return among("outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session",
+			"health", "restart")
 	case "node url":
 		return among("timeout", "reconnect", "silent server", "clean session", "idle connections", "restart", "private CA")
 	case "django pool":

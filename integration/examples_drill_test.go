@@ -56,8 +56,8 @@ func (c *conformanceEnv) install(t *testing.T, source string) {
 		outputIn(t, app, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "pg", "./"+archive)
 		c.command = "node " + copyFile("conformance.js")
 	default:
-		outputIn(t, app, pythonWithLibraries(t), "-m", "pip", "install", "--no-cache-dir", "--no-index", "--no-build-isolation", "--no-deps",
-			"--target", app, filepath.Join(source, "clients/python"))
+		outputIn(t, app, pythonWithLibraries(t), "-m", "pip", "install", "--no-cache-dir", "--no-index", "--no-build-isolation",
+			"--no-deps", "--target", app, filepath.Join(source, "clients/python"))
 		c.set("PYTHONPATH=" + app)
 		c.command = "PYTHON " + copyFile("conformance.py")
 		if c.language == "django" {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	osexec "os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -28,9 +27,7 @@ import (
 func buildConformance(t *testing.T) string {
 	t.Helper()
 	programs := t.TempDir()
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", programs, "./conformance").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
+	outputIn(t, ".", "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", programs, "./conformance")
 	return programs
 }
 
@@ -120,7 +117,8 @@ func (c *conformanceEnv) url(query string) string {
 	if c.proxy != nil {
 		host = c.proxy.Address
 	}
-	return (&url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: host, Path: server.Database, RawQuery: query}).String()
+	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, RolePassword), Host: host, Path: server.Database, RawQuery: query}
+	return address.String()
 }
 
 // set changes the environment of workers that start later.
@@ -167,7 +165,8 @@ func (c *conformanceEnv) lock(t *testing.T, table string) *pgx.Conn {
 // argument. In queries, public.argument(payload) gets that value back.
 func (w conformanceWorker) task(handler, argument string) string {
 	if w.language == "django" {
-		return fmt.Sprintf("'conformance_tasks.%s', jsonb_build_object('args', jsonb_build_array(%s), 'kwargs', '{}'::jsonb)", handler, argument)
+		return fmt.Sprintf("'conformance_tasks.%s', jsonb_build_object('args', jsonb_build_array(%s), 'kwargs', '{}'::jsonb)",
+			handler, argument)
 	}
 	return fmt.Sprintf("'%s', to_jsonb(%s)", handler, argument)
 }
@@ -197,7 +196,8 @@ func (c *conformanceEnv) release(t *testing.T, payload string) {
 // result and errors, separated by spaces, such as "SUCCESSFUL 1 hello".
 func (c *conformanceEnv) reaches(t *testing.T, payload, pattern string) {
 	t.Helper()
-	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
+	const state = `(select concat_ws(' ', status, attempt, result #>> '{}',
+			(select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
 		from pgqueue.task t where public.argument(payload) = $1)`
 	Eventually(t, func() bool { return Value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
 		return fmt.Sprintf("task %q is %q, want %q", payload, Value[string](t, c.pool, "select "+state, payload), pattern)
