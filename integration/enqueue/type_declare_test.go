@@ -266,3 +266,14 @@ func TestD7_ScheduleWarning(t *testing.T) {
 		}
 	}
 }
+
+// An enqueue of a declared type does not check the names again, so no function may store a type with an invalid one.
+func TestTypesHaveValidNames(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	for _, call := range []string{"declare_task($1, namespace => $2)", "share_keys($1, 'old', $2)"} {
+		for _, names := range [][]any{{"a\n", e.NS}, {"a", "b\n"}} {
+			WantError(t, ErrorOf(e.Pool.Exec(t.Context(), "select pgqueue."+call, names...)), "22023")
+		}
+	}
+}
