@@ -22,7 +22,8 @@ func emptyOption(what string) keyProblem {
 }
 
 func replacedKey(what string) keyProblem {
-	const message = "an enqueue option replaces a key that the task type computes, so the task does not match others with the same arguments"
+	const message = "an enqueue option replaces a key that the task type computes, " +
+		"so the task does not match others with the same arguments"
 	return keyProblem{what, message, "PQ003", ErrKeyMismatch}
 }
 
