@@ -64,17 +64,30 @@ conda_tool() {
 	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$1=$2"
 }
 
-# Sets PGQUEUE_TEST_PYTHON, unless the caller has, to a Python with current versions of the libraries that the Python package supports.
-python_libraries() {
-	local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/pgqueue-tools/python-libraries
-	local packages=(python=3.13 django=6.0 psycopg=3 psycopg-pool psycopg2 sqlalchemy=2 greenlet asyncpg mypy=1.20 pip setuptools)
-	[ -z "${PGQUEUE_TEST_PYTHON:-}" ] || return 0
-	export PGQUEUE_TEST_PYTHON=$prefix/bin/python
-	[ "$(cat "$prefix/requested" 2>/dev/null)" != "${packages[*]}" ] || return 0
-	have micromamba || die "install micromamba, or set PGQUEUE_TEST_PYTHON to a Python with ${packages[*]:1}"
+# conda_python VARIABLE NAME PACKAGE...: sets the variable, unless the caller has, to a Python with these packages.
+conda_python() {
+	local variable=$1 prefix=${XDG_CACHE_HOME:-$HOME/.cache}/pgqueue-tools/$2
+	shift 2
+	[ -z "${!variable:-}" ] || return 0
+	export "$variable=$prefix/bin/python"
+	[ "$(cat "$prefix/requested" 2>/dev/null)" != "$*" ] || return 0
+	have micromamba || die "install micromamba, or set $variable to a Python with $*"
 	rm -rf "$prefix"
-	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}"
-	echo "${packages[*]}" >"$prefix/requested"
+	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@"
+	echo "$*" >"$prefix/requested"
+}
+
+# Provides current versions of the libraries that the Python package supports.
+python_libraries() {
+	conda_python PGQUEUE_TEST_PYTHON python-libraries \
+		python=3.13 django=6.0 psycopg=3 psycopg-pool psycopg2 sqlalchemy=2 greenlet asyncpg mypy=1.20 pip setuptools
+}
+
+# Provides the other supported versions of Django: the LTS with the backport, and the newest one when the environment is created.
+django_versions() {
+	local others=(psycopg=3 psycopg-pool psycopg2 pip setuptools)
+	conda_python PGQUEUE_TEST_DJANGO_LTS python-django-lts python=3.13 django=5.2 django-tasks=0.11 "${others[@]}"
+	conda_python PGQUEUE_TEST_DJANGO_NEWEST python-django-newest python=3.13 'django>=6' "${others[@]}"
 }
 
 # Installs the npm packages of examples/node and, through its postinstall script, of clients/node, unless they are up to date.

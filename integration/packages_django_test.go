@@ -15,16 +15,18 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// djangoShell runs commands in dir, with the Python that has Django, and with the packages in the directory $SITE.
+const djangoPage = "docs/clients/django.md"
+
+// djangoShell runs commands in dir, with a Python that has Django, and with the packages in the directory $SITE.
 type djangoShell struct {
 	dir string
 	env []string
 }
 
-func newDjangoShell(t *testing.T, dir string, env ...string) djangoShell {
+func newDjangoShell(t *testing.T, python, dir string, env ...string) djangoShell {
 	t.Helper()
 	site := t.TempDir()
-	path := filepath.Dir(pythonWithLibraries(t)) + ":/usr/bin:/bin"
+	path := filepath.Dir(python) + ":/usr/bin:/bin"
 	return djangoShell{dir, append(append(os.Environ(), "PATH="+path, "SITE="+site, "PYTHONPATH="+site), env...)}
 }
 
@@ -44,24 +46,46 @@ func (s djangoShell) want(t *testing.T, script, text string) string {
 func TestPackagesDjango(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
+	runDjangoTests(t, pythonWithLibraries(t), "--exclude-tag slow")
+}
+
+// TestPackagesDjangoVersions runs all of those tests, and the page, with the other supported versions of Django.
+func TestPackagesDjangoVersions(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	page := readText(t, "..", djangoPage)
+	backport := strings.NewReplacer("from django.tasks", "from django_tasks", `["pgqueue.django"]`, `["django_tasks", "pgqueue.django"]`)
+	for version, page := range map[string]string{"LTS": backport.Replace(page), "NEWEST": page} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			python := os.Getenv("PGQUEUE_TEST_DJANGO_" + version)
+			if python == "" {
+				t.Skip("run .ci/examples, or set PGQUEUE_TEST_DJANGO_" + version + " to a Python with that version of Django")
+			}
+			runDjangoTests(t, python, "")
+			t.Run("page", func(t *testing.T) { followDjangoPage(t, python, page) })
+		})
+	}
+}
+
+func runDjangoTests(t *testing.T, python, flags string) {
 	const (
 		test   = "python -m django test --noinput "
-		sample = test + "-k holder_claimed -k Worker.test_success -k coroutine -k more_tasks -k EmptyQueue "
+		sample = test + "-k holder_claimed -k Worker.test_success -k coroutine -k more_tasks -k EmptyQueue -k Sessions "
 	)
 	for name, script := range map[string]string{
-		"psycopg":                     test,
-		"psycopg2 without migrations": "DRIVER=psycopg2 NO_MIGRATIONS=1 " + sample,
+		"psycopg":                     test + flags,
+		"psycopg2 without migrations": "DRIVER=psycopg2 CONN_MAX_AGE=600 NO_MIGRATIONS=1 " + sample,
 		"pool, kept and parallel": `export DATABASE_OPTIONS='{"pool": true, "server_side_binding": true}'; ` +
 			test + "--keepdb -k EmptyQueue; " + sample + "--keepdb --parallel 2",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pythonWithLibraries(t)
 			db := pgtest.Empty(t)
-			s := newDjangoShell(t, "../clients/python/django_tests", "DJANGO_SETTINGS_MODULE=settings", "DATABASE_URL="+db.URL())
+			s := newDjangoShell(t, python, "../clients/python/django_tests", "DJANGO_SETTINGS_MODULE=settings", "DATABASE_URL="+db.URL())
 			s.want(t, `ln -s "$PWD/../worker" "$SITE/pgqueue"; `+script, "\nOK\n")
 			conn := db.Conn(t)
-			for _, suffix := range []string{"", "_1", "_2"} { // those of --keepdb
+			for _, suffix := range []string{"", "_1", "_2", "_other", "_other_1", "_other_2"} { // those of --keepdb
 				Exec(t, conn, "drop database if exists test_"+conn.Config().Database+suffix)
 			}
 		})
@@ -73,16 +97,16 @@ func TestPackagesDjango(t *testing.T) {
 func TestPackagesDjangoPage(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	pythonWithLibraries(t)
-	const path = "docs/clients/django.md"
-	followDjangoPage(t, readText(t, "..", path))
-	eachReleasedPage(t, path, followDjangoPage)
+	python := pythonWithLibraries(t)
+	followDjangoPage(t, python, readText(t, "..", djangoPage))
+	eachReleasedPage(t, djangoPage, func(t *testing.T, page string) { followDjangoPage(t, python, page) })
 }
 
-func followDjangoPage(t *testing.T, page string) {
+func followDjangoPage(t *testing.T, python, page string) {
 	conn := pgtest.Empty(t).Conn(t)
 	c := conn.Config()
-	s := newDjangoShell(t, t.TempDir(), "SOURCE="+commitCheckout(t), "PGHOST="+c.Host, fmt.Sprint("PGPORT=", c.Port), "PGUSER="+c.User, "PGPASSWORD="+c.Password)
+	s := newDjangoShell(t, python, t.TempDir(), "SOURCE="+commitCheckout(t),
+		"PGHOST="+c.Host, fmt.Sprint("PGPORT=", c.Port), "PGUSER="+c.User, "PGPASSWORD="+c.Password)
 	const install = `python -m pip install --no-cache-dir --no-index --no-build-isolation --no-compile --upgrade --target "$SITE" `
 	s.want(t, `(cd "$SOURCE/clients/python"; python -c 'from setuptools import build_meta; build_meta.build_sdist("dist")')
 		`+install+`"$SOURCE"/clients/python/dist/*.tar.gz; python -m django startproject mysite .`, "Successfully installed")
@@ -109,6 +133,10 @@ func followDjangoPage(t *testing.T, page string) {
 			enter(text)
 		}
 	}
+
+	s.want(t, `python manage.py makemigrations --check; python manage.py shell -v0 -c 'from django.test import Client
+client = Client(SERVER_NAME="localhost"); client.force_login(User.objects.create_superuser("admin"))
+print(client.get("/admin/pgqueue/queuedtask/").text)'`, "mysite.tasks.welcome")
 
 	version, err := sql.Version()
 	if err != nil {

@@ -9,14 +9,15 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from unittest import TestCase
 
+from api import TaskResult
 from django.conf import settings
 from django.core.management import call_command
 from django.db import connection, connections
 from django.dispatch import Signal
-from django.tasks import TaskResult
 from django.test import override_settings
 
 logging.getLogger("pgqueue").setLevel(logging.ERROR)  # tasks fail on purpose
+logging.getLogger("django_tasks").addHandler(logging.NullHandler())
 
 
 def sql(statement: str, *params: object, using: str = "default") -> Any:
@@ -30,8 +31,8 @@ def count(using: str = "default") -> int:
     return sql("select count(*) from pgqueue.task", using=using)
 
 
-def claim() -> None:
-    sql("select id from pgqueue.claim(pgqueue.open_lease('elsewhere'))")
+def claim(queue: str = "default") -> None:
+    sql("select id from pgqueue.claim(pgqueue.open_lease('elsewhere'), array[%s::text])", queue)
 
 
 def drain(*args: str) -> None:
@@ -61,9 +62,9 @@ def received(test: TestCase, signal: Signal) -> list[TaskResult]:
     return results
 
 
-def start(test: TestCase, *args: str) -> subprocess.Popen[str]:
+def start(test: TestCase, *args: str, **variables: str) -> subprocess.Popen[str]:
     """Starts Python with the test's database."""
-    env = os.environ | {"DATABASE_NAME": connection.settings_dict["NAME"]}
+    env = os.environ | {"DATABASE_NAME": connection.settings_dict["NAME"], **variables}
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     process = test.enterContext(subprocess.Popen([sys.executable, *args], env=env, text=True, **pipes))
     test.addCleanup(process.kill)

@@ -3,10 +3,8 @@
 from datetime import datetime, timedelta, timezone
 from uuid import uuid4
 
+from api import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch, default_task_backend, task, task_enqueued
 from django.db import transaction
-from django.tasks import default_task_backend, task
-from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch
-from django.tasks.signals import task_enqueued
 from django.test import TestCase, override_settings
 from pgqueue.django import PgqueueBackend, TaskDiscarded, TaskLost
 from pgqueue.django.testing import pending_tasks

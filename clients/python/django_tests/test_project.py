@@ -3,10 +3,11 @@
 from io import StringIO
 from unittest.mock import patch
 
+from api import SUCCESSFUL
 from django.core.checks import run_checks
 from django.core.management import CommandError, call_command
-from django.db import transaction
-from django.test import SimpleTestCase, TransactionTestCase, override_settings, tag
+from django.db import ProgrammingError, transaction
+from django.test import SimpleTestCase, TransactionTestCase, modify_settings, override_settings, tag
 from shop.tasks import echo, once
 from support import count, drain, options, sql
 
@@ -20,6 +21,16 @@ class Checks(SimpleTestCase):
             ("E002", "BACKOFF", {"TASK_OPTIONS": {"shop.tasks.echo": {"BACKOFF": "5s"}}}),
             ("E002", "positive", {"MAX_ATTEMPTS": 0}),
             ("E002", "typo", {"HOOKS": ["shop.typo"]}),
+            ("E002", "'rotate'", {"QUEUE_ORDER": "random"}),
+            ("E002", "RATE and PER", {"LIMITS": {"api": {"RATE": 1}}}),
+            ("E002", "needs latest", {"TASK_OPTIONS": {"shop.tasks.echo": {"UNIQUE": {"DEBOUNCE": 1}}}}),
+            ("E002", "'typo'", {"TASK_OPTIONS": {"shop.tasks.create": {"UNIQUE": {"KEY": ["typo"]}}}}),
+            ("E002", "'typo'", {"TASK_OPTIONS": {"shop.tasks.create": {"RESOURCE_KEYS": ["a:{typo}"]}}}),
+            ("E002", "plain argument", {"TASK_OPTIONS": {"shop.tasks.create": {"SEQUENCE_KEY": "{pk.real}"}}}),
+            ("E002", "CRON or EVERY", {"SCHEDULES": {"a": {"TASK": "shop.tasks.echo"}}}),
+            ("E002", "'pk'", {"SCHEDULES": {"a": {"TASK": "shop.tasks.create", "EVERY": 1}}}),
+            ("E004", "shop.tasks.typo", {"SCHEDULES": {"a": {"TASK": "shop.tasks.typo", "EVERY": 1}}}),
+            ("W002", "coalesces", {"SCHEDULES": {"a": {"TASK": "shop.tasks.once", "EVERY": 1}}}),
             ("E003", "'typo', which is not in DATABASES", {"DATABASE": "typo"}),
             ("E003", "'sqlite', which is not PostgreSQL", {"DATABASE": "sqlite"}),
             ("E004", "shop.typo.echo", {"UNIQUE_TASKS": ["shop.typo.echo"]}),
@@ -31,7 +42,7 @@ class Checks(SimpleTestCase):
                 self.assertEqual(message.id, "pgqueue." + code)
                 self.assertIn(text, message.msg)
 
-    @override_settings(INSTALLED_APPS=["shop"])
+    @modify_settings(INSTALLED_APPS={"remove": "pgqueue.django"})
     def test_app_is_missing(self) -> None:
         self.assertEqual({message.id for message in run_checks()}, {"pgqueue.E001"})
 
@@ -54,6 +65,10 @@ class Databases(TransactionTestCase):
         [message] = run_checks(databases=["default", "other", "sqlite"])
         self.assertEqual(message.id, "pgqueue.W001")
         self.assertRaisesMessage(CommandError, "manage.py migrate --database other", drain)
+        self.assertRaisesMessage(CommandError, "manage.py migrate --database other", call_command, "pgqueue_tasks")
+        with self.assertRaises(ProgrammingError) as raised:
+            echo.enqueue()
+        self.assertRegex("".join(raised.exception.__notes__), "^[^`]*manage.py migrate --database other")
         call_command("migrate", database="other", verbosity=0)
         self.addCleanup(sql, "drop schema pgqueue cascade", using="other")
         self.assertEqual(run_checks(databases=["other"]), [])
@@ -63,13 +78,15 @@ class Databases(TransactionTestCase):
                 result = echo.enqueue(database)
                 transaction.set_rollback(True, database)
         drain()
-        self.assertEqual((count(), count("other"), echo.get_result(result.id).status), (0, 1, "SUCCESSFUL"))
+        self.assertEqual((count(), count("other"), echo.get_result(result.id).status), (0, 1, SUCCESSFUL))
 
     def test_reversing_keeps_the_tasks(self) -> None:
         echo.enqueue()
         call_command("migrate", "pgqueue", "zero", verbosity=0)
         call_command("migrate", verbosity=0)
         call_command("makemigrations", "pgqueue", check=True, verbosity=0)
+        call_command("dumpdata", "pgqueue", "--all", stdout=(dump := StringIO()))
+        self.assertEqual(dump.getvalue().strip(), "[]")
         self.assertEqual(count(), 1)
 
 

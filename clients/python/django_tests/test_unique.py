@@ -7,16 +7,16 @@ from contextlib import contextmanager
 from datetime import timedelta
 from unittest.mock import patch
 
+from api import InvalidTask, TaskException, task_enqueued
 from django.db import connection, transaction
-from django.tasks.exceptions import InvalidTask, TaskException
-from django.tasks.signals import task_enqueued
 from django.test import TestCase, TransactionTestCase, tag
 from django.utils import timezone
-from pgqueue.django import UniqueEnqueueRace, unique
-from pgqueue.django.testing import run_tasks
+from pgqueue import InvalidKeyError
+from pgqueue.django import UniqueEnqueueRace, enqueue_many, unique
+from pgqueue.django.testing import pending_tasks, run_tasks
 from shop.models import Order
-from shop.tasks import echo, listed, once, plain
-from support import claim, count, drain, in_another_session, received, sql, start
+from shop.tasks import again, echo, listed, once, plain, reindex
+from support import claim, count, drain, in_another_session, options, received, sql, start
 
 
 class Keys(TestCase):
@@ -25,7 +25,7 @@ class Keys(TestCase):
         self.assertRaisesMessage(InvalidTask, "above @task", unique, plain)
 
     def test_equal_after_normalization(self) -> None:
-        first = once.enqueue((1, b"x"), a={1: 2, "b": 3}, b=None)
+        first = once.enqueue((1, b"x"), a={1: 2, b"b": 3}, b=None)
         self.assertEqual(once.enqueue([1, "x"], b=None, a={"b": 3, "1": 2}).id, first.id)
 
     def test_different_keys(self) -> None:
@@ -63,6 +63,79 @@ class Keys(TestCase):
         self.assertNotEqual(once.enqueue().id, first.id)
 
 
+class Rules(TestCase):
+    def test_bare_key_is_the_released_one(self) -> None:
+        payload = json.dumps({"backend": "default", "args": [1], "kwargs": {"a": 2}})
+        stored = sql("select task_id::text from pgqueue.enqueue_unique('shop.tasks.once', %s)", payload)
+        self.assertEqual(once.enqueue(1, a=2).id, stored)
+
+    def test_latest_replaces_a_waiting_task_and_follows_a_running_one(self) -> None:
+        sent = received(self, task_enqueued)
+        first, second = reindex.enqueue(1, version=1), reindex.enqueue(version=2)
+        self.assertEqual((second.id, pending_tasks()), (first.id, [second]))
+        claim("mail")
+        third = reindex.enqueue(article=1, version=3)
+        self.assertEqual((sent, run_tasks()), ([first, third], []))
+        sql("select pgqueue.complete(%s, 1)", first.id)
+        self.assertEqual([result.return_value for result in run_tasks()], [3])
+
+    def test_chosen_keys_differ(self) -> None:
+        values = [1, "1", 1.0, True, [1], {"a": 1, 2: 3}, "\n", "x" * 600, "x" * 601]
+        ids = [reindex.enqueue(value).id for value in values]
+        self.assertEqual((len(set(ids)), reindex.enqueue({"2": 3, "a": 1}).id), (len(values), ids[5]))
+        self.assertEqual(sql("select active_key from pgqueue.get_task(%s)", ids[0]), '{"article": 1}')
+
+    @options(TASK_OPTIONS={"shop.tasks.echo": {"UNIQUE": {"LATEST": True, "DEBOUNCE": 60, "MAX_DELAY": 60}}})
+    def test_debounce_in_settings(self) -> None:
+        first, second, later = echo.enqueue(), echo.enqueue(), timezone.now() + timedelta(days=1)
+        self.assertEqual((second.id, second.task.run_after), (first.id, first.enqueued_at + timedelta(seconds=60)))
+        self.assertEqual(echo.using(run_after=later).enqueue(2).task.run_after, later)
+
+    def test_bad_arguments(self) -> None:
+        self.assertRaisesMessage(InvalidTask, "needs latest", unique, debounce=1)
+        self.assertRaisesMessage(InvalidTask, "a list", unique, key="n")
+        self.assertRaisesMessage(InvalidTask, "'typo'", unique(key=["typo"]), listed)
+
+    def test_doubtful_keys(self) -> None:
+        for task, value in (reindex, None), (once, [{1: "a", "1": "b"}]):
+            with options(STRICT_KEYS=True):
+                self.assertRaises(InvalidKeyError, task.enqueue, value)
+                self.assertRaises(InvalidKeyError, enqueue_many, task, [([1], {}), ([value], {})])
+            with self.assertLogs("pgqueue", "WARNING") as logs:
+                self.assertEqual(task.enqueue(value).id, task.enqueue(value).id)
+            self.assertEqual(["STRICT_KEYS" in line for line in logs.output], [True])
+        self.assertEqual(count(), 2)
+
+    def test_enqueueing_its_own_key_warns(self) -> None:
+        again.enqueue()
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            [result] = run_tasks()
+        self.assertEqual(result.return_value, result.id)
+        self.assertIn("latest=True", logs.output[0])
+
+
+class OpenTransaction(TransactionTestCase):
+    def test_latest_starts_after_the_commit(self) -> None:
+        reindex.enqueue(version=1)
+        with transaction.atomic():
+            reindex.enqueue(version=2)
+            claimed = "select count(*) from pgqueue.claim(pgqueue.open_lease('w'), '{mail}')"
+            self.assertEqual(in_another_session(sql, claimed), 0)
+        self.assertEqual([result.return_value for result in run_tasks()], [2])
+
+    def test_lock_timeout(self) -> None:
+        def enqueue() -> None:
+            sql("set lock_timeout = '20ms'")
+            self.assertRaisesMessage(UniqueEnqueueRace, "raise lock_timeout", once.enqueue)
+            self.assertRaisesMessage(UniqueEnqueueRace, "raise lock_timeout", enqueue_many, once, [([1], {}), ([], {})])
+            sql("reset lock_timeout")
+
+        with transaction.atomic():
+            once.enqueue()
+            in_another_session(enqueue)
+        self.assertEqual(count(), 1)
+
+
 class RepeatableRead(TransactionTestCase):
     level = "repeatable read"
 
@@ -81,6 +154,7 @@ class RepeatableRead(TransactionTestCase):
             with self.assertRaises(UniqueEnqueueRace) as raised:
                 once.enqueue()
         self.assertIsInstance(raised.exception, TaskException)
+        self.assertRegex(str(raised.exception), "was taken.*repeat the whole transaction")
 
     def test_holder_claimed(self) -> None:
         first, sent = once.using(priority=3).enqueue(), received(self, task_enqueued)
@@ -88,7 +162,10 @@ class RepeatableRead(TransactionTestCase):
             in_another_session(claim)
             second = once.enqueue()
             with patch.dict(connection.settings_dict, NAME="no_such_database"):  # the fresh read fails
-                self.assertRaises(UniqueEnqueueRace, once.enqueue)
+                self.assertRaisesMessage(UniqueEnqueueRace, "no_such_database", once.enqueue)
+            with patch.dict(connection.settings_dict["OPTIONS"], connect_timeout="the project's"):
+                self.assertRaisesMessage(UniqueEnqueueRace, "the project's", once.enqueue)
+            self.assertEqual(enqueue_many(once, [([], {})] * 2), [second] * 2)
         self.assertEqual((second, second.status, sent), (once.get_result(first.id), "RUNNING", []))
 
     def test_holder_finished(self) -> None:

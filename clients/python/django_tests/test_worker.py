@@ -4,13 +4,13 @@ import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from datetime import timedelta
+from io import StringIO
 from unittest.mock import patch
 
 import pgqueue
-from django.core.management import CommandError
+from api import MODULE, SUCCESSFUL, TaskResult, default_task_backend, task_finished, task_started
+from django.core.management import CommandError, call_command
 from django.db import IntegrityError, connection
-from django.tasks import TaskResult, default_task_backend
-from django.tasks.signals import task_finished, task_started
 from django.test import TestCase, TransactionTestCase, tag
 from django.utils import timezone
 from pgqueue.django import current_task
@@ -51,7 +51,7 @@ class Running:
 
     def test_failure(self) -> None:
         started, finished = received(self, task_started), received(self, task_finished)
-        with self.assertLogs("django.tasks", "ERROR") as logs:
+        with self.assertLogs(MODULE, "ERROR") as logs, self.assertNoLogs("pgqueue", "ERROR"):
             self.finish(result := tasks.broken.enqueue())
         self.assertIs(logs.records[0].exc_info[0], tasks.OutOfStock)
         self.assertEqual([error.exception_class for error in result.errors], [tasks.OutOfStock] * 2)
@@ -78,7 +78,7 @@ class Running:
 
     def test_database_error(self) -> None:
         self.finish(*(results := [tasks.create.enqueue(pk) for pk in (1, 1, 2)]))
-        self.assertEqual([r.status for r in results], ["SUCCESSFUL", "FAILED", "SUCCESSFUL"])
+        self.assertEqual([r.status for r in results], [SUCCESSFUL, "FAILED", SUCCESSFUL])
         self.assertIs(results[1].errors[0].exception_class, IntegrityError)
 
     def test_unstorable_result_is_not_repeated(self) -> None:
@@ -100,12 +100,12 @@ class Running:
                 tasks.committed.clear()
                 self.finish(result := tasks.transact_async.enqueue() if way == "async" else tasks.transact.enqueue(way))
                 orders = [order.pk for order in Order.objects.all()]
-                self.assertEqual((result.status, orders, tasks.committed), ("SUCCESSFUL", [2], [2]))
+                self.assertEqual((result.status, orders, tasks.committed), (SUCCESSFUL, [2], [2]))
 
     def test_a_transaction_succeeds_only_by_committing(self) -> None:
         with self.assertLogs("pgqueue", "ERROR"):
             self.finish(*(results := [tasks.transact.enqueue(way) for way in ("nested", "rollback", "callback")]))
-        self.assertEqual([r.status for r in results], ["FAILED", "FAILED", "SUCCESSFUL"])
+        self.assertEqual([r.status for r in results], ["FAILED", "FAILED", SUCCESSFUL])
         self.assertIn("inside atomic()", results[0].errors[0].traceback)
 
     def test_steps(self) -> None:
@@ -119,10 +119,17 @@ class Running:
 class Inline(Running, TestCase):
     work = staticmethod(run_tasks)
 
+    def test_moved_task(self) -> None:
+        for path in "shop.moved.remind", "shop.moved.nag":
+            with self.subTest(path), patch.dict(sys.modules):  # forgets the import
+                pgqueue.enqueue(connection, path)
+                [result] = run_tasks()
+                self.assertEqual(sys.modules["shop.moved.mail"].remind.get_result(result.id).return_value, "sent")
+
     def test_deferred(self) -> None:
         tasks.flaky.using(run_after=timezone.now() + timedelta(days=1)).enqueue()
         statuses = [[r.status for r in run_tasks(deferred=deferred)] for deferred in (False, True, False, True)]
-        self.assertEqual(statuses, [[], ["READY"], [], ["SUCCESSFUL"]])
+        self.assertEqual(statuses, [[], ["READY"], [], [SUCCESSFUL]])
 
     def test_worker_refuses_a_transaction(self) -> None:
         self.assertRaisesMessage(CommandError, "run_tasks", drain)
@@ -134,14 +141,14 @@ class Worker(Running, TransactionTestCase):
 
     def test_only_tasks_run(self) -> None:
         names = ["shop.tasks.plain", "shop.tasks.Order", "shop.tasks.echo.func", "shop.script.main", "shop.script.x.y"]
-        for name in *names, "os.getpid", "missing.module.task", "word", ".a.b":
+        for name in *names, "os.getpid", "missing.module.task", "word", ".a.b", "shop.script.alias":
             pgqueue.enqueue(connection, name)
         for payload in [], {"args": "ab"}, {"order_id": 1}:
             pgqueue.enqueue(connection, "shop.tasks.echo", payload)
         found = pgqueue.enqueue(connection, "shop.jobs.elsewhere")
         drain()
         self.assertEqual(
-            sql("select count(distinct task_id) from pgqueue.attempt where error_type ~ 'InvalidTask'"), 12
+            sql("select count(distinct task_id) from pgqueue.attempt where error_type ~ 'InvalidTask'"), 13
         )
         self.assertEqual((Order.objects.count(), "shop.script" in sys.modules), (0, False))
         self.assertEqual(default_task_backend.get_result(found.task_id).return_value, "found")
@@ -168,10 +175,30 @@ class Worker(Running, TransactionTestCase):
         drain()
         self.assertEqual(Order.objects.count(), 20)
 
+    def test_max_tasks(self) -> None:
+        for pk in range(5):
+            tasks.create.enqueue(pk)
+        drain("--max-tasks=3", "--concurrency=2")
+        self.assertEqual((Order.objects.count(), sql("select sum(attempt) from pgqueue.task")), (3, 3))
+
+    @options(QUEUE_ORDER="rotate")
+    def test_rotation(self) -> None:
+        started = received(self, task_started)
+        for _ in range(30):
+            tasks.echo.using(queue_name="mail").enqueue()
+        tasks.echo.enqueue()
+        call_command("pgqueue_worker", drain=True, concurrency=1, stdout=(out := StringIO()))
+        self.assertEqual((len(started), started[-1].task.queue_name), (31, "mail"))
+        self.assertIn("from mail, default in rotation,", out.getvalue())
+
+    def test_start_up_lines(self) -> None:
+        call_command("pgqueue_worker", drain=True, stdout=(out := StringIO()), stderr=out)
+        self.assertRegex(out.getvalue(), r"mail, default in strict order.*\nTASKS\['second'\] shares a queue")
+
     def test_arguments(self) -> None:
         tasks.create.enqueue(1)
         tasks.create.using(queue_name="mail").enqueue(2)
-        for argument in "--queue=typo", "--backend=typo", "--concurrency=-7", "--health=typo":
+        for argument in "--queue=typo", "--backend=typo", "--concurrency=-7", "--health=typo", "--max-tasks=-3":
             self.assertRaisesMessage(CommandError, argument.partition("=")[2], drain, argument)
         drain("--queue=mail", "--health=127.0.0.1:0")
         self.assertEqual(Order.objects.get().pk, 2)
@@ -195,7 +222,7 @@ class Worker(Running, TransactionTestCase):
         self.assertRaisesMessage(CommandError, "grant_reader", work_with, "grant_producer")
         self.assertRaisesMessage(Exception, "permission denied for function open_lease", work_with, "grant_reader")
         work_with("grant_worker")
-        self.assertEqual(tasks.flaky.get_result(result.id).status, "SUCCESSFUL")
+        self.assertEqual(tasks.flaky.get_result(result.id).status, SUCCESSFUL)
 
     @tag("once")
     def test_sigterm_waits_for_the_task(self) -> None:

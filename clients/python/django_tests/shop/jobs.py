@@ -1,6 +1,6 @@
 """Only the lookup of a task imports this module."""
 
-from django.tasks import task
+from api import task
 
 
 @task

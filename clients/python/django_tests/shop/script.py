@@ -3,3 +3,6 @@
 
 def main() -> None:
     pass
+
+
+alias = main

@@ -2,9 +2,9 @@ import asyncio
 import sys
 from contextlib import suppress
 
+from api import TaskContext, task
 from asgiref.sync import sync_to_async
-from django.db import connection, transaction
-from django.tasks import TaskContext, task
+from django.db import connection, connections, transaction
 from pgqueue.django import current_task, unique
 
 from .models import Order
@@ -151,3 +151,33 @@ async def forever() -> None:
 def read_line() -> str:
     print("reading", flush=True)
     return input()
+
+
+@unique(latest=True, key=["article"])
+@task(takes_context=True, queue_name="mail", priority=7)
+def reindex(context: TaskContext, article: object = 1, version: int = 0) -> int:
+    return version
+
+
+@unique
+@task
+def again() -> str:
+    return again.enqueue().id
+
+
+@task
+def query(*statements: str, using: str = "default") -> object:
+    with connections[using].cursor() as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        return cursor.fetchone()
+
+
+@task
+async def query_async(*statements: str) -> object:
+    return await query.acall(*statements)
+
+
+@task
+def complain(text: str) -> None:
+    raise OutOfStock(text)

@@ -1,8 +1,8 @@
-"""A backend for the Tasks framework of Django 6. See docs/clients/django.md."""
+"""A backend for Django's Tasks framework. See docs/clients/django.md."""
 
-from .backend import PgqueueBackend
+from .backend import PgqueueBackend, enqueue_many
+from .context import current_task
 from .exceptions import TaskDiscarded, TaskLost, UniqueEnqueueRace
-from .runner import current_task
 from .uniqueness import unique
 
-__all__ = ["PgqueueBackend", "TaskDiscarded", "TaskLost", "UniqueEnqueueRace", "current_task", "unique"]
+__all__ = ["PgqueueBackend", "TaskDiscarded", "TaskLost", "UniqueEnqueueRace", "current_task", "enqueue_many", "unique"]

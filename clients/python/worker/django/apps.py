@@ -2,9 +2,9 @@
 
 from django.apps import AppConfig
 from django.core import checks
-from django.db.models.signals import pre_migrate
+from django.db.models.signals import post_migrate, pre_migrate
 
-from .schema import LABEL, check_schemas, migrate_unplanned
+from .schema import LABEL, apply_declarations, check_schemas, migrate_unplanned
 
 
 class PgqueueConfig(AppConfig):
@@ -14,3 +14,4 @@ class PgqueueConfig(AppConfig):
     def ready(self) -> None:
         checks.register(check_schemas, checks.Tags.database)
         pre_migrate.connect(migrate_unplanned, sender=self)
+        post_migrate.connect(apply_declarations, sender=self)

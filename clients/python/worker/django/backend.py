@@ -1,36 +1,39 @@
 """Enqueues tasks and reads their results, on Django's connection."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 from uuid import UUID
 
 from django.core.checks import CheckMessage
 from django.core.exceptions import ImproperlyConfigured
-from django.db import OperationalError, connections, transaction
-from django.tasks import Task, TaskResult, task_backends
-from django.tasks.backends.base import BaseTaskBackend
-from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
-from django.tasks.signals import task_enqueued
-from django.utils import timezone
-from django.utils.json import normalize_json
+from django.db import connections
 
-from ..arguments import as_json
-from ..errors import RaceError, sqlstate
-from ..producer import Receipt, enqueue
-from ..values import Encoded
+from .advice import advising
 from .checks import check_backend
-from .exceptions import UniqueEnqueueRace
-from .lookup import find_task
+from .compat import (
+    BaseBackend,
+    InvalidTask,
+    Task,
+    TaskResult,
+    TaskResultDoesNotExist,
+    task_backends,
+    task_enqueued,
+)
+from .lookup import find_defined_task
 from .options import Options
-from .results import Stored, read_details, read_task, to_result
-from .uniqueness import fresh_read, marked
+from .producer import Enqueued, Producer
+from .request import Call
+from .results import read_tasks, to_result
 
 # The database and namespace of every backend that this process has had. override_settings can end before a flush.
 namespaces: set[tuple[str, str]] = set()
+task_paths: set[str] = set()  # of the tasks that this process has defined
+
+Arguments = tuple[Sequence[object], Mapping[str, object]]
 
 
-class PgqueueBackend(BaseTaskBackend):
+class PgqueueBackend(BaseBackend):
     supports_async_task = True
     supports_defer = True
     supports_get_result = True
@@ -44,7 +47,7 @@ class PgqueueBackend(BaseTaskBackend):
     def config(self) -> Options:
         """It is read on first use, so that a system check can report a mistake."""
         options = Options(self.alias, self.options)
-        namespaces.add((options.database, options.namespace))
+        namespaces.add(options.location)
         return options
 
     @property
@@ -59,31 +62,27 @@ class PgqueueBackend(BaseTaskBackend):
     def check(self, **kwargs: object) -> list[CheckMessage]:
         return list(check_backend(self))
 
+    def validate_task(self, task: Task) -> None:
+        super().validate_task(task)
+        task_paths.add(task.module_path)
+
     def enqueue(self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]) -> TaskResult:
+        [call] = self._prepare(task, [(args, kwargs)])
+        with advising(self.config.database):
+            return self._announce(task, Producer(self.connection, self.config).one(call))
+
+    def _enqueue_many(self, task: Task, arguments: list[Arguments]) -> list[TaskResult]:
+        calls = self._prepare(task, arguments)
+        with advising(self.config.database):
+            return [self._announce(task, enqueued) for enqueued in Producer(self.connection, self.config).many(calls)]
+
+    def _prepare(self, task: Task, arguments: list[Arguments]) -> list[Call]:
         self.validate_task(task)
-        path = task.module_path
-        find_task(path)  # as the worker will
-        # SQL derives a unique task's key from its name, its queue and this payload.
-        payload = {"backend": self.alias, "args": normalize_json(args), "kwargs": normalize_json(kwargs)}
-        try:
-            receipt = self._store(task, payload)
-        except RaceError as race:
-            if holder := fresh_read(self.config, path, payload, race):
-                return to_result(holder, self.alias, task)
-            raise UniqueEnqueueRace(str(race)) from race
-        stored = Stored(
-            id=receipt.task_id,
-            name=path,
-            payload=payload,
-            queue=receipt.queue or task.queue_name,
-            status=receipt.status or "READY",
-            priority=receipt.priority or 0,
-            created_at=receipt.created_at,
-            run_after=receipt.run_after,
-        )
-        created = receipt.disposition == "CREATED"
-        if not created and (receipt.attempt or not self._is_unique(task)):  # a declared key can match other arguments
-            stored = read_details(self.connection, self.config.namespace, stored)
+        find_defined_task(task.module_path)  # or no worker could run it
+        return [Call(self.config, task, args, kwargs) for args, kwargs in arguments]
+
+    def _announce(self, task: Task, enqueued: Enqueued) -> TaskResult:
+        stored, created = enqueued
         result = to_result(stored, self.alias, task)
         if created:
             task_enqueued.send(type(self), task_result=result)
@@ -94,48 +93,33 @@ class PgqueueBackend(BaseTaskBackend):
             task_id = str(UUID(str(result_id)))
         except ValueError:
             raise TaskResultDoesNotExist(result_id) from None
-        if (stored := read_task(self.connection, self.config.namespace, task_id)) is None:
+        with advising(self.config.database):
+            stored = read_tasks(self.connection, self.config.namespace, [task_id]).get(task_id)
+        if stored is None:
             raise TaskResultDoesNotExist(result_id)
         try:
             return to_result(stored, self.alias)
         except InvalidTask as error:
             raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
 
-    def _is_unique(self, task: Task) -> bool:
-        return task.func in marked or task.module_path in self.config.unique_tasks
 
-    def _store(self, task: Task, payload: object) -> Receipt:
-        """Outside a transaction, the caller has no snapshot to keep, so a race is decided at READ COMMITTED."""
-        try:
-            return self._send(task, payload)
-        except (RaceError, OperationalError) as error:
-            if not (is_stale_snapshot(error) and self.connection.get_autocommit()):
-                raise
-        with transaction.atomic(self.config.database), self.connection.cursor() as cursor:
-            cursor.execute("set transaction isolation level read committed")
-            return self._send(task, payload)
+def enqueue_many(task: Task, calls: Iterable[Arguments]) -> list[TaskResult]:
+    """Enqueues the task for each (args, kwargs) with one query, and returns the results in order.
 
-    def _send(self, task: Task, payload: object) -> Receipt:
-        run_after = task.run_after
-        if run_after is not None and timezone.is_naive(run_after):  # USE_TZ is off
-            run_after = timezone.make_aware(run_after, timezone.get_default_timezone())
-        return enqueue(
-            self.connection,
-            task.module_path,
-            Encoded(as_json("payload", payload)),  # keeps 1e16 a float
-            unique=self._is_unique(task),
-            queue=task.queue_name,
-            priority=int(task.priority),
-            run_after=run_after,
-            namespace=self.config.namespace,
-            **self.config.policy(task.module_path),
-        )
-
-
-def is_stale_snapshot(error: Exception) -> bool:
-    if isinstance(error, RaceError):
-        return error.detail.get("cause") != "lock_timeout"
-    return sqlstate(error.__cause__ or error) == RaceError.code
+    Another backend, such as ImmediateBackend in tests, gets one enqueue() for each.
+    """
+    if not isinstance(task, Task):
+        raise InvalidTask(f"{task!r} is not a task.")
+    arguments = list(calls)
+    for ordinal, item in enumerate(arguments, 1):
+        match item:
+            case [list() | tuple(), Mapping() as kwargs] if all(isinstance(name, str) for name in kwargs):
+                continue
+        raise TypeError(f"item {ordinal} is {item!r:.100}, it must be (args, kwargs), such as ([1], {{}})")
+    backend = task.get_backend()
+    if arguments and isinstance(backend, PgqueueBackend):
+        return backend._enqueue_many(task, arguments)
+    return [task.enqueue(*args, **kwargs) for args, kwargs in arguments]
 
 
 def backends() -> list[PgqueueBackend]:

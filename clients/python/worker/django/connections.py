@@ -1,5 +1,6 @@
 """Connections that use the settings of a Django database, but neither its pool nor the caller's transaction."""
 
+import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from typing import Any
@@ -9,18 +10,20 @@ from django.db import connections
 NOT_FOR_LIBPQ = "autocommit", "connection_factory", "context", "cursor_factory", "prepare_threshold", "row_factory"
 
 
-def unpooled(database: str, **options: object) -> Any:
+def unpooled(database: str) -> Any:
     """Returns a new Django connection, which connects on first use."""
     shared = connections[database]
-    options = {**shared.settings_dict["OPTIONS"], **options, "pool": None}
+    options = {**shared.settings_dict["OPTIONS"], "pool": None}
     settings = shared.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True}
     return type(shared)(settings, database)
 
 
 @contextmanager
-def separate_connection(database: str, **options: object) -> Iterator[Any]:
-    """Yields a new connection of the driver, in autocommit mode."""
-    with closing(unpooled(database, **options)) as connection:
+def separate_connection(database: str, default_timeout: int | None = None) -> Iterator[Any]:
+    """Yields a new connection of the driver, in autocommit mode. The project's own connect_timeout comes first."""
+    with closing(unpooled(database)) as connection:
+        if default_timeout and "PGCONNECT_TIMEOUT" not in os.environ:
+            connection.settings_dict["OPTIONS"].setdefault("connect_timeout", default_timeout)
         connection.ensure_connection()
         yield connection.connection
 

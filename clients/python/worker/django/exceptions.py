@@ -1,10 +1,10 @@
 """The backend's exceptions."""
 
-from django.tasks.exceptions import TaskException
+from .compat import TaskException
 
 
 class UniqueEnqueueRace(TaskException):
-    """Another transaction took or changed the task's key. Nothing was written: repeat the whole transaction."""
+    """Another transaction has or changed the task's key. Nothing was enqueued, and the message says what to repeat."""
 
 
 class TaskLost(TaskException):

@@ -6,22 +6,21 @@ from datetime import datetime, timezone
 from typing import Any
 
 from django.conf import settings
-from django.tasks import Task, TaskResult, TaskResultStatus
-from django.tasks.base import TaskError
-from django.tasks.exceptions import InvalidTask
+from django.utils.dateparse import parse_datetime
 from django.utils.timezone import get_default_timezone, make_naive
 
 from .. import errors
 from ..session import fetch
+from .compat import InvalidTask, Task, TaskError, TaskResult, new_result
 from .exceptions import TaskDiscarded, TaskLost
 from .lookup import find_task
 
 # Rows arrive as JSON, whatever the driver. run_after is clamped to what datetime can hold in every time zone.
 TIMES = "t.created_at, least(greatest(t.run_after, '0001-01-03'), '9999-12-29') as run_after"
-TASK = f"""select (select to_jsonb(r)::text from (
+TASKS = f"""select jsonb_agg(r)::text as result from (
     select t.id, t.name, t.payload, t.queue, t.status, t.priority, {TIMES}, t.started_at, t.finished_at, t.worker,
         t.lease_number, t.result, array(select a from pgqueue.list_attempts(t.id, t.namespace) a) as attempts
-    from pgqueue.get_task(%s::uuid, %s::text) t) r) as result"""
+    from unnest(%s::text[]::uuid[]) i, pgqueue.get_task(i, %s::text) t) r"""
 ATTEMPTS = "select jsonb_agg(a)::text as result from pgqueue.list_attempts(%s::uuid, %s::text) a"
 MAY_READ = "select has_function_privilege('pgqueue.get_task'::regproc, 'execute')::text as result"
 
@@ -48,18 +47,17 @@ class Stored:
     attempts: list[dict[str, Any]] = field(default_factory=list)  # the unsuccessful ones
 
 
-def read_task(db: Any, namespace: str, task_id: str) -> Stored | None:
-    row = fetch(db, TASK, (task_id, namespace))
-    return Stored(**row) if row else None
+def read_tasks(db: Any, namespace: str, task_ids: list[str]) -> dict[str, Stored]:
+    return {row["id"]: Stored(**row) for row in fetch(db, TASKS, (task_ids, namespace)) or ()}
 
 
 def read_attempts(db: Any, namespace: str, task_id: str) -> list[dict[str, Any]]:
     return fetch(db, ATTEMPTS, (task_id, namespace)) or []
 
 
-def read_details(db: Any, namespace: str, known: Stored) -> Stored:
-    """Completes known, unless the task is gone or the role may only enqueue."""
-    return (fetch(db, MAY_READ, ()) and read_task(db, namespace, known.id)) or known
+def read_details(db: Any, namespace: str, task_ids: list[str]) -> dict[str, Stored]:
+    """Like read_tasks, but finds nothing if the role may only enqueue."""
+    return read_tasks(db, namespace, task_ids) if task_ids and fetch(db, MAY_READ, ()) else {}
 
 
 def to_result(stored: Stored, alias: str, task: Task | None = None) -> TaskResult:
@@ -71,10 +69,10 @@ def to_result(stored: Stored, alias: str, task: Task | None = None) -> TaskResul
         runs.setdefault(stored.lease_number, (stored.worker, stored.started_at))  # a lost run may succeed after all
     starts = [to_time(started_at) for _, started_at in runs.values()] or [None]
     run_after = None if stored.run_after == stored.created_at else to_time(stored.run_after)
-    result = TaskResult(
+    return new_result(
         task=copy_task(task, backend=alias, queue_name=stored.queue, priority=stored.priority, run_after=run_after),
         id=stored.id,
-        status=TaskResultStatus("FAILED" if stored.status in ("LOST", "DISCARDED") else stored.status),
+        status="FAILED" if stored.status in ("LOST", "DISCARDED") else stored.status,
         enqueued_at=to_time(stored.created_at),
         started_at=starts[0],
         last_attempted_at=starts[-1],
@@ -84,9 +82,8 @@ def to_result(stored: Stored, alias: str, task: Task | None = None) -> TaskResul
         backend=alias,
         errors=to_errors(stored),
         worker_ids=[worker or "" for worker, _ in runs.values()],
+        return_value=stored.result,
     )
-    object.__setattr__(result, "_return_value", stored.result)
-    return result
 
 
 def read_payload(payload: Any, alias: str) -> tuple[str, list[Any], dict[str, Any]]:
@@ -110,7 +107,7 @@ def copy_task(task: Task, **changes: object) -> Task:
 def to_time(value: Time) -> datetime | None:
     if value is None:
         return None
-    time = (datetime.fromisoformat(value) if isinstance(value, str) else value).astimezone(timezone.utc)
+    time: datetime = (parse_datetime(value) if isinstance(value, str) else value).astimezone(timezone.utc)
     return time if settings.USE_TZ else make_naive(time, get_default_timezone())
 
 

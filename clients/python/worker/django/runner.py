@@ -1,32 +1,24 @@
 """Runs a claimed task as a Django task, and sends the signals."""
 
-from contextvars import ContextVar
+import logging
+from abc import ABC, abstractmethod
 from datetime import datetime, timezone
 from inspect import iscoroutine, iscoroutinefunction
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from django.db import connections
-from django.tasks import TaskContext, TaskResult
-from django.tasks.signals import task_finished, task_started
-from django.utils.json import normalize_json
 from django.utils.module_loading import import_string
 
 from ..aio import AsyncTask
 from ..outcome import UnstorableResult, outcome
 from ..task import Hook, Task
 from .backend import PgqueueBackend
-from .results import Stored, class_path, read_attempts, to_result
-
-running: ContextVar[Task | AsyncTask | None] = ContextVar("pgqueue.django.running", default=None)
-
-
-def current_task() -> Any:
-    """Returns the pgqueue.Task of the running attempt, or its AsyncTask in a coroutine. Elsewhere it returns None."""
-    return running.get()
+from .compat import TaskContext, TaskResult, normalize_json, task_finished, task_started
+from .context import running
+from .results import Stored, class_path, to_result
 
 
-class Runner:
+class Runner(ABC):
     def __init__(self, backend: PgqueueBackend) -> None:
         self.hooks: list[Hook] = [import_string(path) for path in backend.config.hooks]
         self._backend = backend
@@ -38,6 +30,7 @@ class Runner:
             stored = self._describe(run)
             result = to_result(stored, self._backend.alias)
             self._started[run] = stored
+            run._failure_level = logging.WARNING  # Django's own receiver of task_finished logs the ERROR
             task_started.send_robust(type(self._backend), task_result=result)
             stored.result = normalize_result(self._call(run, result))
             return stored.result
@@ -79,7 +72,7 @@ class Runner:
             lease_number=run.lease_number,
         )
         if run.lease_number > 1:  # a first run needs no query
-            stored.attempts = read_attempts(self._backend.connection, run.namespace, run.id)
+            stored.attempts = self._attempts(run)
         return stored
 
     def _call(self, run: Task, result: TaskResult) -> object:
@@ -94,9 +87,11 @@ class Runner:
         finally:
             running.reset(token)
 
-    def _await(self, run: Task, coroutine: Any) -> object:
-        connections.close_all()  # the coroutine queries in another thread, and two connections could exhaust the pool
-        return run.run_coroutine(coroutine)
+    @abstractmethod
+    def _attempts(self, run: Task) -> list[dict[str, Any]]: ...
+
+    @abstractmethod
+    def _await(self, run: Task, coroutine: Any) -> object: ...
 
 
 def normalize_result(value: object) -> object:

@@ -8,12 +8,16 @@ from typing import Any
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError
-from django.db import DEFAULT_DB_ALIAS, connections, migrations, router
+from django.db import DEFAULT_DB_ALIAS, DatabaseError, connections, migrations, router
 from django.db.migrations.loader import MigrationLoader
 
+from ..errors import InvalidStateError, QueueError
 from ..schema import MigrationError, migrate, newest_version, read_state
+from .advice import lacks_grant, migrate_command
 from .backend import backends
+from .compat import InvalidTask
 from .connections import separate_connection
+from .declarations import declare
 
 LABEL = "pgqueue"
 
@@ -41,7 +45,7 @@ class SchemaMigration(migrations.Migration):
     """Goes to the package's version from any other. Reversing it keeps the schema and its tasks."""
 
     atomic = False
-    operations = (migrations.RunPython(forwards, migrations.RunPython.noop),)
+    operations: tuple[Any, ...] = (migrations.RunPython(forwards, migrations.RunPython.noop),)
 
 
 def migrate_unplanned(using: str, plan: Sequence[Any] = (), **kwargs: object) -> None:
@@ -55,6 +59,32 @@ def migrate_unplanned(using: str, plan: Sequence[Any] = (), **kwargs: object) ->
     loader = MigrationLoader(connections[using])
     if all(key in loader.applied_migrations for key in loader.graph.leaf_nodes(LABEL)):
         migrate_database(using)
+
+
+def apply_declarations(using: str, **kwargs: object) -> None:
+    """Stores SCHEDULES and LIMITS after a migration, and again after a flush has deleted them."""
+    for backend in backends():
+        options = backend.config
+        if options.database != using or (options.schedules is None and not options.limits):
+            continue
+        failure = f"pgqueue: the schedules and limits of TASKS[{backend.alias!r}] were not applied"
+        if problem := missing_migration(using):  # only another app was migrated, or a router forbids this one
+            print(f"{failure}. {problem}", file=sys.stderr)
+            continue
+        try:
+            declare(backend.connection, options)
+        except (DatabaseError, InvalidTask, QueueError) as error:
+            raise CommandError(f"{failure}: {describe_rejection(error)}") from error
+
+
+def describe_rejection(error: Exception) -> str:
+    if lacks_grant(error):
+        return "the database role needs pgqueue.grant_producer for SCHEDULES, and pgqueue.grant_admin for LIMITS."
+    if isinstance(error, InvalidStateError):
+        return f"{error}. Choose another name, or end that schedule first with pgqueue.end_schedule."
+    if isinstance(error, QueueError) and "schedule" in error.detail:
+        return f"SCHEDULES[{error.detail['schedule']!r}]: {error}"
+    return str(error)
 
 
 def check_schemas(databases: Sequence[str] | None = None, **kwargs: object) -> Iterator[checks.CheckMessage]:
@@ -76,7 +106,7 @@ def missing_migration(database: str) -> str | None:
     if version >= newest_version():
         return None
     found = f"version {version} of the schema" if version else "no schema"
-    remedy = "Run 'manage.py migrate" + ("'." if database == DEFAULT_DB_ALIAS else f" --database {database}'.")
+    remedy = f"Run '{migrate_command(database)}'."
     if not router.allow_migrate(database, LABEL):
         remedy = f"A router forbids migrating the app {LABEL!r} there: allow it, or run 'pgqueue migrate'."
     return (

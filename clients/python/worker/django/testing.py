@@ -7,7 +7,6 @@ from typing import Any
 
 from asgiref.sync import async_to_sync
 from django.db import DatabaseError, connections, transaction
-from django.tasks import TaskResult
 
 from ..errors import QueueError, Stopped, is_bad_value, translate
 from ..lease import COLUMNS
@@ -17,6 +16,8 @@ from ..session import fetch
 from ..store import Recorded
 from ..task import Task
 from .backend import PgqueueBackend, get_backend
+from .compat import TaskResult
+from .results import read_attempts
 from .runner import Runner
 from .transactions import check_intact, check_outermost, is_broken, run_callbacks, take_callbacks
 
@@ -54,7 +55,7 @@ def run_tasks(backend: str | None = None, *, deferred: bool = False) -> list[Tas
             if row.id:
                 ids.append(row.id)
                 store = InlineStore(found, task_id=row.id, lease_number=row.lease_number)
-                run = Task(row, found.config.namespace, WORKER, store, Loop())
+                run = Task(row, found.config.namespace, WORKER, store, Loop(), found.config.strict_keys)
                 if recorded := run.run(runner.handle, runner.hooks):
                     runner.on_outcome(run, *recorded)
     finally:
@@ -89,6 +90,9 @@ class InlineRunner(Runner):
                 transaction.set_rollback(False, database)
                 transaction.savepoint_rollback(savepoint, database)
             transaction.savepoint_commit(savepoint, database)
+
+    def _attempts(self, run: Task) -> list[dict[str, Any]]:
+        return read_attempts(self._backend.connection, run.namespace, run.id)
 
     def _await(self, run: Task, coroutine: Any) -> object:
         return async_to_sync(run._bridge.supervise)(coroutine)

@@ -12,15 +12,17 @@ from asgiref.sync import SyncToAsync, ThreadSensitiveContext
 from django.db import Error, connections, transaction
 
 from ..aio import InThread
-from ..cleanup import close_connections
 from ..database import Connection, Database
 from ..drivers import ABORTED, Cursor
-from ..errors import InvalidArgumentError, is_transient
+from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
 from ..loop import in_thread, result_of
-from ..store import SETUP, DatabaseStore
+from ..store import SETUP, DatabaseStore, Recorded
 from ..times import interval
+from ..values import loads
 from .connections import unpooled
+from .results import ATTEMPTS
+from .sessions import Sessions
 
 log = logging.getLogger("pgqueue")
 Callbacks = list[tuple[object, Callable[[], object], bool]]  # as in run_on_commit: savepoints, function, robust
@@ -31,6 +33,17 @@ class AtomicStore(DatabaseStore):
         super().__init__(db, lease, row)
         self._database = database
         self.thread: threading.Thread | None = None  # the task's own, whose connections the worker closes
+        self.unconfirmed: BaseException | None = None  # an error that the database may not have stored
+
+    def record(self, result: str | None, error: BaseException | None) -> Recorded | None:
+        recorded = super().record(result, error)
+        if recorded is None and not isinstance(error, Snooze):
+            self.unconfirmed = error
+        return recorded
+
+    def attempts(self) -> list[dict[str, Any]]:
+        [row] = self._persist(lambda: self._db.query(ATTEMPTS, [self._id, self._db.config.namespace]))
+        return loads(row.result) or []
 
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
@@ -67,7 +80,7 @@ class AtomicStore(DatabaseStore):
 
 
 @asynccontextmanager
-async def orm_thread(database: str) -> AsyncIterator[InThread]:
+async def orm_thread(database: str, sessions: Sessions) -> AsyncIterator[InThread]:
     """Gives a coroutine's transaction a thread and a connection, so that concurrent branches stay out of it.
 
     The connection is not from the pool: tasks that hold one of those could all be waiting for a second.
@@ -79,6 +92,7 @@ async def orm_thread(database: str) -> AsyncIterator[InThread]:
 
     def connect() -> None:
         connections[database] = unpooled(database)
+        sessions.attach()
 
     SyncToAsync.context_to_thread_executor[context] = executor
     token = SyncToAsync.thread_sensitive_context.set(context)  # entering a nested context would have no effect
@@ -88,7 +102,7 @@ async def orm_thread(database: str) -> AsyncIterator[InThread]:
     finally:
         SyncToAsync.thread_sensitive_context.reset(token)
         try:
-            await run(close_connections)
+            await run(sessions.release)
         finally:
             executor.shutdown(wait=False)
 

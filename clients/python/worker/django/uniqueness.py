@@ -1,53 +1,57 @@
-"""Marks tasks as unique, and resolves the races that are harmless."""
+"""Marks tasks as unique."""
 
-import logging
-from typing import Any
-from weakref import WeakSet
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar, overload
+from weakref import WeakKeyDictionary
 
-from django.db import Error, connections
-from django.tasks import Task
-from django.tasks.exceptions import InvalidTask
+from ..errors import InvalidArgumentError
+from ..times import Duration
+from .compat import InvalidTask, Task
+from .keys import check_names
+from .options import Options, Uniqueness, read_uniqueness
 
-from ..errors import QueueError, RaceError
-from ..session import fetch
-from .connections import separate_connection
-from .options import Options
-from .results import TIMES, Stored, read_details
-
-log = logging.getLogger("pgqueue")
-marked: WeakSet[Any] = WeakSet()  # functions, because a Task is immutable and using() copies it
-
-BEGIN = """begin isolation level read committed read only;
-    set local lock_timeout = '100ms'; set local statement_timeout = '2s'"""
-HOLDER = f"""select (select to_jsonb(r)::text from (
-    select t.task_id as id, t.queue, t.status, t.priority, {TIMES}
-    from pgqueue.pending_holder(%s::text, %s::text, %s::text) t where t.task_id = %s::uuid) r) as result"""
+T = TypeVar("T")
+marked: WeakKeyDictionary[Any, Uniqueness] = WeakKeyDictionary()  # by function, because using() copies a Task
 
 
-def unique(task: Task) -> Task:
-    """Put it above @task. While a task with the same arguments is pending, enqueue() returns that one's result."""
-    if not isinstance(task, Task):
-        raise InvalidTask("@unique must be above @task.")
-    marked.add(task.func)
-    return task
+@overload
+def unique(task: T) -> T: ...
+@overload
+def unique(
+    *,
+    latest: bool = False,
+    key: Sequence[str] | None = None,
+    debounce: Duration | None = None,
+    max_delay: Duration | None = None,
+) -> Callable[[T], T]: ...
+def unique(
+    task: Any = None,
+    *,
+    latest: bool = False,
+    key: Sequence[str] | None = None,
+    debounce: Duration | None = None,
+    max_delay: Duration | None = None,
+) -> Any:
+    """Put it above @task. While a task with the same arguments is pending, enqueue() returns that one's result.
 
-
-def fresh_read(options: Options, path: str, payload: object, race: RaceError) -> Stored | None:
-    """Returns the task that holds the key in the caller's snapshot, if a new connection finds it still pending."""
-    key, holder = race.detail.get("fresh_read_key"), race.detail.get("holder_id")
-    if key is None or holder is None:
-        return None
+    With latest, a run starts after the last enqueue has committed, and has its arguments. key names the parameters that
+    are compared. debounce postpones the task on each enqueue, to at most max_delay after the first.
+    """
     try:
-        with (
-            connections[options.database].wrap_database_errors,
-            separate_connection(options.database, connect_timeout=2) as db,
-            db.cursor() as cursor,
-        ):
-            cursor.execute(BEGIN)
-            row = fetch(db, HOLDER, (path, key, options.namespace, holder))
-            found = read_details(db, options.namespace, Stored(name=path, payload=payload, **row)) if row else None
-            cursor.execute("rollback")
-            return found
-    except (Error, QueueError) as error:  # the caller reports the race
-        log.debug("fresh read of task %s: %s", holder, error)
-        return None
+        rule = read_uniqueness("@unique", {"LATEST": latest, "KEY": key, "DEBOUNCE": debounce, "MAX_DELAY": max_delay})
+    except InvalidArgumentError as error:
+        raise InvalidTask(f"{error}.") from None
+
+    def mark(task: Task) -> Task:
+        if not isinstance(task, Task):
+            raise InvalidTask("@unique must be above @task.")
+        check_names(task, rule.key or ())
+        marked[task.func] = rule
+        return task
+
+    return mark if task is None else mark(task)
+
+
+def uniqueness_of(options: Options, task: Task) -> Uniqueness | None:
+    listed = Uniqueness() if task.module_path in options.unique_tasks else None
+    return options.policy(task.module_path).get("unique") or marked.get(task.func) or listed

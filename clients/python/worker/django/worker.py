@@ -1,29 +1,62 @@
 """The worker of a backend."""
 
+import logging
+import math
 import threading
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
 
 from ..config import Config
+from ..failures import log_failure
 from ..lease import Lease
+from ..outcome import UnstorableResult
 from ..task import Task
 from ..worker import Worker
 from .backend import PgqueueBackend
 from .runner import Runner
+from .sessions import Sessions
 from .transactions import AtomicStore, orm_thread
 
 
+class WorkerRunner(Runner):
+    sessions: Sessions
+
+    def _attempts(self, run: Task) -> list[dict[str, Any]]:
+        assert isinstance(run._store, AtomicStore)
+        return run._store.attempts()
+
+    def _await(self, run: Task, coroutine: Any) -> object:
+        self.sessions.release()  # the coroutine queries in another thread, and two connections could exhaust the pool
+        return run.run_coroutine(coroutine)
+
+
 class DjangoWorker(Worker):
-    def __init__(self, config: Config, backend: PgqueueBackend) -> None:
-        runner = Runner(backend)
+    def __init__(self, config: Config, backend: PgqueueBackend, max_tasks: int | None = None) -> None:
+        runner = WorkerRunner(backend)
         super().__init__(config, {}, fallback=runner.handle, hooks=runner.hooks, on_outcome=runner.on_outcome)
+        self._sessions = runner.sessions = Sessions(self._db)
         self._database = backend.config.database
+        self._shuffle = backend.config.rotate
+        self._tasks_left = max_tasks or math.inf
+
+    def run(self) -> None:
+        with closing(self._sessions):
+            super().run()
 
     def _new_store(self, lease: Lease, row: Any) -> AtomicStore:
         return AtomicStore(self._db, lease, row, self._database)
 
-    def _execute(self, task: Task, lease: Lease) -> None:
+    @contextmanager
+    def _task_scope(self, task: Task) -> Iterator[None]:
         assert isinstance(task._store, AtomicStore)
         task._store.thread = threading.current_thread()
-        task._bridge.transaction_thread = partial(orm_thread, self._database)
-        super()._execute(task, lease)
+        task._bridge.connection_scope = self._sessions.async_scope
+        task._bridge.transaction_thread = partial(orm_thread, self._database, self._sessions)
+        with self._sessions.scope():
+            yield
+        error = task._store.unconfirmed
+        final = task.attempt >= task.max_attempts or isinstance(error, UnstorableResult)
+        if error is not None and final and task._failure_level < logging.ERROR:  # task_finished was not sent after all
+            log_failure(task, error, False, logging.ERROR)

@@ -25,7 +25,7 @@ class Command(flush.Command):
 
 
 def delete_tasks(connection: Any) -> None:
-    known = {(backend.config.database, backend.config.namespace) for backend in backends()} | namespaces
+    known = {backend.config.location for backend in backends()} | namespaces
     names = sorted(name for database, name in known if database == connection.alias)
     if not names or connection.vendor != "postgresql":
         return

@@ -1,6 +1,7 @@
 """Runs a backend's tasks."""
 
 import os
+import sys
 from argparse import ArgumentParser, ArgumentTypeError
 from contextlib import ExitStack
 from functools import partial
@@ -13,49 +14,86 @@ from django.db import DatabaseError, connections
 from django.utils.module_loading import autodiscover_modules
 
 from ....config import Config
-from ....errors import InvalidArgumentError, sqlstate
+from ....errors import InvalidArgumentError
+from ....process import SIGNALS, StopSignal
 from ....schema import MigrationError
-from ...backend import PgqueueBackend, get_backend
+from ... import reloader
+from ...advice import lacks_grant
+from ...backend import PgqueueBackend, backends, get_backend
 from ...connections import libpq_parameters
 from ...results import read_attempts
 from ...schema import missing_migration
 from ...worker import DjangoWorker
-
-INSUFFICIENT_PRIVILEGE = "42501"
+from ..base import BACKEND_HELP, positive
 
 
 class Command(BaseCommand):
     help = "Runs tasks until SIGTERM or SIGINT, and then waits for those that are running."
+    _worker: DjangoWorker | None = None
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         add = parser.add_argument
         add("--drain", action="store_true", help="Exit when no task is due or running.")
-        add("--backend", metavar="ALIAS", help="A key of TASKS. Default: the only PgqueueBackend, or 'default'.")
-        add("--queue", action="append", help="Repeat it for several; earlier ones go first. Default: all of QUEUES.")
+        add("--backend", metavar="ALIAS", help=BACKEND_HELP)
+        add("--queue", action="append", help="Repeat it for several. Default: all of QUEUES.")
         add("--concurrency", type=int, metavar="N", help="Tasks at a time. Default: 10, or the size of a smaller pool.")
         add("--shutdown", type=float, metavar="SECONDS", help="How long to wait for running tasks. Default: 20.")
         add("--health", type=address, metavar="HOST:PORT", help="Serve a health check over HTTP.")
+        add(
+            "--max-tasks", type=positive, metavar="N", help="Exit after this many runs, for a supervisor to restart it."
+        )
+        add("--reload", action="store_true", help="Restart when a file of the project changes. For development.")
+
+    def run_from_argv(self, argv: list[str]) -> None:
+        for number in SIGNALS:  # the checks and imports before Worker.main() can take seconds
+            StopSignal(number, lambda: self._worker.stop() if self._worker else sys.exit(0))
+        super().run_from_argv(argv)
 
     def handle(self, **options: Any) -> None:
+        if not options["reload"] or reloader.is_child():
+            self._work(options)
+        elif options["drain"] or not self._called_from_command_line:
+            raise CommandError("--reload works only from the command line, and not with --drain.")
+        else:
+            reloader.supervise(self._say)
+
+    def _say(self, line: str) -> None:
+        self.stdout.write(line)
+        self.stdout.flush()
+
+    def _work(self, options: dict[str, Any]) -> None:
         autodiscover_modules("tasks")  # so that a broken module stops the worker now
         with ExitStack() as stack:
             try:
                 backend = get_backend(options["backend"])
                 config = self._config(backend, options)
                 check_database(backend)
-                worker = DjangoWorker(config, backend)
+                worker = self._worker = DjangoWorker(config, backend, options["max_tasks"])
                 if options["health"]:
-                    stack.callback(stack.enter_context(worker.serve_health(*options["health"])).shutdown)
+                    server = stack.enter_context(worker.serve_health(*options["health"]))
+                    stack.callback(server.shutdown)
+                    if options["verbosity"]:
+                        self._say("Serving the health check on {}:{}".format(*server.server_address))
             except (ImproperlyConfigured, InvalidArgumentError, MigrationError, DatabaseError, OSError) as error:
                 raise CommandError(error) from error
             if options["verbosity"]:
-                self.stdout.write(f"Running tasks from {', '.join(config.queues)}, {config.concurrency} at a time.")
-                self.stdout.flush()
+                self._introduce(backend, config)
             if self._called_from_command_line:
                 connections.close_all()
                 worker.main()
             backend.connection.close()
             worker.run()  # the caller of call_command keeps its signals and its process
+
+    def _introduce(self, backend: PgqueueBackend, config: Config) -> None:
+        order = "" if len(config.queues) == 1 else " in rotation" if backend.config.rotate else " in strict order"
+        self._say(f"Running tasks from {', '.join(config.queues)}{order}, {config.concurrency} at a time.")
+        for other in backends():
+            overlaps = "*" in config.queues or not other.queues or other.queues.intersection(config.queues)
+            if other is not backend and other.config.location == backend.config.location and overlaps:
+                self.stderr.write(
+                    f"TASKS[{other.alias!r}] shares a queue with this backend, so this worker runs its tasks too. "
+                    "Give it its own NAMESPACE to separate them."
+                )
 
     def _config(self, backend: PgqueueBackend, options: dict[str, Any]) -> Config:
         queues = [options["queue"]] if isinstance(options["queue"], str) else options["queue"] or backend.queue_order
@@ -70,6 +108,7 @@ class Command(BaseCommand):
             options["drain"],
             url="",
             namespace=backend.config.namespace,
+            strict_keys=backend.config.strict_keys,
             driver=backend.connection.Database.__name__,
             connect_params=partial(libpq_parameters, backend.config.database),
             **fields,
@@ -91,7 +130,7 @@ def check_database(backend: PgqueueBackend) -> None:
     try:
         read_attempts(backend.connection, backend.config.namespace, str(UUID(int=0)))  # or only retries would fail
     except DatabaseError as error:
-        if sqlstate(error.__cause__ or error) == INSUFFICIENT_PRIVILEGE:
+        if lacks_grant(error):
             raise CommandError("The worker's role needs pgqueue.grant_worker and pgqueue.grant_reader.") from error
         raise
 

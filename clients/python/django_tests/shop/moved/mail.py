@@ -1,0 +1,6 @@
+from api import task
+
+
+@task
+def remind() -> str:
+    return "sent"

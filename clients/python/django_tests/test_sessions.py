@@ -1,0 +1,52 @@
+"""The database sessions that tasks get."""
+
+from typing import Any
+from unittest.mock import patch
+
+from django.db import connection, connections
+from django.db.backends.signals import connection_created
+from django.test import TransactionTestCase
+from shop.tasks import query, query_async
+from support import connect, drain
+
+PID = "select pg_backend_pid()"
+
+
+class Sessions(TransactionTestCase):
+    databases = frozenset({"default", "other"})
+
+    def work(self, *results: Any, max_age: float | None = 600) -> list[Any]:
+        ages = {} if connection.pool else {"CONN_MAX_AGE": max_age}
+        with patch.dict(connection.settings_dict, ages), patch.dict(connections["other"].settings_dict, ages):
+            drain("--concurrency=1")
+        for result in results:
+            result.refresh()
+            self.assertEqual(result.errors, [])
+        return [result.return_value[0] for result in results]
+
+    def test_max_age(self) -> None:
+        if connection.pool:
+            self.skipTest("Django refuses CONN_MAX_AGE beside a pool")
+        for max_age, sessions in (600, 2), (None, 2), (1e-9, 4), (0, 4):
+            results = [query.enqueue(PID, using=alias) for alias in ("other", "default", "other")]
+            self.assertEqual(len(set(self.work(*results, query_async.enqueue(PID), max_age=max_age))), sessions)
+
+    def test_no_state_reaches_the_next_task(self) -> None:
+        connect(self, connection_created, lambda connection, **_: connection.cursor().execute("set app.setup = 'on'"))
+        dirty = "set app.tenant = 'a'", "set time zone 'Asia/Tokyo'", "create temp table t ()", "prepare p as select"
+        look = """select concat_ws(' ', nullif(current_setting('app.tenant', true), ''), current_setting('timezone'),
+            current_setting('app.setup'), pg_try_advisory_xact_lock(1), txid_current_if_assigned(),
+            (select count(*) from pg_locks where pid = pg_backend_pid() and objid = 2))"""
+        results = []
+        for task, first in [(query, "select")] * 5 + [(query_async, "select"), (query, "begin")]:
+            results += task.enqueue(first, *dirty, "select pg_advisory_lock_shared(2)::text"), task.enqueue(look)
+        self.assertEqual(set(self.work(*results)[1::2]), {"UTC on t 0"})
+
+    def test_dead_sessions_cost_no_attempt(self) -> None:
+        end = f"""select count(pg_terminate_backend(pid, 60000)) from pg_stat_activity
+            where datname = '{connections["other"].settings_dict["NAME"]}' and backend_type = 'client backend'"""
+        connections["other"].close()
+        before, _, after = self.work(
+            query.enqueue(PID, using="other"), query.enqueue(end), query.enqueue(PID, using="other")
+        )
+        self.assertNotEqual(before, after)

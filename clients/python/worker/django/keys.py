@@ -1,0 +1,67 @@
+"""Builds keys from a task's arguments, by the names of its parameters."""
+
+import hashlib
+import inspect
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from string import Formatter
+from typing import Any
+
+from ..arguments import as_text, invalid
+from ..errors import InvalidKeyError
+from .compat import InvalidTask, Task, normalize_json
+
+MAX_KEY_BYTES = 512
+
+
+class Template:
+    """A key such as "account:{account_id}"."""
+
+    def __init__(self, name: str, value: object) -> None:
+        self._text = as_text(name, value)
+        error = invalid(name, value, "a key with plain argument names in braces, such as 'account:{account_id}'")
+        try:
+            fields = [part[1:] for part in Formatter().parse(self._text) if part[1] is not None]
+        except ValueError:
+            raise error from None
+        self.names = [str(field) for field, *_ in fields]
+        if not self._text or not all(map(str.isidentifier, self.names)) or any(any(rest) for _, *rest in fields):
+            raise error
+
+    def render(self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]) -> str:
+        values = choose(task, self.names, args, kwargs)
+        for name, value in values.items():
+            if not isinstance(value, str | int) or value == "":
+                raise InvalidKeyError(
+                    f"the key {self._text!r} of {task.module_path} needs an integer or a non-empty string, "
+                    f"but {name} is {value!r:.100}"
+                )
+        return self._text.format_map(values)
+
+
+def signature(task: Task, follow_wrapped: bool = True) -> inspect.Signature:
+    """The signature of the task's enqueue()."""
+    parameters = inspect.signature(task.func, follow_wrapped=follow_wrapped).parameters.values()
+    return inspect.Signature([p for p in parameters if not (task.takes_context and p.name == "context")])
+
+
+def check_names(task: Task, names: Iterable[str]) -> None:
+    for name in names:
+        if name not in signature(task).parameters:
+            raise InvalidTask(f"A key names the parameter {name!r}, which {task.module_path} does not have.")
+
+
+def choose(task: Task, names: Sequence[str], args: Sequence[object], kwargs: Mapping[str, object]) -> dict[str, Any]:
+    """Returns the named arguments as plain JSON values, whether they are passed by position, keyword or default."""
+    if not names:
+        return {}
+    bound = signature(task).bind(*args, **kwargs)
+    bound.apply_defaults()
+    check_names(task, set(names) - bound.arguments.keys())
+    return dict(json.loads(json.dumps({name: normalize_json(bound.arguments[name]) for name in names})))
+
+
+def active_key(values: Mapping[str, object]) -> str:
+    """Pending tasks have these keys, so their form must never change."""
+    text = json.dumps(values, sort_keys=True)
+    return text if len(text) <= MAX_KEY_BYTES else hashlib.sha256(text.encode()).hexdigest()
