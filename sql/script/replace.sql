@@ -63,14 +63,17 @@ begin
 	loop
 		for v_grant in
 			select format('grant %s %s on %s pgqueue.%I to %s %s', a.privilege_type, g.columns, v_old.kind, v_old.name,
-				coalesce(nullif(a.grantee, 0)::regrole::text, 'public'), case when a.is_grantable then 'with grant option' end)
+				string_agg(coalesce(nullif(a.grantee, 0)::regrole::text, 'public'), ', ' order by a.ordinality),
+				case when a.is_grantable then 'with grant option' end)
 			from (
 				select v_old.acl, ''
 				union all
 				select c.attacl, format('(%I)', c.attname) from pg_attribute c where v_old.kind = 'table' and c.attrelid = v_old.oid
 			) g (acl, columns)
-			cross join lateral aclexplode(g.acl) a
+			cross join lateral aclexplode(g.acl) with ordinality a
 			where a.grantee <> v_old.owner and (a.grantee <> 0 or v_old.kind = 'table')
+			group by a.privilege_type, g.columns, a.is_grantable
+			order by min(a.ordinality)
 		loop
 			execute v_grant;
 		end loop;

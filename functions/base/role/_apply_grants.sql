@@ -6,44 +6,65 @@
 -- check in _authorized.
 --
 -- The views show all namespaces, so SELECT on them is granted only to roles that are READER or ADMIN for all namespaces.
+--
+-- An upgrade calls this while the queue is paused, and every GRANT rewrites its object's whole list of privileges. So each object gets at
+-- most one, and a function none if no role lacks it. Views always get one, because Citus does not copy their privileges to a new node.
+-- Roles are sorted because pg_dump lists privileges in the order of granting.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql
 volatile
 as $$
 declare
-	v_role name;
-	v_name name;
-	v_roles integer := 0;
+	v_roles integer;
+	v_all text;
+	v_readers text;
+	v_statement text;
 begin
 	perform pgqueue._revoke_public();
 	if exists (select from pgqueue._grants() g where g.namespace <> '') then
 		grant usage on type pgqueue._namespaced_grants to public;
 	end if;
-	for v_role in
-		select r.rolname
-		from pg_roles r
-		where r.rolname = coalesce(p_role_name, r.rolname) and exists (select from pgqueue._grants() g where g.role_name = r.rolname)
-		order by r.rolname -- pg_dump lists privileges in the order of granting, so a fixed order keeps dumps comparable
+	select count(*)::integer, string_agg(quote_ident(r.rolname), ', ' order by r.rolname),
+		string_agg(quote_ident(r.rolname), ', ' order by r.rolname) filter (where g.reads_all)
+	into v_roles, v_all, v_readers
+	from (
+		select o.role_name, bool_or(o.namespace = '' and o.kind in ('READER', 'ADMIN')) as reads_all
+		from pgqueue._grants() o
+		group by o.role_name
+	) g
+	join pg_roles r on r.rolname = g.role_name
+	where r.rolname = coalesce(p_role_name, r.rolname);
+	if v_roles > 0 then
+		execute format('grant usage on schema pgqueue to %s', v_all);
+	end if;
+	for v_statement in
+		with kind as materialized (
+			select g.kind, array_agg(distinct r.oid order by r.oid) as roles
+			from pgqueue._grants() g
+			join pg_roles r on r.rolname = g.role_name
+			where r.rolname = coalesce(p_role_name, r.rolname)
+			group by g.kind
+		)
+		select format('grant execute on routine %s to %s', string_agg(p.oid::regprocedure::text, ', ' order by p.proname), m.roles)
+		from pg_proc p
+		cross join lateral (
+			select string_agg(l.role::regrole::text, ', ' order by pg_get_userbyid(l.role)) as roles
+			from (
+				select unnest(k.roles) from kind k where pgqueue._grant_covers(k.kind, p.proname)
+				except
+				select a.grantee from aclexplode(p.proacl) a where a.grantor = p.proowner
+			) l (role)
+		) m
+		where p.pronamespace = 'pgqueue'::regnamespace and not starts_with(p.proname, '_') and m.roles is not null
+		group by m.roles
+		union all
+		select format('grant select on pgqueue.%I to %s', c.relname, v_readers)
+		from pg_class c
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'v' and c.relname not in ('_logged', '_archived')
+			and v_readers is not null
 	loop
-		execute format('grant usage on schema pgqueue to %I', v_role);
-		for v_name in
-			select p.proname
-			from pg_proc p
-			where p.pronamespace = 'pgqueue'::regnamespace and exists (
-				select from pgqueue._grants() g where g.role_name = v_role and pgqueue._grant_covers(g.kind, p.proname))
-		loop
-			execute format('grant execute on routine pgqueue.%I to %I', v_name, v_role);
-		end loop;
-		for v_name in
-			select c.relname
-			from pg_class c
-			where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'v' and c.relname not in ('_logged', '_archived') and exists (
-				select from pgqueue._grants() g where g.role_name = v_role and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
-		loop
-			execute format('grant select on pgqueue.%I to %I', v_name, v_role);
-		end loop;
-		v_roles := v_roles + 1;
+		execute v_statement;
 	end loop;
 	return v_roles;
 end

@@ -17,8 +17,7 @@ begin
 	for v_routine in
 		select p.oid::regprocedure
 		from pg_proc p
-		cross join lateral aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
-		where p.pronamespace = 'pgqueue'::regnamespace and a.grantee = 0
+		where p.pronamespace = 'pgqueue'::regnamespace and has_function_privilege('public', p.oid, 'execute')
 	loop
 		execute format('revoke all on routine %s from public', v_routine);
 	end loop;

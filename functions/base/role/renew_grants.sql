@@ -27,12 +27,16 @@ begin
 	loop
 		execute (
 			select concat_ws('; ',
-				string_agg(format('revoke all on %s %s from %s cascade', v_object.kind, v_object.identity, a.grantee::regrole), '; '),
+				string_agg(format('revoke all on %s %s from %s cascade', v_object.kind, v_object.identity, a.roles), '; '),
 				format('alter extension pgqueue drop %1$s %2$s; alter extension pgqueue add %1$s %2$s', v_object.type, v_object.identity),
-				string_agg(format('grant %s on %s %s to %s %s', a.privilege_type, v_object.kind, v_object.identity, a.grantee::regrole,
+				string_agg(format('grant %s on %s %s to %s %s', a.privilege_type, v_object.kind, v_object.identity, a.roles,
 					case when a.is_grantable then 'with grant option' end), '; '))
-			from aclexplode(v_object.acl) a
-			where a.grantee not in (0, v_object.owner));
+			from (
+				select e.privilege_type, e.is_grantable, string_agg(e.grantee::regrole::text, ', ' order by e.ordinality) as roles
+				from aclexplode(v_object.acl) with ordinality e
+				where e.grantee not in (0, v_object.owner)
+				group by 1, 2
+			) a);
 	end loop;
 	return pgqueue._apply_grants(null);
 end
