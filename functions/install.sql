@@ -18,6 +18,7 @@
 {{ template "base/common/_claim_mark.sql" . }}
 {{ template "base/common/_is_latest_version.sql" . }}
 {{ template "base/common/_lockable.sql" . }}
+{{ template "base/common/_check_id_count.sql" . }}
 {{ template "base/common/_sha256.sql" . }}
 {{ template "base/common/_milliseconds.sql" . }}
 {{ template "base/common/_duration_ms.sql" . }}
@@ -365,6 +366,7 @@
 {{ template "core/history/_log_expired.sql" . }}
 {{ template "core/history/_apply_tallies.sql" . }}
 {{ template "core/history/_no_lease.sql" . }}
+{{ template "core/history/_timed_start.sql" . }}
 {{ template "core/history/_root_publications.sql" . }}
 {{ template "core/history/_can_archive.sql" . }}
 {{ template "core/history/_min_archive_batch.sql" . }}
@@ -679,6 +681,7 @@
 {{ template "operate/task/count_blocked.sql" . }}
 {{ template "operate/task/_retry_obstacles.sql" . }}
 {{ template "operate/task/list_retryable.sql" . }}
+{{ template "operate/task/_workflow_tasks.sql" . }}
 {{ template "operate/task/list_causes.sql" . }}
 {{ template "operate/task/list_errors.sql" . }}
 {{ template "operate/task/list_tasks.sql" . }}
@@ -705,6 +708,7 @@
 {{ template "operate/repair/_task_requests.sql" . }}
 {{ template "operate/repair/export_tasks.sql" . }}
 {{ template "operate/repair/_edit_error.sql" . }}
+{{ template "operate/repair/_merge_patch.sql" . }}
 {{ template "operate/repair/_edited_payload.sql" . }}
 {{ template "operate/repair/_check_payload_hash.sql" . }}
 {{ template "operate/repair/_changed_key.sql" . }}
@@ -712,9 +716,11 @@
 {{ template "operate/repair/_resolve_edit.sql" . }}
 {{ template "operate/repair/edit_task.sql" . }}
 {{ template "operate/repair/explain_edits.sql" . }}
+{{ template "operate/repair/list_payloads.sql" . }}
 {{ template "operate/repair/_explain_copies.sql" . }}
 {{ template "operate/repair/_copy_request.sql" . }}
 {{ template "operate/repair/_copy_requests.sql" . }}
+{{ template "operate/repair/_yield_to_newer.sql" . }}
 {{ template "operate/repair/_check_copy_arguments.sql" . }}
 {{ template "operate/repair/_explain_copy_requests.sql" . }}
 {{ template "operate/repair/explain_copies.sql" . }}

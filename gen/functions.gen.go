@@ -519,7 +519,8 @@ type Counters struct {
 	LostTotal *int64
 	// Pending tasks that were discarded or cancelled, except those in failed_total.
 	DiscardedTotal *int64
-	// Finished tasks that had started. Divide waited_seconds_total or ran_seconds_total by this count to get a mean.
+	// Tasks that an attempt finished, which leaves out those discarded while waiting. Divide waited_seconds_total or
+	// ran_seconds_total by it for a mean.
 	TimedTotal *int64
 	// The total time from the due time to the start of the last attempt, over the tasks in timed_total.
 	WaitedSecondsTotal *float64
@@ -1835,6 +1836,26 @@ func taskPauseTargets(r *TaskPause) []any {
 	}
 }
 
+// TaskPayload is a row of pgqueue.task_payload.
+//
+// A task's payload; see list_payloads.
+type TaskPayload struct {
+	// The task.
+	TaskID uuid.UUID
+	// Its payload, unless only hashes were requested.
+	Payload json.RawMessage
+	// The SHA-256 of the stored payload's text.
+	Hash []byte
+}
+
+const taskPayloadColumns = "r.task_id, r.payload, r.hash"
+
+func taskPayloadTargets(r *TaskPayload) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), (*[]byte)(&r.Payload), &r.Hash,
+	}
+}
+
 // TaskResult is a row of pgqueue.task_result.
 //
 // A task's status and result; see get_result.
@@ -2701,20 +2722,24 @@ type CopyTaskParams struct {
 	Namespace       *string
 	JoinGroups      *bool
 	OldPayloadHash  []byte
+	MergePatch      json.RawMessage
 }
 
 // CopyTask calls pgqueue.copy_task.
 //
 // Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy
 // has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request,
-// so REUSED means that nothing was enqueued. Repeating a call returns the first call's copy as REUSED. Other arguments make
-// another copy, even of a replaced task, and leave the first as it is.
+// so REUSED means that nothing was enqueued. But it needs no window key, does not conflict with the original's window, and
+// neither replaces nor follows a newer LATEST payload unless options has on_duplicate. Repeating a call returns the first
+// call's copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
 //
 // The copy is a new task. It has no steps or signals, so it repeats the work that the original has done. It expires when the
 // original does. See explain_copies for a preview, and edit_task for a change in place.
 //
-// payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same
-// payload. options: members of an enqueue_many item that override the original's, such as {"queue": "mail"}; null removes one.
+// payload: the new payload. merge_patch: instead, a JSON Merge Patch (RFC 7396) of up to 100 levels: objects are merged, null
+// removes a member, and any other value replaces the old one. patch: instead, an object whose top-level members replace those
+// of the payload, with all that they contain. Default the same payload. options: members of an enqueue_many item that override
+// the original's, such as {"queue": "mail"}; null removes one.
 //
 // discard_original: if true, first discard the original if discard accepts it, which frees its active key. Its discard reason
 // is replaced, and it gets a failure task only if it has started. The copy takes its place in their sequence, and waits for its
@@ -2741,6 +2766,7 @@ func CopyTask(ctx context.Context, db DB, p CopyTaskParams) (Receipt, error) {
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "join_groups", "boolean", p.JoinGroups)
 	optionalSlice(&a, "old_payload_hash", "bytea", p.OldPayloadHash)
+	optionalSlice(&a, "merge_patch", "jsonb", p.MergePatch)
 	return one(ctx, db, receiptColumns, "pgqueue.copy_task", &a, receiptTargets)
 }
 
@@ -3321,8 +3347,8 @@ type DiscardManyParams struct {
 // Discards those of the tasks that are READY, all at once, and returns their IDs. None of them is released by the end of
 // another, even if they wait for each other in a cycle.
 //
-// cancel: record them as cancelled; default false. The audit log has the action cancel or discard. namespace: default
-// 'default'.
+// cancel: record them as cancelled; default false. The audit log has the action cancel or discard. task_ids: up to 250000 IDs.
+// namespace: default 'default'. Errors: 22023 too many IDs.
 func DiscardMany(ctx context.Context, db DB, p DiscardManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -3387,6 +3413,7 @@ type EditTaskParams struct {
 	Patch          json.RawMessage
 	Namespace      *string
 	OldPayloadHash []byte
+	MergePatch     json.RawMessage
 }
 
 // EditTask calls pgqueue.edit_task.
@@ -3398,8 +3425,9 @@ type EditTaskParams struct {
 // An edit that would change a key or cost which the database took from the payload is refused; use copy_task for that. Keys and
 // costs that the producer passed stay as they are.
 //
-// payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. namespace: default
-// 'default'.
+// payload: the new payload. merge_patch: instead, a JSON Merge Patch (RFC 7396) of up to 100 levels: objects are merged, null
+// removes a member, and any other value replaces the old one. patch: instead, an object whose top-level members replace those
+// of the payload, with all that they contain. namespace: default 'default'.
 //
 // old_payload_hash: if given, the SHA-256 that the stored payload's text must have, for a caller that has computed payload from
 // it. A payload that a codec has encoded can only be replaced by another such payload. Both checks raise PQ009.
@@ -3413,6 +3441,7 @@ func EditTask(ctx context.Context, db DB, p EditTaskParams) (bool, error) {
 	optionalSlice(&a, "patch", "jsonb", p.Patch)
 	optional(&a, "namespace", "text", p.Namespace)
 	optionalSlice(&a, "old_payload_hash", "bytea", p.OldPayloadHash)
+	optionalSlice(&a, "merge_patch", "jsonb", p.MergePatch)
 	return one(ctx, db, "r", "pgqueue.edit_task", &a, value[bool])
 }
 
@@ -3811,11 +3840,12 @@ func ExpandID(ctx context.Context, db DB, p ExpandIDParams) (uuid.UUID, error) {
 type ExplainCopiesParams struct {
 	TaskIDs []uuid.UUID
 
-	Namespace *string
-	Resolve   *bool
-	Payload   json.RawMessage
-	Patch     json.RawMessage
-	Options   json.RawMessage
+	Namespace  *string
+	Resolve    *bool
+	Payload    json.RawMessage
+	Patch      json.RawMessage
+	Options    json.RawMessage
+	MergePatch json.RawMessage
 }
 
 // ExplainCopies calls pgqueue.explain_copies.
@@ -3824,7 +3854,7 @@ type ExplainCopiesParams struct {
 // are in input order, and unknown IDs are skipped.
 //
 // resolve: if true, also check each copy, and work out its keys and who holds them, which is slower; default false. payload,
-// patch, options: the copy's, as in copy_task.
+// patch, merge_patch, options: the copy's, as in copy_task.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ExplainCopies(ctx context.Context, db DB, p ExplainCopiesParams) ([]CopyExplanation, error) {
@@ -3835,6 +3865,7 @@ func ExplainCopies(ctx context.Context, db DB, p ExplainCopiesParams) ([]CopyExp
 	optionalSlice(&a, "payload", "jsonb", p.Payload)
 	optionalSlice(&a, "patch", "jsonb", p.Patch)
 	optionalSlice(&a, "options", "jsonb", p.Options)
+	optionalSlice(&a, "merge_patch", "jsonb", p.MergePatch)
 	return many(ctx, db, copyExplanationColumns, "pgqueue.explain_copies", &a, copyExplanationTargets)
 }
 
@@ -3843,9 +3874,10 @@ func ExplainCopies(ctx context.Context, db DB, p ExplainCopiesParams) ([]CopyExp
 type ExplainEditsParams struct {
 	TaskIDs []uuid.UUID
 
-	Payload   json.RawMessage
-	Patch     json.RawMessage
-	Namespace *string
+	Payload    json.RawMessage
+	Patch      json.RawMessage
+	Namespace  *string
+	MergePatch json.RawMessage
 }
 
 // ExplainEdits calls pgqueue.explain_edits.
@@ -3853,13 +3885,15 @@ type ExplainEditsParams struct {
 // Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order,
 // and unknown IDs are skipped.
 //
-// task_ids: up to 10000 IDs. payload, patch: as in edit_task. namespace: default 'default'. Errors: 22023 bad argument.
+// task_ids: up to 10000 IDs. payload, patch, merge_patch: as in edit_task. namespace: default 'default'. Errors: 22023 bad
+// argument.
 func ExplainEdits(ctx context.Context, db DB, p ExplainEditsParams) ([]EditExplanation, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optionalSlice(&a, "payload", "jsonb", p.Payload)
 	optionalSlice(&a, "patch", "jsonb", p.Patch)
 	optional(&a, "namespace", "text", p.Namespace)
+	optionalSlice(&a, "merge_patch", "jsonb", p.MergePatch)
 	return many(ctx, db, editExplanationColumns, "pgqueue.explain_edits", &a, editExplanationTargets)
 }
 
@@ -4001,19 +4035,25 @@ type ExportTasksParams struct {
 	TaskIDs []uuid.UUID
 
 	Namespace *string
+	KeepNewer *bool
 }
 
 // ExportTasks calls pgqueue.export_tasks.
 //
 // Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item
 // has a start time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a
-// follower has on_duplicate LATEST. It has no window key, dependencies, steps or signals; see explain_copies.
+// follower has on_duplicate LATEST. It lacks the task's window key, dependencies, steps and signals; see explain_copies. If the
+// type requires a key that the item would lack, that key is export:ID.
+//
+// keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending
+// payload; default false.
 //
 // task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
 func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "keep_newer", "boolean", p.KeepNewer)
 	return many(ctx, db, exportedTaskColumns, "pgqueue.export_tasks", &a, exportedTaskTargets)
 }
 
@@ -4131,6 +4171,7 @@ type FindTasksParams struct {
 	AwaitedSignal    *string
 	SequenceKey      *string
 	Workflow         *uuid.UUID
+	FailureTasks     *bool
 }
 
 // FindTasks calls pgqueue.find_tasks.
@@ -4140,12 +4181,14 @@ type FindTasksParams struct {
 // tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 //
 // statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does,
-// and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. explain_key finds
-// a key's holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*.
-// awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
+// and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. With active_key,
+// task_name also matches the types that share its keys (see share_keys). explain_key finds a key's holder faster. resource_key,
+// fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are
+// suspended until this signal arrives, or any signal for *.
 //
 // workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call
-// reads the whole workflow, regardless of time_limit.
+// reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out
+// the workflow's failure tasks and their descendants, as a cancellation should; default true.
 //
 // discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or
 // needed a member that did not succeed: expired, superseded, replaced or member.
@@ -4183,6 +4226,7 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optional(&a, "awaited_signal", "text", p.AwaitedSignal)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "workflow", "uuid", p.Workflow)
+	optional(&a, "failure_tasks", "boolean", p.FailureTasks)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
@@ -4932,7 +4976,7 @@ type ListFailureLinksParams struct {
 // ListFailureLinks calls pgqueue.list_failure_links.
 //
 // Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or
-// discard many tasks. namespace: default 'default'.
+// discard many tasks. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 func ListFailureLinks(ctx context.Context, db DB, p ListFailureLinksParams) ([]FailureLink, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5062,7 +5106,7 @@ type ListPastExpiryParams struct {
 // ListPastExpiry calls pgqueue.list_past_expiry.
 //
 // Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs
-// ignore_expiry. namespace: default 'default'.
+// ignore_expiry. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 func ListPastExpiry(ctx context.Context, db DB, p ListPastExpiryParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5083,6 +5127,30 @@ func ListPauses(ctx context.Context, db DB, p ListPausesParams) ([]TaskPause, er
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, taskPauseColumns, "pgqueue.list_pauses", &a, taskPauseTargets)
+}
+
+// ListPayloadsParams are the arguments of pgqueue.list_payloads, which [ListPayloads] describes. Nil fields are omitted, so the
+// function's defaults apply.
+type ListPayloadsParams struct {
+	TaskIDs []uuid.UUID
+
+	HashesOnly *bool
+	Namespace  *string
+}
+
+// ListPayloads calls pgqueue.list_payloads.
+//
+// Returns the payload of each task with its hash, in input order, skipping unknown IDs. Pass the hash to edit_task or copy_task
+// as old_payload_hash, so that they refuse a payload that has changed since.
+//
+// task_ids: up to 10000 IDs. hashes_only: if true, leave out the payloads; default false. namespace: default 'default'. Errors:
+// 22023 bad argument.
+func ListPayloads(ctx context.Context, db DB, p ListPayloadsParams) ([]TaskPayload, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "hashes_only", "boolean", p.HashesOnly)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskPayloadColumns, "pgqueue.list_payloads", &a, taskPayloadTargets)
 }
 
 // ListQueuesParams are the arguments of pgqueue.list_queues, which [ListQueues] describes. Nil fields are omitted, so the
@@ -5188,7 +5256,8 @@ type ListSequencePositionsParams struct {
 // ListSequencePositions calls pgqueue.list_sequence_positions.
 //
 // Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the
-// order in which they run. That order can differ from the order of their IDs. namespace: default 'default'.
+// order in which they run. That order can differ from the order of their IDs. task_ids: up to 250000 IDs. namespace: default
+// 'default'. Errors: 22023 too many IDs.
 func ListSequencePositions(ctx context.Context, db DB, p ListSequencePositionsParams) ([]SequencePosition, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5294,8 +5363,8 @@ type ListTasksParams struct {
 // ListTasks calls pgqueue.list_tasks.
 //
 // Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can
-// also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default
-// 'default'.
+// also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: up to 250000
+// IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5334,8 +5403,8 @@ type ListWaitStatesParams struct {
 // ListWaitStates calls pgqueue.list_wait_states.
 //
 // Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs.
-// Together with list_waits, it tells in which order to end or retry tasks, and what that does to others. namespace: default
-// 'default'.
+// Together with list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: up to 250000
+// IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 func ListWaitStates(ctx context.Context, db DB, p ListWaitStatesParams) ([]WaitState, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5365,7 +5434,7 @@ type ListWaitsParams struct {
 // continuing from them; default false.
 //
 // max_neighbors: how many dependents to read for one task, or members in each state, and after how many tasks a transitive
-// search stops; default all. namespace: default 'default'. Errors: 22023 bad argument.
+// search stops; default all. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListWaits(ctx context.Context, db DB, p ListWaitsParams) ([]WaitEdge, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -6244,8 +6313,8 @@ type RetryParams struct {
 // for it again (waiting_tasks).
 //
 // A task that halts its sequence keeps its place. One that has left its sequence goes to the end of it, but ahead of any task
-// that waits for it. keep_order_with: other tasks that are being retried. This task, and those of them that halt a sequence or
-// are READY again, return to the order that they had among themselves; default none.
+// that waits for it. keep_order_with: up to 250000 other tasks that are being retried. This task, and those of them that halt a
+// sequence or are READY again, return to the order that they had among themselves; default none.
 //
 // A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
 // the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
@@ -6261,8 +6330,8 @@ type RetryParams struct {
 // steps. ignore_expiry: if true, remove the task's expiry; by default it stays, and a task past it is not retried. namespace:
 // default 'default'.
 //
-// Errors: PQ008 unknown task, PQ009 the task is in another state or past its expiry, its failure task has started, it is the
-// failure task of a retried task, or it would be behind a suspended task that waits for it.
+// Errors: 22023 too many IDs, PQ008 unknown task, PQ009 the task is in another state or past its expiry, its failure task has
+// started, it is the failure task of a retried task, or it would be behind a suspended task that waits for it.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)

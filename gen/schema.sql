@@ -1012,6 +1012,16 @@ create table pgqueue.task_pause ( -- type
 	waiting bigint not null
 );
 
+-- A task's payload; see list_payloads.
+create table pgqueue.task_payload ( -- type
+	-- The task.
+	task_id uuid not null,
+	-- Its payload, unless only hashes were requested.
+	payload jsonb,
+	-- The SHA-256 of the stored payload's text.
+	hash bytea not null
+);
+
 -- A task's status and result; see get_result.
 create table pgqueue.task_result ( -- type
 	-- The task ID.
@@ -1250,7 +1260,8 @@ create table pgqueue.counters ( -- view
 	lost_total bigint,
 	-- Pending tasks that were discarded or cancelled, except those in failed_total.
 	discarded_total bigint,
-	-- Finished tasks that had started. Divide waited_seconds_total or ran_seconds_total by this count to get a mean.
+	-- Tasks that an attempt finished, which leaves out those discarded while waiting. Divide waited_seconds_total or ran_seconds_total by it
+	-- for a mean.
 	timed_total bigint,
 	-- The total time from the due time to the start of the last attempt, over the tasks in timed_total.
 	waited_seconds_total double precision,
@@ -1487,8 +1498,9 @@ create function pgqueue.complete_many(
 
 -- Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy has the
 -- options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that
--- nothing was enqueued. Repeating a call returns the first call's copy as REUSED. Other arguments make another copy, even of a replaced
--- task, and leave the first as it is.
+-- nothing was enqueued. But it needs no window key, does not conflict with the original's window, and neither replaces nor follows a newer
+-- LATEST payload unless options has on_duplicate. Repeating a call returns the first call's copy as REUSED. Other arguments make another
+-- copy, even of a replaced task, and leave the first as it is.
 create function pgqueue.copy_task(
 	task_id uuid,
 	payload jsonb default null,
@@ -1497,7 +1509,8 @@ create function pgqueue.copy_task(
 	discard_original boolean default null,
 	namespace text default null,
 	join_groups boolean default null,
-	old_payload_hash bytea default null
+	old_payload_hash bytea default null,
+	merge_patch jsonb default null
 ) returns pgqueue.receipt;
 
 -- Counts the tasks that are due but blocked, for each queue that has any. Subtract them from the ready tasks of queue_stats to get those
@@ -1664,7 +1677,8 @@ create function pgqueue.edit_task(
 	payload jsonb default null,
 	patch jsonb default null,
 	namespace text default null,
-	old_payload_hash bytea default null
+	old_payload_hash bytea default null,
+	merge_patch jsonb default null
 ) returns boolean;
 
 -- Ends a schedule. Tasks it has already enqueued are kept. namespace: default 'default'.
@@ -1796,7 +1810,8 @@ create function pgqueue.explain_copies(
 	resolve boolean default null,
 	payload jsonb default null,
 	patch jsonb default null,
-	options jsonb default null
+	options jsonb default null,
+	merge_patch jsonb default null
 ) returns setof pgqueue.copy_explanation;
 
 -- Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order, and unknown
@@ -1805,7 +1820,8 @@ create function pgqueue.explain_edits(
 	task_ids uuid[],
 	payload jsonb default null,
 	patch jsonb default null,
-	namespace text default null
+	namespace text default null,
+	merge_patch jsonb default null
 ) returns setof pgqueue.edit_explanation;
 
 -- Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock.
@@ -1844,8 +1860,13 @@ create function pgqueue.explain_task(task_id uuid, namespace text default null) 
 
 -- Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start
 -- time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a follower has on_duplicate
--- LATEST. It has no window key, dependencies, steps or signals; see explain_copies.
-create function pgqueue.export_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.exported_task;
+-- LATEST. It lacks the task's window key, dependencies, steps and signals; see explain_copies. If the type requires a key that the item
+-- would lack, that key is export:ID.
+create function pgqueue.export_tasks(
+	task_ids uuid[],
+	namespace text default null,
+	keep_newer boolean default null
+) returns setof pgqueue.exported_task;
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
 -- exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard => true, or after a
@@ -1904,7 +1925,8 @@ create function pgqueue.find_tasks(
 	discard_reason text default null,
 	awaited_signal text default null,
 	sequence_key text default null,
-	workflow uuid default null
+	workflow uuid default null,
+	failure_tasks boolean default null
 ) returns pgqueue.task_page;
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
@@ -2094,7 +2116,7 @@ create function pgqueue.list_errors(
 ) returns setof pgqueue.error_group;
 
 -- Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or discard
--- many tasks. namespace: default 'default'.
+-- many tasks. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 create function pgqueue.list_failure_links(task_ids uuid[], namespace text default null) returns setof pgqueue.failure_link;
 
 -- Lists the task types that declare on_failure, by name. A worker can check with it that the failure tasks it relies on are declared.
@@ -2128,11 +2150,19 @@ create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], na
 create function pgqueue.list_namespaces() returns setof text;
 
 -- Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs ignore_expiry.
--- namespace: default 'default'.
+-- task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
 create function pgqueue.list_past_expiry(task_ids uuid[], namespace text default null) returns setof uuid;
 
 -- Lists the paused queues, task types and fairness keys, in that order and then by name. namespace: default 'default'.
 create function pgqueue.list_pauses(namespace text default null) returns setof pgqueue.task_pause;
+
+-- Returns the payload of each task with its hash, in input order, skipping unknown IDs. Pass the hash to edit_task or copy_task as
+-- old_payload_hash, so that they refuse a payload that has changed since.
+create function pgqueue.list_payloads(
+	task_ids uuid[],
+	hashes_only boolean default null,
+	namespace text default null
+) returns setof pgqueue.task_payload;
 
 -- Lists a namespace's queues in byte order: those with tasks or statistics, or named by a declared type, a due schedule or an open lease. A
 -- new queue whose tasks are all running or blocked is found by sampling, so it can be missing. Unlike queue_stats, it does not read the
@@ -2156,7 +2186,8 @@ create function pgqueue.list_schedules(namespace text default null) returns seto
 create function pgqueue.list_scopes(max_scopes integer default null, namespace text default null) returns setof pgqueue.scope_state;
 
 -- Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the order in
--- which they run. That order can differ from the order of their IDs. namespace: default 'default'.
+-- which they run. That order can differ from the order of their IDs. task_ids: up to 250000 IDs. namespace: default 'default'. Errors:
+-- 22023 too many IDs.
 create function pgqueue.list_sequence_positions(task_ids uuid[], namespace text default null) returns setof pgqueue.sequence_position;
 
 -- Returns the outcomes of the given tasks that have finished. Pending tasks are omitted, so poll again for those. An unknown or pruned task
@@ -2181,7 +2212,8 @@ create function pgqueue.list_task_actions(
 ) returns setof pgqueue.task_action;
 
 -- Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be
--- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
+-- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: up to 250000 IDs. namespace:
+-- default 'default'. Errors: 22023 too many IDs.
 create function pgqueue.list_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.task_summary;
 
 -- Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another worker, or their
@@ -2190,7 +2222,8 @@ create function pgqueue.list_tasks(task_ids uuid[], namespace text default null)
 create function pgqueue.list_unhandled(lease_id uuid, namespace text default null) returns setof pgqueue.unhandled_type;
 
 -- Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs. Together with
--- list_waits, it tells in which order to end or retry tasks, and what that does to others. namespace: default 'default'.
+-- list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: up to 250000 IDs. namespace: default
+-- 'default'. Errors: 22023 too many IDs.
 create function pgqueue.list_wait_states(task_ids uuid[], namespace text default null) returns setof pgqueue.wait_state;
 
 -- Returns the links from these tasks to those that they wait for: members and children that have not succeeded, a predecessor under LATEST,
@@ -3494,7 +3527,9 @@ create table pgqueue.task_copy ( -- table
 	-- A hash of the changes requested from copy_task, so that a repeated call returns the same copy.
 	request_hash bytea not null,
 	copy_id uuid not null,
-	copied_at timestamptz not null
+	copied_at timestamptz not null,
+	-- If the copy replaced the payload of an existing task, the generation that this gave it. Otherwise null.
+	generation uuid
 );
 
 -- Running totals per queue, task type and status. kept is the number of rows in task_history. finished is the number of outcomes so far,

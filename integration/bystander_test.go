@@ -77,6 +77,7 @@ var bystanderCalls = map[string][]string{
 	"count_startable": {`include_running => true`}, "list_queues": {``}, "list_counters": {``, `namespace => null`},
 	"get_expiry": {`'{ready}'`}, "count_expired": {``}, "list_past_expiry": {`array['{ready}']::uuid[]`},
 	"list_sequence_positions": {`array['{ready}']::uuid[]`},
+	"list_payloads":           {`array['{ready}']::uuid[]`},
 	"explain_edits":           {`array['{ready}']::uuid[], '1'`},
 	"explain_copies":          {`array['{ready}']::uuid[]`},
 	"list_waits":              {`array['{ready}']::uuid[]`, `array['{ready}']::uuid[], true, true`},

@@ -40,7 +40,8 @@ var rolesMatrix = map[string]string{
 
 	"change_tasks": "---A", "copy_task": "---A", "edit_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",
 	"delete_signal": "---A", "replace_signal": "---A", "delete_step": "---A",
-	"list_pauses": "--RA", "list_copies": "--RA", "export_tasks": "--RA", "explain_copies": "--RA", "explain_edits": "--RA", "scope_warning": "--RA", "explain_signal": "P-RA",
+	"list_payloads": "--RA",
+	"list_pauses":   "--RA", "list_copies": "--RA", "export_tasks": "--RA", "explain_copies": "--RA", "explain_edits": "--RA", "scope_warning": "--RA", "explain_signal": "P-RA",
 
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"count_waiting": "--RA", "list_causes": "--RA", "get_scope": "--RA", "group_graph": "--RA", "run_now": "---A",

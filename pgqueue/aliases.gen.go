@@ -353,6 +353,20 @@ type ExportedTask = gen.ExportedTask
 //	}
 type CopyLink = gen.CopyLink
 
+// TaskPayload is a task's payload with its hash, and is returned by [Client.Payloads].
+//
+// It is an alias of [gen.TaskPayload]:
+//
+//	struct {
+//		// The task.
+//		TaskID uuid.UUID
+//		// Its payload, unless only hashes were requested.
+//		Payload json.RawMessage
+//		// The SHA-256 of the stored payload's text.
+//		Hash []byte
+//	}
+type TaskPayload = gen.TaskPayload
+
 // EditExplanation tells what editing a task would do, and is returned by [Client.ExplainEdits].
 //
 // It is an alias of [gen.EditExplanation]:

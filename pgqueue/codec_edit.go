@@ -6,31 +6,30 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/jsonedit"
 )
-
-// storedEdit is a PayloadEdit as the arguments of edit_task and copy_task.
-type storedEdit struct {
-	PayloadEdit
-
-	oldHash []byte
-}
 
 // encodeEdit validates and encodes an edit. The database cannot patch an encoded payload, so a client with a codec does that itself, and
 // has the database check that the payload has not changed meanwhile.
-func (c *Client) encodeEdit(ctx context.Context, id TaskID, edit PayloadEdit) (stored storedEdit, err error) {
-	err = errors.Join(c.codec.checkJSON("Payload", edit.Payload), c.codec.checkJSON("Patch", edit.Patch))
+func (c *Client) encodeEdit(ctx context.Context, id TaskID, edit PayloadEdit) (stored PayloadEdit, err error) {
+	err = errors.Join(c.codec.checkJSON("Payload", edit.Payload), c.codec.checkJSON("Patch", edit.Patch),
+		c.codec.checkJSON("MergePatch", edit.MergePatch))
 	switch {
-	case err != nil || !c.codec.encodes() || edit.Payload == nil && edit.Patch == nil:
-		return storedEdit{PayloadEdit: edit}, err
+	case err != nil || !c.codec.encodes() || edit.Payload == nil && edit.Patch == nil && edit.MergePatch == nil:
+		return edit, err
 	case edit.Payload != nil && edit.Patch != nil:
 		return stored, invalidArgument("pass either payload or patch")
-	case edit.Patch != nil:
-		if edit.Payload, stored.oldHash, err = c.patchedPayload(ctx, id, edit.Patch); err != nil {
+	case edit.MergePatch != nil && (edit.Payload != nil || edit.Patch != nil):
+		return stored, invalidArgument("merge_patch cannot be combined with payload or patch")
+	case edit.Payload == nil:
+		if edit.Payload, stored.OldPayloadHash, err = c.patchedPayload(ctx, id, edit); err != nil {
 			return stored, err
 		}
+	}
+	if edit.OldPayloadHash != nil {
+		stored.OldPayloadHash = edit.OldPayloadHash
 	}
 	stored.Payload, err = c.codec.encodePayload(edit.Payload)
 	return stored, err
@@ -45,7 +44,7 @@ func explainEdit[E any](
 	// No task has the zero ID, so ErrUnknownTask means that the edit is valid and depends on the task.
 	stored, err := c.encodeEdit(ctx, TaskID{}, edit)
 	if err == nil {
-		return call(ctx, c, func(db gen.DB) ([]E, error) { return explain(db, ids, stored.PayloadEdit) })
+		return call(ctx, c, func(db gen.DB) ([]E, error) { return explain(db, ids, stored) })
 	} else if !errors.Is(err, ErrUnknownTask) {
 		return nil, err
 	}
@@ -55,7 +54,7 @@ func explainEdit[E any](
 		if err != nil && !refused {
 			return nil, err
 		}
-		found, err := call(ctx, c, func(db gen.DB) ([]E, error) { return explain(db, []TaskID{id}, stored.PayloadEdit) })
+		found, err := call(ctx, c, func(db gen.DB) ([]E, error) { return explain(db, []TaskID{id}, stored) })
 		if err != nil {
 			return nil, err
 		}
@@ -67,9 +66,9 @@ func explainEdit[E any](
 	return all, nil
 }
 
-func (c *Client) patchedPayload(ctx context.Context, id TaskID, patch json.RawMessage) (payload json.RawMessage, oldHash []byte, err error) {
-	var members, changes map[string]json.RawMessage
-	if json.Unmarshal(patch, &changes) != nil || changes == nil {
+func (c *Client) patchedPayload(ctx context.Context, id TaskID, edit PayloadEdit) (payload json.RawMessage, oldHash []byte, err error) {
+	var changes map[string]json.RawMessage
+	if edit.Patch != nil && (json.Unmarshal(edit.Patch, &changes) != nil || changes == nil) {
 		return nil, nil, invalidArgument("patch must be a JSON object")
 	}
 	task, err := c.storedTask(ctx, id)
@@ -81,10 +80,10 @@ func (c *Client) patchedPayload(ctx context.Context, id TaskID, patch json.RawMe
 		message := fmt.Sprintf("invalid state: cannot patch task %s: %v", id, err)
 		return nil, nil, &Error{Code: "PQ009", Message: message, err: errors.Join(ErrInvalidState, err)}
 	}
-	if json.Unmarshal(task.Payload, &members) != nil || members == nil {
-		return nil, nil, invalidArgument("cannot patch task %s, its payload is not a JSON object", id)
+	if edit.MergePatch != nil {
+		payload, err = jsonedit.Merge(task.Payload, edit.MergePatch)
+	} else if payload, err = jsonedit.Patch(task.Payload, edit.Patch); errors.Is(err, jsonedit.ErrNotObject) {
+		err = invalidArgument("cannot patch task %s, its payload is not a JSON object", id)
 	}
-	maps.Copy(members, changes)
-	payload, err = marshal("payload", members)
 	return payload, sum[:], err
 }

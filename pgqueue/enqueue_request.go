@@ -78,6 +78,8 @@ type Request struct {
 	// NoWait makes the enqueue return ErrRace immediately, instead of waiting, if an uncommitted transaction has locked one of the
 	// request's active, window or sequence keys.
 	NoWait bool
+	// Reuse leaves the holder of the active key as it is, even if the type is declared with LATEST. Latest takes precedence.
+	Reuse bool
 
 	err error // an error from building the request, which is returned when it is enqueued; see TaskType.Request
 	// byPayload makes Unique derive an active key from the payload even if the request has a window key; see TaskOptions.UniquePayload.
@@ -127,6 +129,8 @@ func (r *Request) onDuplicate() *string {
 		return new("LATEST")
 	case r.byPayload && r.Unique && r.ActiveKey == "" && r.WindowKey != "":
 		return new("BY_PAYLOAD")
+	case r.Reuse:
+		return new("REUSE")
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// CopyOptions describe how the copy that [Client.CopyTask] makes differs from the original task. If neither Payload nor Patch is set, the
+// CopyOptions describe how the copy that [Client.CopyTask] makes differs from the original task. Without Payload, Patch or MergePatch, the
 // copy has the original's payload.
 type CopyOptions struct {
 	// Payload replaces the payload.
@@ -26,6 +26,14 @@ type CopyOptions struct {
 	// JoinGroups, which needs DiscardOriginal, puts the copy in the original's place in its groups. Otherwise they see a discarded member.
 	// The copy of a child task or failure task always takes its place.
 	JoinGroups bool
+	// MergePatch is a JSON Merge Patch (RFC 7396): objects are merged, null removes a member, and any other value replaces the old one.
+	MergePatch json.RawMessage
+	// OldPayloadHash, if set, is a hash from [Client.Payloads]. The call returns [ErrInvalidState] if the payload has changed since.
+	OldPayloadHash []byte
+}
+
+func (o CopyOptions) edit() PayloadEdit {
+	return PayloadEdit{Payload: o.Payload, Patch: o.Patch, MergePatch: o.MergePatch, OldPayloadHash: o.OldPayloadHash}
 }
 
 // CopyTask enqueues a copy of a task and links the two; see pgqueue.copy_task. The copy is deduplicated like any other enqueue, and
@@ -39,7 +47,7 @@ type CopyOptions struct {
 //   - DiscardOriginal is set, but an earlier call made the same copy without it, and the original is still READY, FAILED or LOST, or
 //     halts its sequence.
 func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receipt, error) {
-	edit, err := c.encodeEdit(ctx, id, PayloadEdit{Payload: o.Payload, Patch: o.Patch})
+	edit, err := c.encodeEdit(ctx, id, o.edit())
 	if err := errors.Join(err, checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err
 	}
@@ -50,7 +58,8 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 			return gen.CopyTask(ctx, db, gen.CopyTaskParams{
 				TaskID: id, Payload: edit.Payload, Patch: edit.Patch, Options: o.Options, DiscardOriginal: optional(o.DiscardOriginal),
-				JoinGroups: optional(o.JoinGroups), OldPayloadHash: edit.oldHash, Namespace: &c.namespace,
+				JoinGroups: optional(o.JoinGroups), MergePatch: edit.MergePatch, OldPayloadHash: edit.OldPayloadHash,
+				Namespace: &c.namespace,
 			})
 		}))
 		if !errors.Is(err, ErrRace) || pause > maxPause || !sleep(ctx, jitter(pause)) {
@@ -74,6 +83,14 @@ func (c *Client) ExportTasks(ctx context.Context, ids []TaskID) ([]ExportedTask,
 	})
 }
 
+// ExportTasksKeepingNewer is like [Client.ExportTasks], but enqueuing an item of a LATEST type does not replace a pending payload, which
+// may be newer. See the argument keep_newer of pgqueue.export_tasks.
+func (c *Client) ExportTasksKeepingNewer(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {
+	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) {
+		return gen.ExportTasks(ctx, db, gen.ExportTasksParams{TaskIDs: ids, KeepNewer: new(true), Namespace: &c.namespace})
+	})
+}
+
 // ExplainCopies tells what [Client.CopyTask] or [Client.ExportTasks] would leave behind or cause, for up to 10,000 tasks. The results are
 // in the order of ids, and unknown IDs are skipped. If o is not nil, it also checks each copy and works out its keys, which is slower.
 // See pgqueue.explain_copies.
@@ -84,11 +101,11 @@ func (c *Client) ExplainCopies(ctx context.Context, ids []TaskID, o *CopyOptions
 		if err := checkJSON("Options", o.Options); err != nil {
 			return nil, err
 		}
-		p.Resolve, p.Options, edit = new(true), o.Options, PayloadEdit{Payload: o.Payload, Patch: o.Patch}
+		p.Resolve, p.Options, edit = new(true), o.Options, o.edit()
 	}
 	refuse := func(e *CopyExplanation, why string) { e.Refusal = &why }
 	return explainEdit(ctx, c, ids, edit, refuse, func(db gen.DB, ids []TaskID, stored PayloadEdit) ([]CopyExplanation, error) {
-		p.TaskIDs, p.Payload, p.Patch = ids, stored.Payload, stored.Patch
+		p.TaskIDs, p.Payload, p.Patch, p.MergePatch = ids, stored.Payload, stored.Patch, stored.MergePatch
 		return gen.ExplainCopies(ctx, db, p)
 	})
 }

@@ -156,11 +156,13 @@ type TaskFilter struct {
 	SequenceKey string
 	// Workflow selects this task and all that are connected to it as members, children or failure tasks, in either direction.
 	Workflow *TaskID
+	// OmitFailureTasks, which needs Workflow, leaves out the workflow's failure tasks and their descendants, as a cancellation should.
+	OmitFailureTasks bool
 }
 
 // FindTasks returns a page of matching task IDs, newest first. limit is the page size, from 1 to 10,000. Each call scans a bounded number
 // of tasks, so a page can be short or empty. The before parameter is a cursor: pass nil for the first page, and the previous page's NextID
-// for each later page. A nil NextID marks the last page.
+// for each later page. A nil NextID marks the last page. With a Workflow, which each call reads in full, limit has no maximum.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
 	if c.codec.encodes() && (filter.Payload != "" || filter.PayloadContains != nil) {
 		return TaskPage{}, invalidArgument("the database cannot search payloads that a codec has encoded: search by a key or by metadata")
@@ -175,6 +177,9 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, be
 		AwaitedSignal: optional(filter.AwaitedSignal), SequenceKey: optional(filter.SequenceKey), Workflow: filter.Workflow,
 		MaxTasks: &limit, Before: before, Namespace: &c.namespace,
 	}
+	if filter.OmitFailureTasks {
+		p.FailureTasks = new(false)
+	}
 	if filter.Halting {
 		p.Statuses = append(p.Statuses, "HALTING")
 	}
@@ -187,7 +192,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, be
 	return call(ctx, c, func(db gen.DB) (TaskPage, error) { return gen.FindTasks(ctx, db, p) })
 }
 
-// ListTasks returns a summary of each task in input order, skipping unknown IDs.
+// ListTasks returns a summary of each of up to 250,000 tasks in input order, skipping unknown IDs.
 func (c *Client) ListTasks(ctx context.Context, ids []TaskID) ([]TaskSummary, error) {
 	return call(ctx, c, func(db gen.DB) ([]TaskSummary, error) {
 		return gen.ListTasks(ctx, db, gen.ListTasksParams{TaskIDs: ids, Namespace: &c.namespace})

@@ -106,12 +106,16 @@ func checkText(what, text string) error {
 	return nil
 }
 
-// PayloadEdit is a change to a payload, for [Client.EditTask]. Set exactly one field.
+// PayloadEdit is a change to a payload, for [Client.EditTask]. Set exactly one of Payload, Patch and MergePatch.
 type PayloadEdit struct {
 	// Payload replaces the payload.
 	Payload json.RawMessage
-	// Patch is a JSON object whose top-level fields replace those of the payload.
+	// Patch is a JSON object whose top-level fields replace those of the payload, with all that they contain.
 	Patch json.RawMessage
+	// MergePatch is a JSON Merge Patch (RFC 7396): objects are merged, null removes a member, and any other value replaces the old one.
+	MergePatch json.RawMessage
+	// OldPayloadHash, if set, is a hash from [Client.Payloads]. The call returns [ErrInvalidState] if the payload has changed since.
+	OldPayloadHash []byte
 }
 
 // EditTask changes the payload of a task in place; see pgqueue.edit_task. The task keeps everything else, including its status, steps,
@@ -126,7 +130,8 @@ func (c *Client) EditTask(ctx context.Context, id TaskID, edit PayloadEdit) (cha
 	}
 	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.EditTask(ctx, db, gen.EditTaskParams{
-			TaskID: id, Payload: stored.Payload, Patch: stored.Patch, OldPayloadHash: stored.oldHash, Namespace: &c.namespace,
+			TaskID: id, Payload: stored.Payload, Patch: stored.Patch, MergePatch: stored.MergePatch, OldPayloadHash: stored.OldPayloadHash,
+			Namespace: &c.namespace,
 		})
 	})
 }
@@ -136,8 +141,22 @@ func (c *Client) EditTask(ctx context.Context, id TaskID, edit PayloadEdit) (cha
 func (c *Client) ExplainEdits(ctx context.Context, ids []TaskID, edit PayloadEdit) ([]EditExplanation, error) {
 	refuse := func(e *EditExplanation, why string) { e.Unchanged, e.Refusal = false, &why }
 	return explainEdit(ctx, c, ids, edit, refuse, func(db gen.DB, ids []TaskID, stored PayloadEdit) ([]EditExplanation, error) {
-		return gen.ExplainEdits(ctx, db, gen.ExplainEditsParams{TaskIDs: ids, Payload: stored.Payload, Patch: stored.Patch, Namespace: &c.namespace})
+		return gen.ExplainEdits(ctx, db, gen.ExplainEditsParams{
+			TaskIDs: ids, Payload: stored.Payload, Patch: stored.Patch, MergePatch: stored.MergePatch, Namespace: &c.namespace,
+		})
 	})
+}
+
+// Payloads returns the payload of each task with its hash, in input order, skipping unknown IDs. With hashesOnly, the payloads are nil.
+// It decodes those for which the client's codec has a key. See pgqueue.list_payloads.
+func (c *Client) Payloads(ctx context.Context, ids []TaskID, hashesOnly bool) ([]TaskPayload, error) {
+	all, err := callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]TaskPayload, error) {
+		return gen.ListPayloads(ctx, db, gen.ListPayloadsParams{TaskIDs: page, HashesOnly: &hashesOnly, Namespace: &c.namespace})
+	})
+	for i := range all {
+		c.codec.reveal(&all[i].Payload)
+	}
+	return all, err
 }
 
 // ScopeWarning helps to detect a mistyped resource key. If no pending task has the key, the key's limits have no effect, and ScopeWarning

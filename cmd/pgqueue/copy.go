@@ -26,7 +26,8 @@ Without --status, a filter selects FAILED, LOST and RETRYING tasks.
 
 The copy has the original's options, but none of its attempts, steps or signals,
 so it repeats work that the original has done. It passes through deduplication
-like any new task. pgqueue task links the two. If no key has to change, prefer
+like any new task, but needs no window key and displaces no newer LATEST
+payload. pgqueue task links the two. If no key has to change, prefer
 pgqueue edit.
 
 The copy takes the original's place in its sequence, and as a child or failure
@@ -43,7 +44,8 @@ not started, in another queue that is paused or has no worker for it.`,
 				if edit, err = a.payloadEdit(cmd); err != nil {
 					return none, err
 				}
-				options.Payload, options.Patch, options.DiscardOriginal = edit.Payload, edit.Patch, !keep
+				options.Payload, options.Patch, options.MergePatch = edit.Payload, edit.Patch, edit.MergePatch
+				options.DiscardOriginal = !keep
 				options.Options, err = a.objectFlag(cmd, "set-options")
 				return bulk.Copy(options), err
 			},
@@ -61,13 +63,13 @@ not started, in another queue that is paused or has no worker for it.`,
 			},
 		})
 	cmd.Example = `  pgqueue copy 1b2c3d4e --set-payload '{"order":7}'
-  pgqueue copy --name send_invoice --patch '{"currency":"EUR"}'
+  pgqueue copy --name send_invoice --merge '{"currency":"EUR"}'
   pgqueue copy --status READY --name sned --set-options '{"task_name":"send"}'`
 	return cmd
 }
 
 func describeCopy(options pgqueue.CopyOptions) string {
-	parts := []string{describeEdit(pgqueue.PayloadEdit{Payload: options.Payload, Patch: options.Patch})}
+	parts := []string{describeEdit(pgqueue.PayloadEdit{Payload: options.Payload, Patch: options.Patch, MergePatch: options.MergePatch})}
 	if options.Options != nil {
 		parts = append(parts, "the options "+excerpt(options.Options))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
@@ -242,13 +243,13 @@ var (
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 
-// escapeUnsafeInSQL makes an SQL string literal from quote_literal safe to print. If the literal has characters that unsafeRunes matches,
+// escapeUnsafeInSQL makes an SQL string literal from quote_literal safe to print. If the literal has unsafe characters,
 // it is rewritten as an E'...' literal with \u escapes, which has the same value.
 func escapeUnsafeInSQL(literal string) string {
-	if !unsafeRunes.MatchString(literal) {
+	if jsonb.EscapeUnsafe(literal) == literal {
 		return literal
 	}
-	return "E" + escapeUnsafe(strings.TrimPrefix(literal, "E"))
+	return "E" + jsonb.EscapeUnsafe(strings.TrimPrefix(literal, "E"))
 }
 
 func summary(counts map[pgqueue.Severity]int64) string {

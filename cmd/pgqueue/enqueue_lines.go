@@ -22,6 +22,7 @@ type lineEnqueuer struct {
 	lines                   int64
 	created, reused, failed int64
 	progress                *progress
+	own                     map[pgqueue.TaskID]bool // the tasks that lines with on_duplicate REUSE have created
 }
 
 func (a *app) enqueueLines(ctx context.Context, file string, defaults request, failFast bool) (err error) {
@@ -38,7 +39,7 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 		}
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
-		b := &lineEnqueuer{app: a, client: c, defaults: defaults, progress: &progress{}}
+		b := &lineEnqueuer{app: a, client: c, defaults: defaults, progress: &progress{}, own: map[pgqueue.TaskID]bool{}}
 		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
@@ -132,7 +133,7 @@ func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool,
 	if err != nil {
 		return true, b.reject(err)
 	}
-	receipt, err := enqueue(ctx, b.client, r)
+	receipt, err := b.send(ctx, r)
 	switch {
 	case err == nil && receipt.Created():
 		b.created++
@@ -145,6 +146,23 @@ func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool,
 		return true, abortedFileError{b.record.Line, b.summary(), err}
 	}
 	return false, b.app.printReceipt(b.record.Line, receipt)
+}
+
+// send enqueues a line's request. REUSE protects only the tasks that the file did not create. Among its own lines the type's setting
+// applies, so that the newest of several exported LATEST payloads wins.
+func (b *lineEnqueuer) send(ctx context.Context, r pgqueue.Request) (pgqueue.Receipt, error) {
+	receipt, err := enqueue(ctx, b.client, r)
+	if err != nil || !r.Reuse || r.Latest {
+		return receipt, err
+	}
+	if b.own[receipt.TaskID] {
+		r.Reuse = false
+		receipt, err = enqueue(ctx, b.client, r)
+	}
+	if err == nil && receipt.Created() {
+		b.own[receipt.TaskID] = true
+	}
+	return receipt, err
 }
 
 // reject counts a rejected line and prints its error.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +23,8 @@ are written in the order in which they would run.
 
 pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
 results, steps, signals, dependencies and window keys are not exported. An
-imported task expires when its original does.`,
+imported task expires when its original does. If its type is LATEST, it does not
+replace a payload that was pending before the import.`,
 		Example: `  pgqueue export --status FAILED --name send_invoice > failed.ndjson
   pgqueue export 1b2c3d4e | jq .payload
   pgqueue export --status READY | pgqueue enqueue --ndjson - --namespace test`,
@@ -68,11 +68,11 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 	if len(dropped) > 0 {
 		a.note("warning: not exported: " + dropped.String())
 	}
-	out, p := io.Writer(escapingWriter{a.out}), &progress{}
+	p := &progress{}
 	if !isTerminal(a.out) {
-		out, p = a.out, a.newProgress(int64(total))
+		p = a.newProgress(int64(total))
 	}
-	written, err := bulk.Export(ctx, c, ids, out, func(done int) { p.show(fmt.Sprintf("%d of %d tasks", done, total), int64(done)) })
+	written, err := bulk.Export(ctx, c, ids, a.out, func(done int) { p.show(fmt.Sprintf("%d of %d tasks", done, total), int64(done)) })
 	p.end()
 	switch missing := plural(int64(total-written), "task"); {
 	case err != nil:
@@ -85,15 +85,4 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 		a.note("exported " + plural(int64(written), "task"))
 	}
 	return err
-}
-
-// escapingWriter writes lines of JSON to w, and replaces characters that could control a terminal with \u escapes. The JSON still decodes
-// to the same values.
-type escapingWriter struct{ w io.Writer }
-
-func (r escapingWriter) Write(lines []byte) (int, error) {
-	if _, err := io.WriteString(r.w, escapeUnsafe(string(lines))); err != nil {
-		return 0, err
-	}
-	return len(lines), nil
 }

@@ -8,14 +8,15 @@ import (
 )
 
 // warnOfRetry prints a warning for each of these risks of a retry, if w counts any task that has it:
-//   - The task was superseded by a newer one with the same key, so the retry would run an outdated payload.
+//   - The task was superseded by a newer one with the same key or replaced by a copy, so the retry would run an outdated payload.
 //   - The task's failure task (see docs/guide/failures.md) has not started, and the retry would discard it.
 //   - The task is past its expiry. This warning is omitted with --ignore-expiry.
 //   - The task's failure task has started, and may have undone the task's work. This warning is omitted if both --ignore-failure-task and
 //     --start-over are set.
 func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	if w.Superseded > 0 {
-		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))
+		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task") +
+			", whose work a copy or a newer request has taken over")
 	}
 	if w.Withdrawn > 0 {
 		a.note("a retry discards the failure task, which has not started, of " + plural(int64(w.Withdrawn), "task"))

@@ -47,7 +47,7 @@ that namespace is enough for everything but /metrics.`,
 			if cmd.Flags().Changed("namespace") {
 				config.Namespace = a.namespace
 			}
-			return a.withClient(cmd.Context(), func(*pgqueue.Client) error {
+			return a.untilStopped(cmd.Context(), func(*pgqueue.Client) error {
 				return a.maintain(cmd.Context(), address, config, time.Duration(timeout))
 			})
 		},

@@ -66,7 +66,8 @@ func newDiscardCommand(a *app) *cobra.Command {
 stop a RUNNING task, use pgqueue cancel.
 
 A sequence continues without a discarded task. To continue one that a DISCARDED
-task halts, pass that task's ID.`,
+task halts, pass that task's ID. With --workflow, failure tasks and their
+children are left alone, unless --name selects them.`,
 		operation{
 			name: "discard", done: "DISCARDED", warn: a.warnOfFailureTasks,
 			action: func(*cobra.Command, string) (bulk.Action, error) { return bulk.Discard(), nil },
@@ -84,7 +85,10 @@ first. A READY task is discarded immediately.
 
 For a stuck handler, --force discards a RUNNING task immediately too. Its active
 key and resource keys are released although the handler may still be running.
-Use pgqueue retry to run the task again.`,
+Use pgqueue retry to run the task again.
+
+With --workflow, failure tasks and their children are left alone, unless --name
+selects them.`,
 		operation{
 			name: "cancel", done: "DISCARDED", warn: a.warnOfFailureTasks,
 			action: func(*cobra.Command, string) (bulk.Action, error) { return bulk.Cancel(force), nil },

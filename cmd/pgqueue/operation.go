@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -43,9 +44,9 @@ const selectionHelp = `
 Pass IDs or ID suffixes to get one line of output per task. With filter flags
 instead, the command previews the matching tasks, asks for confirmation, acts on
 exactly those tasks and prints a summary. Those that have started or ended
-meanwhile are SKIPPED. The command continues after errors, and can be
-interrupted and repeated. The exit code is 1 if it failed for any task, or if a
-task given by ID is in the wrong state.`
+meanwhile are SKIPPED, and those with a new payload are refused. The command
+continues after errors, and can be interrupted and repeated. The exit code is 1
+if it failed for any task, or if a task given by ID is in the wrong state.`
 
 // operation builds the cobra command that runs op. short and long are its help texts.
 func (a *app) operation(short, long string, op operation) *cobra.Command {
@@ -85,6 +86,9 @@ type selection struct {
 	all, dryRun, yes bool
 	// ifNone, if set, is the error for a filter that finds no task.
 	ifNone error
+
+	seen   bulk.Seen // set if the command asks for confirmation
+	change *bulk.PayloadChange
 }
 
 func (a *app) newSelection(op operation) *selection {
@@ -145,7 +149,8 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 		return err
 	}
 	return s.app.withClient(ctx, func(c *pgqueue.Client) (err error) {
-		if err := action.Check(ctx, c); err != nil {
+		// The check calls the function that writes, which a reader may not do. A reader may still preview.
+		if err := action.Check(ctx, c); err != nil && (!s.dryRun || !denied(err)) {
 			return err
 		}
 		var ids []pgqueue.TaskID
@@ -157,21 +162,45 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 		if err != nil || len(ids) == 0 {
 			return cmp.Or(err, s.ifNone)
 		}
-		if s.dryRun && s.app.json {
-			return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
-		}
-		plan, err := bulk.Prepare(ctx, c, action, ids)
-		if err != nil {
-			return err
-		}
-		if err := s.previewAndConfirm(ctx, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
-			return err
-		}
-		if byID {
-			return s.applyByID(ctx, plan)
-		}
-		return s.applyFiltered(ctx, plan, len(ids), cmp.Or(s.filter.describe(cmd), "--all"))
+		return s.runOn(cmd, c, action, ids, byID)
 	})
+}
+
+// denied reports whether the role may not call a function.
+func denied(err error) bool {
+	server := conn.ServerError(err)
+	return server != nil && server.Code == "42501"
+}
+
+// runOn previews the action for the selected tasks, and applies it.
+func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Action, ids []pgqueue.TaskID, byID bool) (err error) {
+	ctx, ask := cmd.Context(), !s.yes && !byID && !s.dryRun
+	if ask {
+		if s.seen, err = bulk.See(ctx, c, ids); err != nil {
+			return err
+		}
+	}
+	plan, err := bulk.Prepare(ctx, c, action, ids)
+	if err != nil {
+		return err
+	}
+	// Without a preview, only the losses of --patch can come as a surprise.
+	if ask || s.dryRun || cmd.Flags().Changed("patch") {
+		if s.change, err = action.PayloadChange(ctx, c, ids); err != nil {
+			return err
+		}
+	}
+	if s.dryRun && s.app.json {
+		s.app.warnOfLoss(s.change)
+		return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
+	}
+	if err := s.previewAndConfirm(ctx, plan, len(ids), ask); err != nil || s.dryRun {
+		return err
+	}
+	if byID {
+		return s.applyByID(ctx, plan)
+	}
+	return s.applyFiltered(ctx, plan, len(ids), cmp.Or(s.filter.describe(cmd), "--all"))
 }
 
 func (s *selection) find(ctx context.Context, c *pgqueue.Client, action bulk.Action) ([]pgqueue.TaskID, error) {
@@ -182,6 +211,9 @@ func (s *selection) find(ctx context.Context, c *pgqueue.Client, action bulk.Act
 	ids, err := s.app.findAll(ctx, c, action.Narrow(filter), s.filter.limit)
 	if err != nil {
 		return nil, err
+	}
+	if action.Narrow(filter).OmitFailureTasks && (len(ids) == 0 || !s.yes) {
+		s.app.note("any failure tasks of the workflow are left alone; select them with --name or by ID")
 	}
 	if len(ids) == 0 && filter.Statuses == nil {
 		s.app.note("without --status, " + s.name + " selects only " + describeDefault(action))
@@ -207,6 +239,8 @@ func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, task
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
 			return err
 		}
+	} else {
+		s.app.warnOfLoss(s.change)
 	}
 	if s.warn != nil {
 		s.warn(plan.Warnings, tasks)
@@ -251,7 +285,8 @@ func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total in
 	t := tally{total: total, outcomes: map[string]int{}}
 	p := s.app.newProgress(int64(total))
 	defer context.AfterFunc(ctx, func() { p.describe("stopping") })()
-	totals, err := plan.Apply(ctx, bulk.Options{Selection: filter, Concurrency: int(s.app.pool.Config().MaxConns), OnResult: func(r bulk.Result) error {
+	calls := int(s.app.pool.Config().MaxConns)
+	totals, err := plan.Apply(ctx, bulk.Options{Selection: filter, Concurrency: calls, Seen: s.seen, OnResult: func(r bulk.Result) error {
 		o := s.output(r)
 		t.add(o)
 		p.show(fmt.Sprintf("%d of %d tasks", t.tried, total), int64(t.tried))

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
@@ -41,7 +42,7 @@ func (a *app) printJSON(v any) error {
 	if err := e.Encode(v); err != nil {
 		return err
 	}
-	_, err := fmt.Fprint(a.out, escapeUnsafe(line.String()))
+	_, err := fmt.Fprint(a.out, jsonb.EscapeUnsafe(line.String()))
 	return err
 }
 

@@ -50,6 +50,7 @@ func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (in
 	if v.Fit > 0 && s.effect != nil {
 		a.printf("\n")
 		a.printWrapped(s.effect())
+		a.printPayloadChange(s.change)
 	}
 	return v.Fit, nil
 }

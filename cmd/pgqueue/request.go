@@ -48,6 +48,7 @@ var requestFields = []requestField{
 	{"window", kindDuration, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
 	{"window_key_only", kindBool, func(r *pgqueue.Request) any { return &r.WindowKeyOnly }, "", "treat any request with the same --window-key as a duplicate, even if it differs"},
 	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
+	{"reuse", kindBool, func(r *pgqueue.Request) any { return &r.Reuse }, "", ""},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
 	{"priority", kindInt, func(r *pgqueue.Request) any { return &r.Priority }, "", "-100 to 100, higher first (default 0)"},
 	{"fairness_key", kindKey, func(r *pgqueue.Request) any { return &r.FairnessKey }, "it is empty, a key is 1 to 512 bytes", "take turns with the other keys of the queue, such as tenant:42"},
@@ -84,10 +85,10 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 	case "on_duplicate":
 		if strings.EqualFold(strings.TrimSpace(unquoted(value)), "LATEST") {
 			value = json.RawMessage("true")
+		} else if strings.EqualFold(strings.TrimSpace(unquoted(value)), "REUSE") {
+			return "reuse", json.RawMessage("true"), nil
 		} else if string(value) != "null" {
-			// Reject REUSE, because a pgqueue.Request cannot express it. A Request without Latest uses the task type's on_duplicate
-			// setting. If that setting is LATEST, the request could replace an existing task's payload although the user asked for REUSE.
-			return "", nil, errors.New("on_duplicate: only LATEST can be set here; omit it for the task type's setting, which defaults to REUSE")
+			return "", nil, errors.New("on_duplicate: only LATEST or REUSE can be set here; omit it for the task type's setting")
 		}
 		return "latest", value, nil
 	case "after", "needs_success":

@@ -20,11 +20,11 @@ func newStatsCommand(a *app) *cobra.Command {
 		Long: `Counts the namespace's tasks by queue and state, and shows retention periods.
 OLDEST is how long the oldest claimable task has been due.
 
-READY tasks are due. SCHEDULED tasks are not yet due for their first attempt.
-RETRYING tasks wait for another attempt, and BLOCKED ones for something other
-than a worker (see "Blocked tasks" in docs/concepts.md); both also count as
-READY while due. In JSON these three are under waiting, and the top-level
-scheduled counts every task that is not due.
+READY tasks are due and wait only for a worker. SCHEDULED tasks are not yet due
+for their first attempt. RETRYING tasks wait for another attempt, and also count
+as READY while due. BLOCKED tasks wait for something other than a worker (see
+"Blocked tasks" in docs/concepts.md). In JSON these three are under waiting, and
+the top-level ready and scheduled count all tasks that are due and not due.
 Tasks that expired in the last hour, and halted sequences, are counted below
 the table.`,
 		Example: `  pgqueue stats
@@ -47,6 +47,7 @@ type queueCounts struct {
 
 	waiting pgqueue.WaitingCount
 	expired int64 // number of tasks that expired in the last hour
+	blocked int64 // the part of Ready that is blocked
 }
 
 func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
@@ -58,6 +59,10 @@ func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
 	if err != nil {
 		return nil, err
 	}
+	blocked, err := c.CountBlocked(ctx)
+	if err != nil {
+		return nil, err
+	}
 	byType, err := c.CountExpired(ctx, time.Time{})
 	expired := map[string]int64{}
 	for _, e := range byType {
@@ -65,7 +70,7 @@ func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
 	}
 	counts := make([]queueCounts, len(stats))
 	for i, s := range stats {
-		counts[i] = queueCounts{s, waiting[s.Queue], expired[s.Queue]}
+		counts[i] = queueCounts{s, waiting[s.Queue], expired[s.Queue], blocked[s.Queue]}
 	}
 	return counts, err
 }
@@ -160,7 +165,7 @@ func (a *app) printStats(stats []queueCounts, namespace string) error {
 			oldest = formatAge(now.Sub(*s.OldestReadyAt))
 		}
 		rows[i] = []string{name}
-		for _, n := range []int64{s.Ready, s.waiting.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded} {
+		for _, n := range []int64{max(s.Ready-s.blocked, 0), s.waiting.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded} {
 			rows[i] = append(rows[i], strconv.FormatInt(n, 10))
 		}
 		rows[i] = append(rows[i], oldest, strconv.FormatInt(s.waiting.Retrying, 10), strconv.FormatInt(s.waiting.Blocked, 10))

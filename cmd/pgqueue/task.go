@@ -129,6 +129,8 @@ type taskOut struct {
 	CopyOf  []pgqueue.TaskID `json:"copy_of"`
 	CopyIDs []pgqueue.TaskID `json:"copy_ids"`
 	Actions []actionOut      `json:"actions"`
+	// ParentIDs has several tasks if deduplication gave them the same child.
+	ParentIDs []pgqueue.TaskID `json:"parent_ids"`
 
 	childrenByStep []children.Step
 	ignoredCosts   []string
@@ -225,7 +227,7 @@ func readKeysOfTask(ctx context.Context, c *pgqueue.Client, out *taskOut) error 
 	return nil
 }
 
-// readHistory loads the task's unsuccessful attempts, its steps and its children into out.
+// readHistory loads the task's unsuccessful attempts, steps, children and parents into out.
 func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	attempts, err := c.Attempts(ctx, out.ID)
 	if err != nil {
@@ -246,7 +248,8 @@ func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
 	if out.Children, out.childrenByStep, err = listChildren(ctx, c, out.ID); err != nil {
 		return err
 	}
-	return nil
+	out.ParentIDs, err = listParents(ctx, c, out.ID)
+	return err
 }
 
 // readTaskDetails loads the following details of the task into out:

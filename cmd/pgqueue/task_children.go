@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pgqueue/pgqueue/internal/ops/children"
+	"github.com/pgqueue/pgqueue/internal/ops/waitgraph"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -28,6 +30,18 @@ func listChildren(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) ([]
 		}
 	}
 	return all, steps, err
+}
+
+// listParents returns the tasks that have spawned this one, among the first 100 that depend on it.
+func listParents(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) ([]pgqueue.TaskID, error) {
+	edges, err := c.WaitEdges(ctx, []pgqueue.TaskID{id}, pgqueue.WaitEdgeOptions{Dependents: true, Succeeded: true, MaxNeighbors: 100})
+	parents := []pgqueue.TaskID{}
+	for _, e := range edges {
+		if e.Kind == waitgraph.Child {
+			parents = append(parents, e.TaskID)
+		}
+	}
+	return slices.Compact(parents), err
 }
 
 func (a *app) printChildren(steps []children.Step) {

@@ -66,6 +66,9 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.SupersededBy != nil {
 		a.printWrappedField(successorLabel(t), t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
+	for _, id := range t.ParentIDs {
+		line("parent", "%s", id)
+	}
 	a.printFailureLinks(t)
 	a.printCopies(t)
 	line("attempts", "%d of %d", t.Attempt, t.MaxAttempts)

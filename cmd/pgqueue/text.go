@@ -3,32 +3,20 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/pgqueue/pgqueue/internal/envelope"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 )
 
-// unsafeRunes matches DEL, the C1 control characters and the bidirectional text controls. JSON encoders and SQL quoting leave them
-// unescaped, but they can control a terminal or reorder the displayed text.
-var unsafeRunes = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
-
-// escapeUnsafe replaces the characters that unsafeRunes matches with JSON escapes.
-func escapeUnsafe(text string) string {
-	return unsafeRunes.ReplaceAllStringFunc(text, escapeRune)
-}
-
-// escapeControls is like escapeUnsafe, and also escapes the other control characters, except newlines and tabs.
+// escapeControls is like jsonb.EscapeUnsafe, and also escapes the other control characters, except newlines and tabs.
 func escapeControls(text string) string {
-	return escapeUnsafe(controls.ReplaceAllStringFunc(text, escapeRune))
+	return jsonb.EscapeUnsafe(controls.ReplaceAllStringFunc(text, jsonb.EscapeRune))
 }
-
-func escapeRune(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) }
 
 // printable removes or escapes the control sequences in untrusted text, so that it is safe to print to a terminal.
 func printable(text string) string {
-	return escapeUnsafe(controls.ReplaceAllString(escapes.ReplaceAllString(text, ""), ""))
+	return jsonb.EscapeUnsafe(controls.ReplaceAllString(escapes.ReplaceAllString(text, ""), ""))
 }
 
 // oneLine is like printable, and also collapses whitespace for a table cell.

@@ -58,7 +58,7 @@ alone, which sends it as a bearer token, and have it overwrite both headers.`,
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
+			return a.untilStopped(cmd.Context(), func(c *pgqueue.Client) error {
 				return a.serve(cmd.Context(), c, address, token, pgqueueui.Options{AllowWrite: allowWrite, Identify: identify, HidePayloads: hidePayloads})
 			})
 		},

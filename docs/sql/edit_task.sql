@@ -1,3 +1,3 @@
 select task_id as id from pgqueue.enqueue('charge', '{"order": "7"}', active_key => 'order:7') \gset
 -- example
-select pgqueue.edit_task(:'id', patch => '{"order": 7}');
+select pgqueue.edit_task(:'id', merge_patch => '{"order": 7}');

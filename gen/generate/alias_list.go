@@ -105,6 +105,10 @@ var aliases = []alias{
 		doc: "CopyLink links a task to a copy of it, and is returned by [Client.Copies].",
 	},
 	{
+		name: "TaskPayload", target: "TaskPayload",
+		doc: "TaskPayload is a task's payload with its hash, and is returned by [Client.Payloads].",
+	},
+	{
 		name: "EditExplanation", target: "EditExplanation",
 		doc: "EditExplanation tells what editing a task would do, and is returned by [Client.ExplainEdits].",
 	},

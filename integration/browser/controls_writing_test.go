@@ -55,8 +55,10 @@ var multiTaskChanges = map[string]change{
 		// generated in the same millisecond are not ordered by creation.
 		`(select min(c.run_after) <= now() and max(c.run_after) between now() + interval '9 minutes' and now() + interval '10 minutes'
 			from pgqueue.task c where c.name = t.name)`},
-	"edit": {"retrying", map[string]string{"patch": `{"n": 1}`, "resume": "false"}, "edit_task", `t.payload = '{"order": "7", "n": 1}'`},
-	"copy": {"retrying", map[string]string{"patch": `{"n": 1}`, "discard_original": "false", "join_groups": "false"}, "copy_task",
+	"edit": {"retrying", map[string]string{"merge": `{"n": 1}`, "top_level": "false", "resume": "false"}, "edit_task",
+		`t.payload = '{"order": "7", "n": 1}'`},
+	"copy": {"retrying", map[string]string{"merge": `{"n": 1}`, "top_level": "true", "discard_original": "false", "join_groups": "false"},
+		"copy_task",
 		`t.status = 'READY' and (select count(*) from pgqueue.task c where c.name = t.name and c.payload = '{"order": "7", "n": 1}') = 2`},
 }
 

@@ -66,3 +66,28 @@ func TestBrowser_Incidents(t *testing.T) {
 	s.await("its page has the action", "/^cancel by "+operator+".*deadlock in the handler/s.test(document.querySelector('.entries li').innerText)")
 	s.checkConsoleEmpty()
 }
+
+// Q37: the country of 40 addresses is wrong. The operator first chooses to replace whole members, is warned, and merges instead.
+func TestBrowser_AddressIncident(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.exec(`select pgqueue.enqueue('label', jsonb_build_object('order', 9007199254740993,
+		'address', jsonb_build_object('street', n || ' High St', 'country', 'UK'))) from generate_series(1, 40) n`)
+	s.exec(s.expand("select pgqueue.fail(id, 1, 'unknown country', retry_after => '1 hour') from pgqueue.claim(LEASE, '{default}', 40)",
+		"", ""))
+	s.open("/")
+	for _, selector := range []string{"#by-cause", `.affected a[href^="tasks?"]`, `#with-all a[href*="do=edit"]`} {
+		s.clickThrough(selector)
+	}
+	s.submit(".sure", map[string]string{"merge": `{"address": {"country": "GB"}}`, "top_level": "true"})
+	s.shows("The payload of 40 tasks will lose members: address.street (40)")
+	s.submit("[name=preview]", map[string]string{"top_level": "false"})
+	s.shows("No member will be lost")
+	s.await("both payloads are shown",
+		`/"UK".*High St.*"GB".*High St.*9007199254740993/s.test(document.querySelector(".compared").innerText)`)
+	s.wantTrue("nothing has changed yet", "select count(*) = 40 from pgqueue.task where payload #>> '{address,country}' = 'UK'")
+	s.submit(".sure", nil)
+	s.shows("Done: 40 changed")
+	s.wantTrue("the corrected tasks run", s.expand(`select count(distinct payload #> '{address,street}') = 40
+		from pgqueue.claim(LEASE, '{default}', 50) where payload @> '{"order": 9007199254740993, "address": {"country": "GB"}}'`, "", ""))
+	s.checkConsoleEmpty()
+}

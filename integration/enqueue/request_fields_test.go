@@ -59,6 +59,7 @@ var requestSamples = map[string]pgqueue.Request{
 	"WindowKey":        {WindowKey: "w", Window: time.Hour},
 	"Window":           {WindowKey: "w", Window: time.Second},
 	"Latest":           {ActiveKey: "k", Latest: true, Delay: time.Hour},
+	"Reuse":            {TaskName: "latest", ActiveKey: "k", Reuse: true, Delay: time.Hour},
 	"DelayAtMost":      {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
 	"GroupID":          {GroupID: pgqueue.TaskID{1}}, // a placeholder, which the test replaces with the ID of an open group
 	"Queue":            {Queue: "q"},
@@ -96,6 +97,10 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		client := e.Client(t)
 		if r.TaskName == "" {
 			r.TaskName = "t"
+		}
+		if r.TaskName == "latest" {
+			Exec(t, e.Pool,
+				"select pgqueue.declare_task('latest', active_key_required => true, on_duplicate => 'LATEST', namespace => $1)", e.NS)
 		}
 		if r.GroupID != (pgqueue.TaskID{}) {
 			group, err := client.OpenGroup(t.Context(), pgqueue.Request{TaskName: "other"})

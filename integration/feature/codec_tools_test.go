@@ -111,7 +111,7 @@ func TestP9_HidePayloads(t *testing.T) {
 		hidden.Get(t, path, http.StatusForbidden, "hidden here")
 	}
 	hidden.Get(t, "/sweeps?do=discard&payload=t", http.StatusForbidden, "hidden here")
-	hidden.Get(t, "/operate?do=edit&id="+parent, http.StatusOK, `name="patch"`)
+	hidden.Get(t, "/operate?do=edit&id="+parent, http.StatusOK, `name="merge"`)
 	hidden.Send(t, http.MethodPost, "/operate", url.Values{"do": {"edit"}, "id": {parent}, "patch": {`{"Amount": 777}`}}, nil).RedirectPath(t)
 	shown.Get(t, "/tasks/"+parent+"/payload", http.StatusOK, cardSecret, "777")
 

@@ -213,7 +213,7 @@ var All = append([]Mutation{
 		Tests: "TestLinearizable$",
 	},
 	{
-		Name: "key's length counted in characters",
+		Name:  "key's length counted in characters",
 		Edits: []Edit{{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}},
 		Tests: "TestK_",
 	},

@@ -86,3 +86,15 @@ func cliFailureTasks(t *testing.T, bin string) {
 	run(1, "retry "+ids[0].String()+" "+ids[1].String(), "may have undone its work")
 	run(0, "retry --ignore-failure-task "+ids[1].String(), "RETRIED")
 }
+
+// cliParent checks that a child names its parent, and that stats does not show a blocked child as READY.
+func cliParent(t *testing.T, bin string) {
+	s, e := NewCLIEnv(t, bin)
+	parent := createdID(t, s, "order")
+	child := Value[string](t, e.Pool, `select min(c.task_id::text) from pgqueue.claim(pgqueue.open_lease('w')) p,
+		pgqueue.spawn_children(p.id, 1, 'parts', '[{"task_name": "a", "sequence_key": "s"}, {"task_name": "a", "sequence_key": "s"}]') c`)
+	WantInOutput(t, s.Run(t, "", "task", child), "parent        "+parent)
+	if row := Lines(s.Run(t, "", "stats"))[1]; row[1] != "1" || row[len(row)-1] != "1" {
+		t.Errorf("stats prints %v, want one READY and one BLOCKED task", row)
+	}
+}

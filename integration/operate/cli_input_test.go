@@ -66,7 +66,7 @@ func cliFileForms(t *testing.T, bin string) {
 
 	s.Fails(t, 1, "[\n"+a+",\n"+b+",\n]", "line 3: trailing comma before ]; nothing was enqueued", "enqueue", "--ndjson", "-")
 	s.Fails(t, 1, a+",\n"+b, "line 1: trailing comma", "enqueue", "--ndjson", "-")
-	out := s.Fails(t, 1, `[{"task":"a","task_name":"b"},{"active_key":1e21},{"after":[1]},{"on_duplicate":"REUSE"}]`, "4 items tried", "enqueue", "t", "--ndjson", "-")
+	out := s.Fails(t, 1, `[{"task":"a","task_name":"b"},{"active_key":1e21},{"after":[1]},{"on_duplicate":"BY_PAYLOAD"}]`, "4 items tried", "enqueue", "t", "--ndjson", "-")
 	if !regexp.MustCompile(`item 1: duplicate field.*\n.*item 2: .*rounded.*\n.*item 3: .*enqueue_many.*\n.*item 4: on_duplicate`).MatchString(out) {
 		t.Errorf("bad items print:\n%s", out)
 	}

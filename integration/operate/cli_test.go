@@ -13,6 +13,9 @@ func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	bin := CLIBinary(t)
 	for name, test := range map[string]func(t *testing.T, bin string){
+		"address":        cliAddress,
+		"import latest":  cliImportLatest,
+		"parent":         cliParent,
 		"adopt":          cliAdopt,
 		"batch":          cliBatch,
 		"causes":         cliCauses,

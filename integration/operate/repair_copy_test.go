@@ -102,7 +102,8 @@ func TestQ14_CopyTask(t *testing.T) {
 			WantReused(t, q.Enqueue(t, r), id, gen.DuplicateMatchWindow)
 			q.run(t, q.Pool, "select pgqueue.declare_task('send', window_key_selector => '$.id', window_length => '1 day', namespace => $1::text)")
 			declared := q.One(t, `"payload": {"id": 1, "n": "7"}`)
-			q.wantNoCopy(t, declared, pgqueue.CopyOptions{Patch: fixed, DiscardOriginal: true}, pgqueue.ErrConflict)
+			q.One(t, `"payload": {"id": 2}`)
+			q.wantNoCopy(t, declared, pgqueue.CopyOptions{Patch: []byte(`{"id": 2}`), DiscardOriginal: true}, pgqueue.ErrConflict)
 		},
 		"the copy takes the place in the sequence": func(t *testing.T, q repairEnv) {
 			var ids []uuid.UUID

@@ -45,7 +45,7 @@ var copiedState = map[string]string{
 // notTaskState lists the columns that are bookkeeping, cursors, or the IDs of something other than a task.
 const notTaskState = `namespace claimable counted requeued_at audit_part.id audit_part.key audit_task.part_id chore.expiry_id
 	chore.pause_position chore.runner claim_position.writer count_log.id group_check.id lease.id resource_key.first_id
-	resource_stall.id resource_state.first_id rotation.limited_task_id sequence_lock.key step_check.id`
+	resource_stall.id resource_state.first_id rotation.limited_task_id sequence_lock.key step_check.id task_copy.generation`
 
 // documentedColumns returns the columns that the rows of the manual's table stand for, and those of task that it says are kept.
 func documentedColumns(t *testing.T) (all, kept []string) {

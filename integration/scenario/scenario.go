@@ -138,6 +138,7 @@ var arguments = map[string][]string{
 	"change_tasks":     {`array['{ready}', '{failed}', '{running}']::uuid[], 'fair'`},
 	"edit_task":        {`'{ready}', '1'`, `'{failed}', '1'`},
 	"explain_copies":   {`array['{ready}', '{failed}']::uuid[], resolve => true`},
+	"list_payloads":    {`array['{ready}']::uuid[]`},
 	"explain_edits":    {`array['{ready}', '{failed}']::uuid[], '1'`},
 	"copy_task":        {`'{ready}', '1'`, `'{failed}', '1', discard_original => true`, `'{ready}', '2', discard_original => true, join_groups => true`},
 	"list_copies":      {`'{ready}'`},

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -19,14 +20,27 @@ const (
 )
 
 // Text reads all of in and returns it as UTF-8, without a leading byte order mark. Input that starts with a UTF-16 byte order mark is
-// converted to UTF-8. Invalid characters are not repaired, so the result is then invalid UTF-8.
+// converted to UTF-8. Invalid characters are not repaired, so the result is then invalid UTF-8. It stops with an error after
+// 256 MiB, the most that a task type can allow for its payloads.
 func Text(in io.Reader) ([]byte, error) {
 	decoded, err := decode(in)
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(decoded)
-	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
+	// The pieces are joined only once the size is known, so that a refusal needs no second copy.
+	const pieceBytes, maxMiB = 1 << 20, 256
+	var pieces [][]byte
+	for size := 0; size <= maxMiB<<20; {
+		piece := bytes.NewBuffer(make([]byte, 0, pieceBytes+bytes.MinRead))
+		n, err := piece.ReadFrom(io.LimitReader(decoded, pieceBytes))
+		if err != nil {
+			return nil, err
+		}
+		if pieces, size = append(pieces, piece.Bytes()), size+int(n); n < pieceBytes && size <= maxMiB<<20 {
+			return bytes.TrimPrefix(bytes.Join(pieces, nil), []byte(byteOrderMark)), nil
+		}
+	}
+	return nil, fmt.Errorf("the input is larger than %d MiB; a payload may have 1 MiB unless its type allows more", maxMiB)
 }
 
 // decode returns a reader of the input as UTF-8, converting it if it starts with a UTF-16 byte order mark. The mark stays in the output.

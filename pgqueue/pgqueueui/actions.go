@@ -198,7 +198,11 @@ func jsonField(form url.Values, name, label string) (json.RawMessage, error) {
 func payloadEditOf(form url.Values) (pgqueue.PayloadEdit, error) {
 	payload, badPayload := jsonField(form, "new_payload", "payload")
 	patch, badPatch := jsonField(form, "patch", "members to replace")
-	return pgqueue.PayloadEdit{Payload: payload, Patch: patch}, cmp.Or(badPayload, badPatch)
+	merge, badMerge := jsonField(form, "merge", "members to change")
+	if checked(form, "top_level") && patch == nil {
+		patch, merge = merge, nil
+	}
+	return pgqueue.PayloadEdit{Payload: payload, Patch: patch, MergePatch: merge}, cmp.Or(badPayload, badPatch, badMerge)
 }
 
 func buildEdit(form url.Values) (bulk.Action, error) {
@@ -210,7 +214,8 @@ func buildCopy(form url.Values) (bulk.Action, error) {
 	edit, err := payloadEditOf(form)
 	discard := checked(form, "discard_original")
 	return bulk.Copy(pgqueue.CopyOptions{
-		Payload: edit.Payload, Patch: edit.Patch, DiscardOriginal: discard, JoinGroups: discard && checked(form, "join_groups"),
+		Payload: edit.Payload, Patch: edit.Patch, MergePatch: edit.MergePatch,
+		DiscardOriginal: discard, JoinGroups: discard && checked(form, "join_groups"),
 	}), err
 }
 

@@ -32,8 +32,9 @@ type bulkAction struct {
 
 	mu sync.Mutex
 	bulkProgress
-	ids  []pgqueue.TaskID
-	stop context.CancelFunc // cancels the phase that applies the action; nil until that phase has started
+	ids    []pgqueue.TaskID
+	hashes bulk.Seen
+	stop   context.CancelFunc // cancels the phase that applies the action; nil until that phase has started
 }
 
 // bulkProgress is the progress of a bulk action, as shown to the user.
@@ -86,13 +87,16 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	if filter = unconfirmed.Narrow(filter); len(filter.Statuses) == 0 {
 		return view{}, userError{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, joinWithOr(what.from))}
 	}
+	if filter.OmitFailureTasks {
+		what.Description += " Failure tasks and their children are left alone, unless you search for them by name."
+	}
 	query.Del("do")
 	b := &bulkAction{start: time.Now(), bulkProgress: bulkProgress{
 		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
 		Reasons: map[string]int{},
 	}}
 	s.storeBulk(b)
-	s.runPhase(func() { s.find(b, unconfirmed, filter) })
+	s.runPhase(func() { s.find(b, filter) })
 	return view{location: "sweeps/" + b.ID}, nil
 }
 
@@ -183,6 +187,9 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 			ids = b.ids
 		}
 	})
+	if v, err := s.reviewBulk(r, b, state, built, ids); err != nil || v.template != "" {
+		return v, err
+	}
 	if question, err := s.questionDestination(r, back.location, state.action, built, ids); err != nil || question.template != "" {
 		return question, err
 	}
@@ -204,6 +211,26 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 	return back, nil
 }
 
+// reviewBulk returns the form again if review demands that, and otherwise an empty view. Only a form that lists all its tasks has their
+// hashes. In a larger selection some payload might always have changed, so such tasks are rejected one by one instead.
+func (s *Handler) reviewBulk(r *http.Request, b *bulkAction, state bulkProgress, built bulk.Action, ids []pgqueue.TaskID) (view, error) {
+	seen, err := s.seenIn(r.PostForm)
+	if err != nil {
+		return view{}, err
+	}
+	again, err := s.review(r, built, ids, seen)
+	if again == nil {
+		return view{}, err
+	}
+	if again.Stale {
+		if err := s.previewBulk(r.Context(), b, state.action, ids, state.Step); err != nil {
+			return view{}, err
+		}
+	}
+	v, _, err := again.showIn(r, s.showBulk)
+	return v, err
+}
+
 func (b *bulkAction) locked(f func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -212,14 +239,31 @@ func (b *bulkAction) locked(f func()) {
 
 // find is the first phase of a bulk action. It stores in b the IDs of the tasks that match filter and the preview of the action, or an
 // error message.
-func (s *Handler) find(b *bulkAction, unconfirmed bulk.Action, filter pgqueue.TaskFilter) {
-	if err := s.findAndPreview(s.background.ctx, b, unconfirmed, filter); err != nil {
+func (s *Handler) find(b *bulkAction, filter pgqueue.TaskFilter) {
+	if err := s.findAndPreview(s.background.ctx, b, filter); err != nil {
 		b.locked(func() { b.Err = s.options.Explain(err) })
 	}
 }
 
-func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, unconfirmed bulk.Action, filter pgqueue.TaskFilter) error {
+func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqueue.TaskFilter) error {
 	ids, err := bulk.Find(ctx, s.client, filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
+	if err != nil {
+		return err
+	}
+	signal := filter.AwaitedSignal
+	if signal == "*" {
+		signal = ""
+	}
+	return s.previewBulk(ctx, b, b.action, ids, signal)
+}
+
+// previewBulk stores the preview of these tasks in b, unless b has started.
+func (s *Handler) previewBulk(ctx context.Context, b *bulkAction, what action, ids []pgqueue.TaskID, step string) error {
+	unconfirmed, err := what.unconfirmed()
+	if err != nil {
+		return err
+	}
+	hashes, err := bulk.See(ctx, s.client, ids)
 	if err != nil {
 		return err
 	}
@@ -231,15 +275,18 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, unconfirmed
 	if err != nil {
 		return err
 	}
-	signal := filter.AwaitedSignal
-	if signal == "*" {
-		signal = ""
-	}
-	p, err := s.preview(ctx, b.action, plan, ids, signal)
+	p, err := s.preview(ctx, what, plan, ids, step)
 	if err != nil {
 		return err
 	}
-	b.locked(func() { b.preview, b.Examples, b.ids, b.Counted = p, some, ids, true })
+	if len(ids) <= maxExamples {
+		p.seen = s.seenValues(hashes)
+	}
+	b.locked(func() {
+		if !b.Started {
+			b.preview, b.Examples, b.ids, b.hashes, b.Counted = p, some, ids, hashes, true
+		}
+	})
 	return nil
 }
 
@@ -248,14 +295,15 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, unconfirmed
 func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 	plan, err := bulk.Prepare(ctx, s.client, built, b.ids)
 	if err == nil {
-		_, err = plan.Apply(ctx, bulk.Options{Selection: b.Selection, Concurrency: bulkConcurrency, OnResult: func(result bulk.Result) error {
+		record := func(result bulk.Result) error {
 			b.locked(func() { b.record(result, s.options.Explain) })
 			return nil
-		}})
+		}
+		_, err = plan.Apply(ctx, bulk.Options{Selection: b.Selection, Concurrency: bulkConcurrency, Seen: b.hashes, OnResult: record})
 	}
 	s.expire()
 	b.locked(func() {
-		switch b.ids = nil; {
+		switch b.ids, b.hashes = nil, nil; {
 		case err == nil:
 			b.Ended = true
 		case ctx.Err() != nil:

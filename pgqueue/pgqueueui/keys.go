@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"net/http"
+	"net/url"
 
 	"github.com/pgqueue/pgqueue/internal/ops/limits"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -21,6 +22,8 @@ type keysData struct {
 	// Own holds the limits that are declared for the requested resource key itself. It excludes limits that the key inherits from a pattern
 	// such as tenant:*.
 	Own pgqueue.ScopeDeclaration
+	// Typed is the form for limits, if it was refused.
+	Typed url.Values
 
 	Explanations []pgqueue.KeyExplanation
 	Requested    *resource.Key      // the resource key that the user searched for

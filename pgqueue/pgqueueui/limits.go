@@ -3,10 +3,12 @@ package pgqueueui
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/pgqueue/pgqueue/internal/ops/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
@@ -17,7 +19,10 @@ import (
 // task with that key starts. changeLimits then shows the keys page with a confirmation message.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	d := keysData{Resource: r.PostFormValue("resource")}
-	var err error
+	v, err := s.refuseStaleLimits(r, d)
+	if err != nil || v.template != "" {
+		return v, err
+	}
 	switch do := r.PostFormValue("do"); do {
 	case "save":
 		d.Done, err = s.saveLimits(r, d.Resource)
@@ -39,6 +44,49 @@ func (s *Handler) changeLimits(r *http.Request) (view, error) {
 		d.Warning = "Could not check whether any task has this key: " + s.options.Explain(err)
 	}
 	return s.showKeys(r, d)
+}
+
+// refuseStaleLimits shows the page again if what a form would overwrite has changed since it was opened, and otherwise returns an empty
+// view. Closing a key overwrites nothing.
+func (s *Handler) refuseStaleLimits(r *http.Request, d keysData) (v view, err error) {
+	do := r.PostFormValue("do")
+	if !r.PostForm.Has(seenField) || do == "close" {
+		return v, nil
+	}
+	if d.Own, err = s.client.DeclaredScope(r.Context(), d.Resource); err != nil {
+		return v, err
+	}
+	current := d.OwnClosure()
+	if do == "save" {
+		current, d.Typed = d.OwnLimits(), r.PostForm
+	}
+	if current == r.PostFormValue(seenField) {
+		return v, nil
+	}
+	d.NoEffect = "Nothing was changed, because the key has changed since this page was opened. It now has " + current + "."
+	v, err = s.showKeys(r, d)
+	v.status = http.StatusConflict
+	return v, err
+}
+
+// OwnLimits describes the limits in Own exactly.
+func (d keysData) OwnLimits() string {
+	capacity, rate := "no capacity of its own", "no rate"
+	if d.Own.Capacity != nil {
+		capacity = fmt.Sprintf("a capacity of %d", *d.Own.Capacity)
+	}
+	if d.Own.Rate != nil {
+		rate = fmt.Sprintf("a rate of %d per %s", *d.Own.Rate, orZero(d.Own.Per))
+	}
+	return capacity + " and " + rate
+}
+
+// OwnClosure describes until when the key itself is closed.
+func (d keysData) OwnClosure() string {
+	if d.Own.ClosedUntil == nil {
+		return "no closure"
+	}
+	return "a closure until " + d.Own.ClosedUntil.UTC().Format(time.RFC3339)
 }
 
 func (s *Handler) saveLimits(r *http.Request, key string) (done string, err error) {

@@ -47,6 +47,8 @@ type preview struct {
 	Step, Payload string
 	// Queues are the queues that live workers serve. The form suggests them as the destination when tasks are moved.
 	Queues []string
+
+	seen []string // see seenField
 }
 
 // preview returns the data of the confirmation page for an action. ids must contain only tasks that the action applies to. step is the step
@@ -122,6 +124,10 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	seen, err := bulk.See(ctx, s.client, ids)
+	if err != nil {
+		return view{}, err
+	}
 	plan, found, err := s.dryRun(ctx, what, ids)
 	if err != nil {
 		return view{}, err
@@ -134,6 +140,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if d.preview, err = s.preview(ctx, what, plan, eligible, r.Form.Get("step")); err != nil {
 		return view{}, err
 	}
+	d.seen = s.seenValues(seen)
 	if what.Name == "retry" && len(d.Eligible) == 1 && d.Eligible[0].ActiveKey != nil {
 		keys, err := s.client.ExplainKey(ctx, d.Eligible[0].Name, *d.Eligible[0].ActiveKey, "")
 		if err != nil {
@@ -178,6 +185,16 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	if err != nil {
 		return s.askAgain(r, err, s.confirm)
 	}
+	seen, err := s.seenIn(r.PostForm)
+	if err != nil {
+		return view{}, err
+	}
+	if again, err := s.review(r, built, ids, seen); err != nil {
+		return view{}, err
+	} else if again != nil {
+		v, _, err := again.showIn(r, s.confirm)
+		return v, err
+	}
 	if question, err := s.questionDestination(r, "operate", what, built, ids); err != nil || question.template != "" {
 		return question, err
 	}
@@ -186,7 +203,7 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	var results []actionResult
-	totals, err := plan.Apply(r.Context(), bulk.Options{InputOrder: true, OnResult: func(result bulk.Result) error {
+	totals, err := plan.Apply(r.Context(), bulk.Options{InputOrder: true, Seen: seen, OnResult: func(result bulk.Result) error {
 		row := actionResult{Result: result, Waits: waits.Parse(result.WaitsFor)}
 		if result.Outcome == bulk.Rejected {
 			row.Error = s.options.Explain(result.Err)

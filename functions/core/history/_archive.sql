@@ -19,7 +19,8 @@
 			from unnest(p_ctids, p_results) i (row_id, result)
 			join pgqueue.task_live t on t.namespace = p_namespace and t.ctid = i.row_id` }}
 {{- $tally := `case when p_completed_at is null then
-				pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at) end` -}}
+				pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after,
+					pgqueue._timed_start(t.status, t.lease_id, t.started_at)) end` -}}
 -- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies (see _new_tally), which the caller must add to
 -- the statistics. p_ctids: their rows in task_live.
 --

@@ -11,7 +11,8 @@ declare
 	v_old record;
 begin
 	loop
-		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at
+		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after,
+			pgqueue._timed_start(t.status, t.lease_id, t.started_at) as started_at
 		into v_task
 		from pgqueue.task t
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)

@@ -49,7 +49,8 @@ begin
 			-- A task that is superseded or expires after a failed attempt becomes DISCARDED, but the statistics must count it as FAILED.
 			-- Count it now, because otherwise it would be counted as DISCARDED when it is archived.
 			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
-				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
+				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after,
+					case when t.status <> 'READY' then t.started_at end) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
 			select o.ctid as row_id, o.lock_key, o.cancel_requested_at is not null as cancelled,

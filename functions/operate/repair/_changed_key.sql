@@ -21,6 +21,12 @@ begin
 			where s.selector is not null and (pgqueue._declared_key(y.name, s.kind, s.selector, v_old, null)).key
 				is distinct from (pgqueue._declared_key(y.name, s.kind, s.selector, p_payload, null)).key
 			union all
+			select s.kind
+			from (values ('active key', case when p_request ? 'active_key' then y.active_key_template end),
+				('window key', y.window_key_template)) s (kind, pattern)
+			where s.pattern is not null and (pgqueue._template_key(y.name, s.kind, s.pattern, v_old, null)).key
+				is distinct from (pgqueue._template_key(y.name, s.kind, s.pattern, p_payload, null)).key
+			union all
 			select t.kind
 			from (
 				values ('sequence key', y.sequence_key, p_request -> 'sequence_key'),

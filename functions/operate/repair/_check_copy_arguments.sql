@@ -1,11 +1,11 @@
 -- Raises an error if the arguments of copy_task are invalid for any task. Otherwise returns their hash, which identifies a repeated call.
-create or replace function pgqueue._check_copy_arguments(p_namespace text, p_payload jsonb, p_patch jsonb, p_options jsonb)
+create or replace function pgqueue._check_copy_arguments(p_namespace text, p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb)
 returns bytea
 language plpgsql
 stable
 as $$
 declare
-	v_error constant text := coalesce(pgqueue._edit_error(p_payload, p_patch), case
+	v_error constant text := coalesce(pgqueue._edit_error(p_payload, p_patch, p_merge), case
 		when jsonb_typeof(p_options) <> 'object' then format('options is a JSON %s, it must be an object', jsonb_typeof(p_options))
 		when p_options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
 		when p_options is not null then regexp_replace(pgqueue._items_error(jsonb_build_array(p_options)), '^item 1', 'options')
@@ -24,6 +24,7 @@ begin
 			perform pgqueue._raise(v_refusal);
 		end if;
 	end if;
-	return pgqueue._sha256(jsonb_build_array(p_payload is null, pgqueue._comparable(p_payload), p_patch, p_options));
+	return pgqueue._sha256(jsonb_build_array(p_payload is null, pgqueue._comparable(p_payload), p_patch, p_options)
+		|| case when p_merge is null then '[]' else jsonb_build_array(p_merge) end); -- stored hashes without a merge stay valid
 end
 $$;

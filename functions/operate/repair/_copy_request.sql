@@ -1,10 +1,10 @@
 -- Builds the request for a copy of a task, and returns it resolved (see _resolve). It has a refusal if it is invalid or the copy would
 -- already have expired. The function reads no table.
 -- p_original: the task, as _task_requests returns it. p_type, p_new_type: its type and the copy's.
--- p_payload, p_patch, p_options: the arguments of copy_task, which have passed _check_copy_arguments.
+-- p_payload, p_patch, p_merge, p_options: the arguments of copy_task, which have passed _check_copy_arguments.
 create or replace function pgqueue._copy_request(
 	p_namespace text, p_task_id uuid, p_original jsonb, p_type pgqueue.task_type, p_new_type pgqueue.task_type,
-	p_payload jsonb, p_patch jsonb, p_options jsonb, p_now timestamptz)
+	p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz)
 returns pgqueue._request
 language plpgsql
 stable
@@ -17,7 +17,7 @@ declare
 	y alias for p_type;
 	r pgqueue._request;
 begin
-	v_edit := pgqueue._edited_payload(p_task_id, v_old, p_payload, p_patch);
+	v_edit := pgqueue._edited_payload(p_task_id, v_old, p_payload, p_patch, p_merge);
 	if (v_edit.refusal).error_code is not null then
 		r.refusal := v_edit.refusal;
 		return r;
@@ -27,7 +27,7 @@ begin
 	-- expires_at replace each other.
 	v_item := v_item - array[
 		'on_duplicate', -- or the copy of a follower would overwrite its original
-		case when y.active_selector is not null then 'active_key' end,
+		case when num_nonnulls(y.active_selector, y.active_key_template) > 0 then 'active_key' end,
 		case when y.fairness_key is not null and array[v_item ->> 'fairness_key'] = pgqueue._template_keys(y.fairness_key, v_old)
 			then 'fairness_key' end,
 		case when y.sequence_key is not null and array[v_item ->> 'sequence_key'] = pgqueue._template_keys(y.sequence_key, v_old)
@@ -46,6 +46,13 @@ begin
 		v_item := v_item - 'resource_costs';
 	end if;
 	v_item := v_item || coalesce(p_options, '{}') || jsonb_build_object('payload', v_edit.payload, 'ordinal', 1);
+	-- A key that the type requires of its producers is not required of a copy, which has no window key and may predate the declaration.
+	if num_nonnulls(v_item ->> 'window_key', p_new_type.window_selector, p_new_type.window_key_template) = 0 then
+		p_new_type.window_required := false;
+	end if;
+	if p_new_type.name = y.name and num_nonnulls(p_original -> 'active_key', y.active_selector, y.active_key_template) = 0 then
+		p_new_type.active_required := false;
+	end if;
 	r := pgqueue._resolve(p_namespace, jsonb_populate_record(r, v_item), p_new_type);
 	if (r.refusal).error_code is null and r.expires_at <= p_now then
 		r.refusal := pgqueue._error_receipt('PQ009',

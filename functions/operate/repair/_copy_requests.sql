@@ -1,7 +1,8 @@
 -- Calls _copy_request for each of the tasks that exists, with a fixed number of queries.
+-- same_window: the type takes the same window key from the copy's payload as from the original's.
 create or replace function pgqueue._copy_requests(
-	p_namespace text, p_task_ids uuid[], p_payload jsonb, p_patch jsonb, p_options jsonb, p_now timestamptz,
-	out original_id uuid, out request pgqueue._request)
+	p_namespace text, p_task_ids uuid[], p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz,
+	out original_id uuid, out request pgqueue._request, out same_window boolean)
 returns setof record
 language plpgsql
 stable
@@ -12,6 +13,7 @@ declare
 	v_types pgqueue.task_type[];
 	v_lifetimes jsonb;
 	v_item jsonb;
+	v_type pgqueue.task_type;
 begin
 	select d.names, d.types into v_names, v_types from pgqueue._types_of_tasks(p_namespace, p_task_ids, v_new_name) d;
 	-- expires_after counts from the start time, so a new start time moves an expiry that has not passed.
@@ -25,8 +27,11 @@ begin
 		if v_lifetimes ->> original_id::text is not null then
 			v_item := v_item - 'expires_at' || jsonb_build_object('expires_after', v_lifetimes -> original_id::text);
 		end if;
-		request := pgqueue._copy_request(p_namespace, original_id, v_item, v_types[array_position(v_names, v_item ->> 'task_name')],
-			v_types[array_position(v_names, coalesce(v_new_name, v_item ->> 'task_name'))], p_payload, p_patch, p_options, p_now);
+		v_type := v_types[array_position(v_names, v_item ->> 'task_name')];
+		request := pgqueue._copy_request(p_namespace, original_id, v_item, v_type,
+			v_types[array_position(v_names, coalesce(v_new_name, v_item ->> 'task_name'))], p_payload, p_patch, p_merge, p_options, p_now);
+		same_window := request.window_hash is not null and (request.window_hash
+			= (pgqueue._copy_request(p_namespace, original_id, v_item, v_type, v_type, null, null, null, null, p_now)).window_hash) is true;
 		return next;
 	end loop;
 end

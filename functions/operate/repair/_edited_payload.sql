@@ -1,7 +1,7 @@
--- Applies the arguments payload and patch of edit_task or copy_task to p_old, the payload of the task p_task_id.
+-- Applies the arguments payload, patch and merge_patch of edit_task or copy_task to p_old, the payload of the task p_task_id.
 -- refusal: an error receipt if they do not apply to it.
 create or replace function pgqueue._edited_payload(
-	p_task_id uuid, p_old jsonb, p_payload jsonb, p_patch jsonb, out payload jsonb, out refusal pgqueue.receipt)
+	p_task_id uuid, p_old jsonb, p_payload jsonb, p_patch jsonb, p_merge jsonb, out payload jsonb, out refusal pgqueue.receipt)
 returns record
 language plpgsql
 stable
@@ -11,11 +11,11 @@ begin
 		refusal := pgqueue._error_receipt('22023',
 			format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(p_old)));
 	elsif p_old ? {{ template "envelope mark" }} and pgqueue._envelope_key(p_old) is not null
-			and (p_patch <> '{}' or p_payload is not null and pgqueue._envelope_key(p_payload) is null) then
+			and (coalesce(p_patch, p_merge) <> '{}' or p_payload is not null and pgqueue._envelope_key(p_payload) is null) then
 		refusal := pgqueue._error_receipt('PQ009',
 			format('invalid state: the payload of task %s is encoded, so only a client with a codec can change it', p_task_id),
 			jsonb_build_object('task_id', p_task_id, 'cause', 'codec'));
 	end if;
-	payload := coalesce(p_payload, p_old || p_patch, p_old);
+	payload := coalesce(p_payload, p_old || p_patch, pgqueue._merge_patch(p_old, p_merge), p_old);
 end
 $$;

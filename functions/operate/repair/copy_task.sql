@@ -6,7 +6,8 @@ create or replace function pgqueue.copy_task(
 	discard_original boolean default null,
 	namespace text default null,
 	join_groups boolean default null,
-	old_payload_hash bytea default null)
+	old_payload_hash bytea default null,
+	merge_patch jsonb default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -22,7 +23,9 @@ declare
 	v_namespace text := pgqueue._authorized('copy_task', copy_task.namespace);
 	v_now timestamptz;
 	-- The arguments are checked before the task is looked up, so that a caller can check them by passing an ID that no task has.
-	v_hash constant bytea := pgqueue._check_copy_arguments(v_namespace, copy_task.payload, copy_task.patch, copy_task.options);
+	v_hash constant bytea := pgqueue._check_copy_arguments(v_namespace, copy_task.payload, copy_task.patch, copy_task.merge_patch,
+		copy_task.options);
+	v_built record;
 	v_request pgqueue._request;
 	v_status pgqueue.task_status;
 	v_original pgqueue.copy_explanation;
@@ -30,6 +33,7 @@ declare
 	v_receipt pgqueue.receipt;
 	v_replaced record;
 	v_copy_id uuid;
+	v_generation uuid;
 begin
 	if copy_task.join_groups and copy_task.discard_original is not true then
 		raise exception using errcode = '22023', message = 'join_groups needs discard_original';
@@ -71,8 +75,21 @@ begin
 
 	-- Keys must be locked before tasks (see "Lock order" in functions/README.md). The original task is already locked, so waiting for the
 	-- copy's keys could deadlock. Both branches below therefore call _enqueue with p_wait false.
-	select (c.request).* into v_request
-	from pgqueue._copy_requests(v_namespace, array[copy_task.task_id], copy_task.payload, copy_task.patch, copy_task.options, v_now) c;
+	select c.request, c.same_window into v_built
+	from pgqueue._copy_requests(v_namespace, array[copy_task.task_id], copy_task.payload, copy_task.patch, copy_task.merge_patch,
+		copy_task.options, v_now) c;
+	v_request := v_built.request;
+	if v_built.same_window then -- the original's window must not refuse the repair, and goes on answering the producer
+		perform from pgqueue.unique_window w
+		where w.namespace = v_namespace and w.key = v_request.window_hash and (w.expires_at > v_now) is true
+			and (copy_task.discard_original or w.fingerprint <> v_request.fingerprint);
+		if found then
+			v_request.window_hash := null;
+		end if;
+	end if;
+	if v_request.on_duplicate = 'LATEST' and v_request.lock_key is not null and copy_task.options ->> 'on_duplicate' is null then
+		v_request := pgqueue._yield_to_newer(v_namespace, copy_task.task_id, v_request);
+	end if;
 	v_receipt := v_request.refusal;
 	if v_receipt.error_code = 'PQ009' and v_receipt.error_detail ? 'expires_at' then
 		raise exception using errcode = 'PQ009', message = v_receipt.error_message, detail = v_receipt.error_detail::text,
@@ -94,8 +111,11 @@ begin
 	end if;
 	v_copy_id := v_receipt.task_id;
 	if v_copy_id <> copy_task.task_id then -- the IDs are equal if on_duplicate LATEST replaced the original's payload
-		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
-		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
+		if v_receipt.disposition = 'REPLACED' then
+			select t.generation into v_generation from pgqueue.task_live t where t.namespace = v_namespace and t.id = v_copy_id;
+		end if;
+		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at, generation)
+		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now, v_generation)
 		-- Above READ COMMITTED, the lookup in task_copy above misses an identical call that committed after this transaction's snapshot.
 		-- ON CONFLICT then makes the insert raise a serialization failure, which the caller can retry, instead of a unique violation.
 		on conflict do nothing;
@@ -103,7 +123,8 @@ begin
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',
 		jsonb_build_object('copy_id', v_copy_id, 'discard_original', copy_task.discard_original, 'join_groups', copy_task.join_groups,
-			'edit', case when copy_task.payload is not null then 'payload' when copy_task.patch is not null then 'patch' end,
+			'edit', case when copy_task.payload is not null then 'payload' when copy_task.patch is not null then 'patch'
+				when copy_task.merge_patch is not null then 'merge_patch' end,
 			'options', (select jsonb_agg(k order by k) from jsonb_object_keys(copy_task.options) k)),
 		case when v_receipt.disposition = 'REPLACED' and v_copy_id <> copy_task.task_id then array[copy_task.task_id, v_copy_id]
 			else array[copy_task.task_id] end);
@@ -111,9 +132,9 @@ begin
 end
 $$;
 comment on function pgqueue.copy_task is
-'Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy''s receipt. The copy has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that nothing was enqueued. Repeating a call returns the first call''s copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
+'Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy''s receipt. The copy has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that nothing was enqueued. But it needs no window key, does not conflict with the original''s window, and neither replaces nor follows a newer LATEST payload unless options has on_duplicate. Repeating a call returns the first call''s copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
 The copy is a new task. It has no steps or signals, so it repeats the work that the original has done. It expires when the original does. See explain_copies for a preview, and edit_task for a change in place.
-payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
+payload: the new payload. merge_patch: instead, a JSON Merge Patch (RFC 7396) of up to 100 levels: objects are merged, null removes a member, and any other value replaces the old one. patch: instead, an object whose top-level members replace those of the payload, with all that they contain. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
 discard_original: if true, first discard the original if discard accepts it, which frees its active key. Its discard reason is replaced, and it gets a failure task only if it has started. The copy takes its place in their sequence, and waits for its failure task, unless that is a dead letter: one that has not started, in another queue that is paused or has no worker for it. Default false.
 join_groups: if true, the copy also takes the original''s place in groups, and revives dependent tasks as retry does. That always happens for a child or a failure task. Otherwise groups see a discarded member. Default false. namespace: default ''default''.
 old_payload_hash: if given, the SHA-256 that the stored payload''s text must have, for a caller that has computed payload from it. A payload that a codec has encoded can only be replaced by another such payload. Both checks raise PQ009.

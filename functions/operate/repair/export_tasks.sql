@@ -1,6 +1,7 @@
 create or replace function pgqueue.export_tasks(
 	task_ids uuid[],
-	namespace text default null)
+	namespace text default null,
+	keep_newer boolean default null)
 returns setof pgqueue.exported_task
 language plpgsql
 stable
@@ -15,11 +16,31 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('export_tasks', export_tasks.namespace);
 	v_now timestamptz := pgqueue._now();
+	v_names text[];
+	v_types pgqueue.task_type[];
+	v_task pgqueue.exported_task;
+	y pgqueue.task_type;
 begin
+	perform pgqueue._check_id_count('task_ids', export_tasks.task_ids, 10000); -- duplicates count, because each gets a row
 	perform pgqueue._check_repair_ids(export_tasks.task_ids);
-	return query select r.* from pgqueue._task_requests(v_namespace, export_tasks.task_ids, v_now) r;
+	select d.names, d.types into v_names, v_types from pgqueue._types_of_tasks(v_namespace, export_tasks.task_ids, null) d;
+	for v_task in select r.* from pgqueue._task_requests(v_namespace, export_tasks.task_ids, v_now) r loop
+		y := v_types[array_position(v_names, v_task.request ->> 'task_name')];
+		if y.window_required and num_nonnulls(y.window_selector, y.window_key_template) = 0 then
+			v_task.request := v_task.request || jsonb_build_object('window_key', 'export:' || v_task.task_id,
+				'window_length', pgqueue._policy_interval(jsonb_build_object('window', pgqueue._milliseconds(y.window_length)), 'window'));
+		end if;
+		if y.active_required and num_nonnulls(y.active_selector, y.active_key_template) = 0 then
+			v_task.request := jsonb_build_object('active_key', 'export:' || v_task.task_id) || v_task.request;
+		end if;
+		if export_tasks.keep_newer and y.on_duplicate = 'LATEST' then
+			v_task.request := jsonb '{"on_duplicate": "REUSE"}' || v_task.request;
+		end if;
+		return next v_task;
+	end loop;
 end
 $$;
 comment on function pgqueue.export_tasks is
-'Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a follower has on_duplicate LATEST. It has no window key, dependencies, steps or signals; see explain_copies.
+'Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a follower has on_duplicate LATEST. It lacks the task''s window key, dependencies, steps and signals; see explain_copies. If the type requires a key that the item would lack, that key is export:ID.
+keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending payload; default false.
 task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default ''default''. Errors: 22023 bad argument.';

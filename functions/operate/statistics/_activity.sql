@@ -43,7 +43,8 @@ begin
 	return query
 	with entry as (
 		select t.queue, t.name, t.status, case when t.counted is null or t.created_at < v_covered then t.created_at end as created_at,
-			case when t.counted is not true or t.finished_at < v_covered then t.finished_at end as finished_at, t.run_after, t.started_at
+			case when t.counted is not true or t.finished_at < v_covered then t.finished_at end as finished_at, t.run_after,
+			pgqueue._timed_start(t.status, t.lease_id, t.started_at) as started_at
 		from pgqueue.task_live t
 		where t.namespace = p_namespace
 		union all
@@ -60,7 +61,7 @@ begin
 		select a.queue, a.name, a.status, null, t.finished_at, t.run_after, t.started_at
 		from pgqueue._archived a
 		cross join lateral (
-			select o.finished_at, o.run_after, o.started_at
+			select o.finished_at, o.run_after, pgqueue._timed_start(o.status, o.lease_id, o.started_at) as started_at
 			from pgqueue.task_history o
 			where o.namespace = p_namespace and o.kept_for is null and o.queue = a.queue and o.name = a.name and o.status = a.status
 				and o.finished_at >= p_since and o.finished_at < v_covered
@@ -70,7 +71,7 @@ begin
 		-- whole WHERE clause to "false". That drops the namespace condition, without which Citus reads all shards.
 		where a.namespace = p_namespace and (select p_since < v_covered)
 		union all
-		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, t.started_at
+		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, pgqueue._timed_start(t.status, t.lease_id, t.started_at)
 		from pgqueue.task_history t
 		where t.namespace = p_namespace and t.kept_for is not null and t.finished_at < v_covered and p_since < v_covered
 	), grouped as (

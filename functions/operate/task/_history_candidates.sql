@@ -3,8 +3,9 @@
 -- from the index on queue, type and status.
 -- For a larger set the function returns null, and find_tasks scans the history in ID order instead. The reason is that neither index is in
 -- ID order, so using one means reading all its matches again for every page of results.
+-- p_lock_key: the hash of p_task_name and p_active_key, if both are given. It also matches the types that share that key.
 create or replace function pgqueue._history_candidates(
-	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
+	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text, p_lock_key uuid)
 returns uuid[]
 language plpgsql
 stable
@@ -23,12 +24,16 @@ begin
 		return array[]::uuid[];
 	end if;
 	select array_agg(c.queue), array_agg(c.name), array_agg(c.status), coalesce(sum(c.tasks), 0),
-		array_agg(distinct pgqueue._lock_key(
-			coalesce((select y.key_name from pgqueue.task_type y where y.namespace = p_namespace and y.name = c.name), c.name),
-			p_active_key)) filter (where p_active_key is not null)
+		array_agg(distinct k.key) filter (where p_active_key is not null)
 	into v_queues, v_names, v_statuses, v_tasks, v_keys
 	from pgqueue._archived c
-	where c.namespace = p_namespace and c.status::text = any (p_statuses) and c.name = coalesce(p_task_name, c.name)
+	cross join lateral (
+		select pgqueue._lock_key(
+			coalesce((select y.key_name from pgqueue.task_type y where y.namespace = p_namespace and y.name = c.name), c.name),
+			p_active_key) as key
+	) k
+	where c.namespace = p_namespace and c.status::text = any (p_statuses)
+		and (c.name = coalesce(p_task_name, c.name) or p_lock_key is not null and k.key = p_lock_key)
 		and c.queue = coalesce(p_queue, c.queue);
 	if p_active_key is not null then
 		select coalesce(array_agg(f.id order by f.id desc), '{}') into v_ids

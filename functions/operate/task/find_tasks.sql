@@ -1,6 +1,6 @@
 {{- $columns := `o.id, o.created_at, o.status, o.attempt, o.run_after, o.suspended_in, o.lease_number, o.name, o.queue,
 					o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key, o.earlier_failures, o.superseded_by, o.expired,
-					o.replaced_by, o.sequence_key, pgqueue._blocked_by(o.claimable, o.waits_for) as waits_for` -}}
+					o.replaced_by, o.sequence_key, o.lock_key, pgqueue._blocked_by(o.claimable, o.waits_for) as waits_for` -}}
 create or replace function pgqueue.find_tasks(
 	statuses text[] default null,
 	task_name text default null,
@@ -23,7 +23,8 @@ create or replace function pgqueue.find_tasks(
 	discard_reason text default null,
 	awaited_signal text default null,
 	sequence_key text default null,
-	workflow uuid default null)
+	workflow uuid default null,
+	failure_tasks boolean default null)
 returns pgqueue.task_page
 language plpgsql
 stable
@@ -61,7 +62,9 @@ declare
 	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');
 	v_before uuid := least(find_tasks.before, pgqueue._min_id_at(v_until + interval '1 millisecond'));
 	v_error text := pgqueue._search_error(v_max, v_statuses, v_known, v_search_text, find_tasks.cause, v_limit, find_tasks.discard_reason,
-		find_tasks.fairness_key, find_tasks.sequence_key, find_tasks.awaited_signal);
+		find_tasks.fairness_key, find_tasks.sequence_key, find_tasks.awaited_signal, find_tasks.workflow, find_tasks.failure_tasks);
+	v_lock_key uuid;
+	v_workflow uuid[];
 	v_candidates uuid[];
 	v_live uuid[];
 	v_history uuid[];
@@ -78,19 +81,22 @@ begin
 	if find_tasks.awaited_signal is not null then
 		v_statuses := array(select s from unnest(v_statuses) s where s in ('READY', 'RETRYING', 'SCHEDULED', 'BLOCKED'));
 	end if;
-	if v_statuses <> '{HALTING}' then
+	if find_tasks.task_name is not null and find_tasks.active_key is not null then -- other names may share the key; see share_keys
+		v_lock_key := pgqueue._lock_key(pgqueue._key_name(v_namespace, find_tasks.task_name), find_tasks.active_key);
+	end if;
+	if find_tasks.workflow is not null then
+		v_workflow := pgqueue._workflow_tasks(v_namespace, find_tasks.workflow, find_tasks.failure_tasks is not false);
+	elsif v_statuses <> '{HALTING}' then
 		v_candidates := pgqueue._history_candidates(v_namespace,
 			v_statuses || case when 'HALTING' = any (v_statuses) then array['FAILED', 'LOST', 'DISCARDED'] end,
-			find_tasks.task_name, find_tasks.queue, find_tasks.active_key);
+			find_tasks.task_name, find_tasks.queue, find_tasks.active_key, v_lock_key);
 	end if;
 	loop
 		if 'HALTING' = any (v_statuses) then
 			v_halting := pgqueue._halting_tasks(v_namespace, {{ template "search step" }}, v_from, v_before);
 		end if;
 		if find_tasks.workflow is not null then
-			v_live := array(
-				select i from unnest(pgqueue._reachable_tasks(v_namespace, array[find_tasks.workflow], null, 'WORKFLOW', null)) i
-				where i < v_before);
+			v_live := array(select i from unnest(v_workflow) i where i < v_before);
 			v_history := v_live;
 			v_page.next_id := null;
 		elsif v_statuses = '{HALTING}' then
@@ -131,7 +137,8 @@ begin
 		where (pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for,
 			c.suspended_in = c.lease_number, v_now) or c.id = any (v_halting))
 			and (c.id >= v_inner_from or c.created_at >= v_since) and (c.id < v_inner_before or c.created_at < v_until)
-			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
+			and (c.name = coalesce(find_tasks.task_name, c.name) or c.lock_key = v_lock_key)
+			and c.queue = coalesce(find_tasks.queue, c.queue)
 			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
 			and (find_tasks.payload is null or position(find_tasks.payload in c.payload::text) > 0
 				and (not c.payload ? {{ template "envelope mark" }} or pgqueue._envelope_key(c.payload) is null))
@@ -163,7 +170,7 @@ begin
 			v_page.next_id := v_page.task_ids[v_max];
 			return v_page;
 		end if;
-		exit when v_page.next_id is null or pgqueue._now() > v_now + v_limit;
+		exit when v_page.next_id is null or v_workflow is null and pgqueue._now() > v_now + v_limit;
 		v_before := v_page.next_id;
 	end loop;
 	return v_page;
@@ -171,8 +178,8 @@ end
 $$;
 comment on function pgqueue.find_tasks is
 'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
-statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
-workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call reads the whole workflow, regardless of time_limit.
+statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. With active_key, task_name also matches the types that share its keys (see share_keys). explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
+workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out the workflow''s failure tasks and their descendants, as a cancellation should; default true.
 discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or needed a member that did not succeed: expired, superseded, replaced or member.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
 payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text, unless a codec has encoded it. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.

@@ -19,10 +19,8 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_spread interval := coalesce(run_now.spread, interval '0');
 	v_delay interval := coalesce(run_now.delay, interval '0');
-	v_ids uuid[] := array(select distinct i from unnest(run_now.task_ids) i order by i);
+	v_ids constant uuid[] := pgqueue._check_repair_ids(run_now.task_ids);
 	v_error text := case
-		when cardinality(v_ids) > 10000 then format('task_ids has %s tasks, the limit is 10000', cardinality(v_ids))
-		when array_position(v_ids, null) is not null then 'task_ids contains null'
 		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
 		when v_delay not between interval '0' and interval '30 days' then format('delay is %s, it must be from 0 to 30 days', v_delay)
 	end;

@@ -54,9 +54,9 @@ func TestRepairs(t *testing.T) {
 				return err
 			}
 		}
-		changed, err := client.EditTask(ctx, id, pgqueue.PayloadEdit{Patch: json.RawMessage(`{"currency": "EUR"}`)})
+		changed, err := client.EditTask(ctx, id, pgqueue.PayloadEdit{MergePatch: json.RawMessage(`{"currency": "EUR"}`)})
 		want(t, "true <nil>", changed, err)
-		receipt, err := client.CopyTask(ctx, id, pgqueue.CopyOptions{Patch: json.RawMessage(`{"order": 7}`), DiscardOriginal: true})
+		receipt, err := client.CopyTask(ctx, id, pgqueue.CopyOptions{MergePatch: json.RawMessage(`{"order": 7}`), DiscardOriginal: true})
 		want(t, "CREATED", receipt.Disposition)
 		wantRows(t, pool, "select status, queue, payload ->> 'currency' as currency, payload -> 'order' from pgqueue.task_view",
 			"(DISCARDED,mail,EUR,) (READY,mail,EUR,7)")

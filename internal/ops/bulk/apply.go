@@ -24,6 +24,8 @@ type Options struct {
 	OnResult func(Result) error
 	// InputOrder reports the results in the order of the plan's IDs. If the action has to choose another order, that happens at the end.
 	InputOrder bool
+	// Seen, if set, has the payloads that the operator has confirmed. A task that has another by now is rejected.
+	Seen Seen
 }
 
 // Apply performs the action. It continues after a task is skipped or rejected, and stops at any other error or when ctx ends. The totals
@@ -44,6 +46,7 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	if p.ordered {
 		o.Concurrency = 1
 	}
+	p.seen = o.Seen
 	r := &run{plan: p, options: o}
 	r.changeWaiting(ctx, calls)
 	for i, round := range p.rounds {
@@ -87,7 +90,7 @@ func (r *run) pass(ctx, calls context.Context, ids []pgqueue.TaskID, deferLocked
 			if r.spare(chunk[0]) {
 				return
 			}
-			results, err := r.plan.do(calls, chunk)
+			results, err := r.plan.doSeen(calls, chunk)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			for _, result := range results {

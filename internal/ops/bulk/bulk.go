@@ -30,6 +30,8 @@ type Action struct {
 	awaited     string
 	effect      effect
 	destination Destination
+	// edit is set by Edit and Copy, whose calls have the database check Options.Seen.
+	edit *pgqueue.PayloadEdit
 	// check validates the action's arguments. It is optional.
 	check func(context.Context, *pgqueue.Client) error
 	// plan completes a new Plan for this action: it sets Plan.do, and may override the defaults that Prepare gave the other fields. It
@@ -40,7 +42,10 @@ type Action struct {
 // Narrow restricts a filter to the tasks that the action applies to. A filter without Statuses first gets the action's defaults. If the
 // action accepts none of the filter's Statuses, the result has none. Do not search with such a result, because a filter without Statuses
 // matches tasks in every state.
+//
+// Ending a workflow enqueues its failure tasks, so they are left out unless the filter names a type. Otherwise a repetition would end them.
 func (a Action) Narrow(filter pgqueue.TaskFilter) pgqueue.TaskFilter {
+	filter.OmitFailureTasks = a.effect == ends && filter.Workflow != nil && filter.TaskName == ""
 	if len(filter.Statuses) == 0 {
 		filter.Statuses = a.Default
 		if filter.AwaitedSignal == "" {
@@ -77,6 +82,7 @@ type Plan struct {
 	action Action
 	client *pgqueue.Client
 	ids    []pgqueue.TaskID
+	seen   Seen
 
 	// rounds divides ids into lists that are processed one after another. Each list must be finished before the next starts.
 	rounds [][]pgqueue.TaskID

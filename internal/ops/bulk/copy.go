@@ -20,28 +20,46 @@ func Copy(options pgqueue.CopyOptions) Action {
 		return argumentError(err)
 	}
 	plan := func(ctx context.Context, p *Plan) error {
-		c := &copying{Plan: p, options: options}
-		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
-			receipt, err := p.client.CopyTask(ctx, id, options)
-			r := Result{CopyID: &receipt.TaskID, Replaced: receipt.Disposition == pgqueue.Replaced}
-			switch {
-			case receipt.Disposition != pgqueue.Reused:
-				if earlier := c.earlier[id]; earlier != nil && *earlier != receipt.TaskID {
-					r.EarlierCopyID = earlier
-				}
-			case receipt.TaskID == id:
-				r.Outcome, r.Reason = Unchanged, "the copy would be a duplicate of the original"
-			default:
-				r.Outcome, r.Reason = Unchanged, "the copy exists, or another task has its key"
-			}
-			return r, err
+		err := p.refuseOversized(ctx, func(task []pgqueue.TaskID) (refusal *string, err error) {
+			err = explainCopies(ctx, p.client, task, &options, func(e pgqueue.CopyExplanation) { refusal = e.Refusal })
+			return refusal, err
 		})
+		if err != nil {
+			return err
+		}
+		c := &copying{Plan: p, options: options, repeated: map[pgqueue.TaskID]bool{}}
+		p.each(c.copy)
 		return c.prepare(ctx)
 	}
 	return Action{
 		From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(),
 		check: check, plan: plan, destination: destinationIn(options.Options),
+		edit: &pgqueue.PayloadEdit{Payload: options.Payload, Patch: options.Patch, MergePatch: options.MergePatch},
 	}
+}
+
+func (c *copying) copy(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+	if c.repeated[id] {
+		return Result{Outcome: Unchanged, Reason: "it is the same copy of another selected task"}, nil
+	}
+	options := c.options
+	options.OldPayloadHash = c.seen[id]
+	receipt, err := c.client.CopyTask(ctx, id, options)
+	r := Result{CopyID: &receipt.TaskID, Replaced: receipt.Disposition == pgqueue.Replaced}
+	switch {
+	case receipt.Disposition != pgqueue.Reused:
+		if earlier := c.earlier[id]; earlier != nil && *earlier != receipt.TaskID {
+			r.EarlierCopyID = earlier
+		}
+	case receipt.TaskID == id:
+		r.Outcome, r.Reason = Unchanged, "the copy would be a duplicate of the original"
+	default:
+		r.Outcome, r.Reason = Unchanged, "the copy exists, or another task has its key"
+		if receipt.DuplicateMatch == "" && !options.DiscardOriginal {
+			c.repeated[receipt.TaskID] = true
+		}
+	}
+	return r, err
 }
 
 // Dropped counts the tasks whose copy or export lacks something, by the values of CopyExplanation.State.
@@ -109,6 +127,8 @@ type copying struct {
 	joins        map[pgqueue.TaskID]bool // has only the members of groups
 	failureTypes map[pgqueue.TaskID]string
 	earlier      map[pgqueue.TaskID]*pgqueue.TaskID
+	// repeated has the copies that an earlier run of this action made. Its filter finds them too, and copying them would double their work.
+	repeated map[pgqueue.TaskID]bool
 }
 
 // prepare sets the order, and what the preview needs: the tasks that would be refused, what the copies lack, and the consequences.

@@ -16,14 +16,21 @@ func Edit(edit pgqueue.PayloadEdit, retry bool) Action {
 		_, err := c.EditTask(ctx, pgqueue.TaskID{}, edit)
 		return argumentError(err)
 	}
-	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), check: check, plan: func(_ context.Context, p *Plan) error {
+	plan := func(ctx context.Context, p *Plan) error {
 		p.resumesHalting = true
-		if edit.Payload != nil || edit.Patch != nil { // a provisional action has neither
+		if p.action.EditsPayloads() { // a provisional action does not
 			p.play = func(ctx context.Context, r *rehearsed) error { return p.rehearseEdits(ctx, r, edit) }
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) { return p.edit(ctx, id, edit) })
-		return nil
-	}}
+		return p.refuseOversized(ctx, func(task []pgqueue.TaskID) (*string, error) {
+			explained, err := p.client.ExplainEdits(ctx, task, edit)
+			if len(explained) == 0 {
+				return nil, err
+			}
+			return explained[0].Refusal, err
+		})
+	}
+	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), edit: &edit, check: check, plan: plan}
 }
 
 const samePayloadReason = "it already has this payload"
@@ -32,6 +39,7 @@ func (p *Plan) edit(ctx context.Context, id pgqueue.TaskID, edit pgqueue.Payload
 	stored, _ := p.postponed.LoadAndDelete(id)
 	r, edited := stored.(Result)
 	if !edited {
+		edit.OldPayloadHash = p.seen[id]
 		changed, err := p.client.EditTask(ctx, id, edit)
 		if !changed {
 			r.Outcome, r.Reason = Unchanged, samePayloadReason

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -20,19 +21,19 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.W
 	if ids, _, err = enqueueOrder(ctx, c, ids); err != nil {
 		return 0, err
 	}
-	var lines bytes.Buffer
 	for page := range slices.Chunk(ids, exportPageSize) {
-		tasks, err := c.ExportTasks(ctx, page)
+		tasks, err := c.ExportTasksKeepingNewer(ctx, page)
 		if err != nil {
 			return written, err
 		}
+		var lines bytes.Buffer
 		for _, t := range tasks {
 			if err := json.Compact(&lines, t.Request); err != nil {
 				return written, err
 			}
 			lines.WriteByte('\n')
 		}
-		if _, err := lines.WriteTo(w); err != nil {
+		if _, err := io.WriteString(w, jsonb.EscapeUnsafe(lines.String())); err != nil {
 			return written, err
 		}
 		written += len(tasks)

@@ -30,8 +30,12 @@ func Search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, l
 	if limit == 0 {
 		limit = math.MaxInt
 	}
+	size := searchPageSize
+	if filter.Workflow != nil {
+		size = math.MaxInt32 // each call reads the whole workflow
+	}
 	for page := (Page{}); page.Total < limit; {
-		found, err := c.FindTasks(ctx, filter, min(limit-page.Total, searchPageSize), page.Next)
+		found, err := c.FindTasks(ctx, filter, min(limit-page.Total, size), page.Next)
 		if err != nil {
 			return err
 		}

@@ -87,7 +87,13 @@ func (p *Plan) setRounds(order waitgraph.Order, unrelated func(pgqueue.TaskID) i
 // takes the READY ones in one transaction.
 func (r *run) cycle(ctx, calls context.Context, ids []pgqueue.TaskID) {
 	done := map[pgqueue.TaskID]bool{}
-	if p := r.plan; p.ending != nil && !p.ending.Spares(ids[0]) && !r.stopped(ctx) {
+	changed, err := r.plan.rejectChanged(calls, ids)
+	r.err = cmp.Or(r.err, err)
+	for _, result := range changed {
+		done[result.ID] = true
+		r.report(result)
+	}
+	if p := r.plan; p.ending != nil && len(changed) == 0 && !p.ending.Spares(ids[0]) && !r.stopped(ctx) {
 		var ended []pgqueue.TaskID
 		ended, r.err = p.client.DiscardMany(calls, ids, p.cancels)
 		for _, id := range ended {

@@ -23,7 +23,7 @@ const (
 // Plan describes which retries are risky or will be refused. [Prepare] creates it.
 type Plan struct {
 	// Superseded counts the tasks that were discarded because a newer task with the same active key replaced them (see LATEST in
-	// docs/guide/uniqueness.md). Retrying such a task runs its outdated payload.
+	// docs/guide/uniqueness.md), or a copy did. Retrying such a task runs its outdated payload.
 	Superseded int
 	// Dependent counts the DISCARDED tasks that were waiting for a group. After the retry they wait for the group's members again, unless
 	// RetryOptions.IgnoreMembers is set.

@@ -168,9 +168,16 @@ func (l *loader) addSelected(ctx context.Context, ids []pgqueue.TaskID, visit fu
 }
 
 func (l *loader) addEdges(ctx context.Context, ids []pgqueue.TaskID, options pgqueue.WaitEdgeOptions) error {
-	if len(ids) == 0 {
-		return nil
+	const maxIDs = 250_000 // the limit of WaitEdges
+	for page := range slices.Chunk(ids, maxIDs) {
+		if err := l.addPageOfEdges(ctx, page, options); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (l *loader) addPageOfEdges(ctx context.Context, ids []pgqueue.TaskID, options pgqueue.WaitEdgeOptions) error {
 	rows, err := l.client.WaitEdges(ctx, ids, options)
 	for _, row := range rows {
 		e := edge{from: l.node(row.TaskID), to: l.node(row.AwaitedID), kind: row.Kind, group: orZero(row.GroupID)}

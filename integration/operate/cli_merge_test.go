@@ -1,0 +1,62 @@
+package operate_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+)
+
+// Q37: the country of 40 addresses is wrong, and only the oldest has a floor.
+func cliAddress(t *testing.T, bin string) {
+	s, e := NewCLIEnv(t, bin)
+	Exec(t, e.Pool, `select pgqueue.enqueue('label', jsonb_strip_nulls(jsonb_build_object(
+			'order', 9007199254740993, 'note', repeat('x', 90),
+			'address', jsonb_build_object('street', n || ' High St', 'country', 'UK', 'floor', nullif(n = 1, false)))), max_attempts => 1)
+		from generate_series(1, 40) n`)
+	Exec(t, e.Pool, "select pgqueue.fail(id, lease_number, 'unknown country') from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 40)")
+	const fix = `{"address": {"country": "GB"}}`
+	for _, command := range []string{"edit", "copy"} {
+		WantInOutput(t, onNarrowTerminal(t, s, command, "--name", "label", "--patch", fix, "--dry-run"),
+			`"country": "UK"`, `"country": "GB"`, "40 payloads will lose members: address.street (40), address.floor (1)")
+	}
+	if screen := s.OnTerminal(t, "y\n", "edit", "--name", "label", "--merge", fix, "--retry"); strings.Contains(screen, "lose") {
+		t.Errorf("the merge prints:\n%s", screen)
+	}
+	if n := Value[int](t, e.Pool, `select count(distinct payload #> '{address,street}') from pgqueue.task_view
+		where status = 'READY' and payload @> '{"order": 9007199254740993, "address": {"country": "GB"}}'`); n != 40 {
+		t.Errorf("%d tasks were corrected", n)
+	}
+	prints(t, s, 2, "edit --all --merge {} --patch {}", "", "cannot be combined")
+
+	role := e.Role(t, "reader")
+	e.Grant(t, gen.RoleKindReader, role)
+	reader := CLIWithURL(bin, e.DB.URL(), "PGOPTIONS=-c role="+role)
+	for _, command := range []string{"edit --merge 1", "copy --merge 1", "change --set-priority 1", "run-now"} {
+		WantInOutput(t, reader.Run(t, "", strings.Fields(command+" --status READY --dry-run")...), "40 tasks to")
+	}
+	reader.Fails(t, 1, "", "edit_task", "edit", "--merge", "1", "--status", "READY", "--yes")
+}
+
+// Q14: the newest exported payload wins, but not over one that was pending.
+func cliImportLatest(t *testing.T, bin string) {
+	s, e := NewCLIEnv(t, bin)
+	Exec(t, e.Pool, "select pgqueue.declare_task('index', active_key_required => true, on_duplicate => 'LATEST')")
+	request := func(payload string) string {
+		return createdID(t, s, "index", "--active-key", "doc", "--payload", payload)
+	}
+	s.Run(t, "", "discard", request(`"\u009b\u202e"`))
+	s.Run(t, "", "discard", request("2"))
+	exported := s.Run(t, "", "export")
+	WantInOutput(t, exported, `"\u009b\u202e"`)
+	request("3")
+	for _, want := range []string{"3", "2"} {
+		s.Run(t, exported, "enqueue", "--ndjson", "-")
+		got := Value[string](t, e.Pool, "select string_agg(payload::text, ' ') from pgqueue.task_view where status = 'READY'")
+		if got != want {
+			t.Errorf("after the import %s is pending, want %s", got, want)
+		}
+		s.Run(t, "", "discard", "--all", "--yes")
+	}
+}
