@@ -3,6 +3,28 @@
 -- PostgreSQL resolves the calls in a LANGUAGE sql function when it creates it, so such a function must follow those that it calls.
 -- PL/pgSQL functions can be in any order. TestFunctionFiles checks that every file is listed once.
 
+-- For each function that it copies to the nodes, Citus examines every role with a privilege on the schema. So revoke those privileges that
+-- the end of this file grants again. Other transactions never see them missing.
+do $$
+declare
+	v_recorded text[];
+	v_roles text;
+begin
+	if array(select e.extname from pg_extension e where e.extname in ('citus', 'pgqueue')) <> '{citus}' then
+		return;
+	end if;
+	select array_agg(g.role_name::text) into v_recorded from pgqueue.role_grant g;
+	select string_agg(a.grantee::regrole::text, ', ' order by a.grantee) into v_roles
+	from pg_namespace n
+	cross join lateral aclexplode(n.nspacl) a
+	where n.nspname = 'pgqueue' and a.privilege_type = 'USAGE' and not a.is_grantable and a.grantor = n.nspowner
+		and a.grantee <> n.nspowner and pg_get_userbyid(a.grantee)::text = any (v_recorded);
+	if v_roles is not null then
+		execute format('revoke usage on schema pgqueue from %s', v_roles);
+	end if;
+end
+$$;
+
 -- base/common
 {{ template "base/common/_now.sql" . }}
 {{ template "base/common/_add_in_utc.sql" . }}
@@ -893,12 +915,12 @@
 -- So an extension only revokes here, and grants are renewed after its script.
 do $$
 begin
+	perform pgqueue._distribute_tables();
 	if exists (select from pg_extension e where e.extname = 'pgqueue') then
 		perform pgqueue._revoke_public();
 	else
 		perform pgqueue.renew_grants();
 	end if;
-	perform pgqueue._distribute_tables();
 	perform pgqueue._ensure_replica_identity();
 end
 $$;
