@@ -145,7 +145,7 @@ tasks:
     cmd: go run ./cmd/pgqueue demo {{.CLI_ARGS}}
 
   bench:
-    desc: Compare the queue with River, gue and bare SQL (task bench -- --quick, --only W1,W5; bench/README.md)
+    desc: Compare the queue with River, graphile-worker and bare SQL (task bench -- --quick, --only W1,W5; bench/README.md)
     dir: bench
     cmd: go run . {{.CLI_ARGS}}
 

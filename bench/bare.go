@@ -24,19 +24,16 @@ create table bare.task (
 	run_after timestamptz not null default now(),
 	payload jsonb not null
 ) with (fillfactor = 70);
-create index on bare.task (run_after, id) where claimable;
-create table bare.held (key text primary key, claimable boolean not null default true, payload jsonb not null) with (fillfactor = 70);
-create index on bare.held (key) where claimable;`
+create index on bare.task (run_after, id) where claimable;`
 
 const (
 	bareChannel   = "bare"
 	bareKeyed     = "insert into bare.keyed (key, payload) values ($1, $2) on conflict do nothing"
 	bareKeyedMany = "insert into bare.keyed (key, payload) select * from unnest($1::text[], $2::jsonb[]) on conflict do nothing"
 	barePlain     = "insert into bare.plain (payload) values ($1)"
-	bareLoad      = `insert into bare.task (payload, run_after)
-		select p, now() + case when $2 and n % 2 = 0 then interval '1 hour' else interval '0' end from unnest($1::jsonb[]) with ordinality u (p, n)`
-	bareNotify = "with task as (insert into bare.task (payload) values ($1)) select pg_notify('" + bareChannel + "', '')"
-	bareClaim  = `update bare.task t set claimable = false, state = 1
+	bareLoad      = "insert into bare.task (payload) select unnest($1::jsonb[])"
+	bareNotify    = "with task as (insert into bare.task (payload) values ($1)) select pg_notify('" + bareChannel + "', '')"
+	bareClaim     = `update bare.task t set claimable = false, state = 1
 		from (select id from bare.task where claimable and run_after <= now() order by run_after, id limit $1 for no key update skip locked) c
 		where t.id = c.id returning t.id, t.payload`
 	bareComplete = "update bare.task set state = 2 where id = any($1)"
@@ -111,7 +108,7 @@ func (q *bareQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *bareQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
+func (q *bareQueue) load(ctx context.Context, tasks int) error {
 	return batches(tasks, func(from, to int) error {
 		payloads := make([]string, 0, to-from)
 		for n := from; n < to; n++ {
@@ -121,7 +118,7 @@ func (q *bareQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
 			}
 			payloads = append(payloads, payload)
 		}
-		_, err := q.pool.Exec(ctx, bareLoad, payloads, delayHalf)
+		_, err := q.pool.Exec(ctx, bareLoad, payloads)
 		return err
 	})
 }
@@ -141,25 +138,20 @@ func (q *bareQueue) work(ctx context.Context, config workConfig) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for range q.loops {
 		group.Go(func() error {
-			return bareLoop(ctx, q.pool, config, config.concurrency/q.loops, bareStatements{bareClaim, bareComplete, time.Second}, pgx.RowToStructByPos[bareTask[int64]])
+			return bareLoop(ctx, q.pool, config, config.concurrency/q.loops)
 		})
 	}
 	return group.Wait()
 }
 
-type bareTask[K any] struct {
-	Key     K
+type bareTask struct {
+	ID      int64
 	Payload []byte
 }
 
-type bareStatements struct {
-	claim, complete string
-	poll            time.Duration
-}
-
 // bareLoop repeatedly claims up to limit tasks, runs their handlers concurrently and completes them, until ctx ends. When the queue is
-// empty, it waits for a notification, but no longer than sql.poll.
-func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig, limit int, sql bareStatements, scan pgx.RowToFunc[bareTask[K]]) error {
+// empty, it waits for a notification, but no longer than a second.
+func bareLoop(ctx context.Context, pool *pgxpool.Pool, config workConfig, limit int) error {
 	uncancelled := context.WithoutCancel(ctx)
 	conn, err := pool.Acquire(uncancelled)
 	if err != nil {
@@ -170,13 +162,13 @@ func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig,
 		return err
 	}
 	for ctx.Err() == nil {
-		rows, _ := conn.Query(uncancelled, sql.claim, limit) // CollectRows returns the error
-		tasks, err := pgx.CollectRows(rows, scan)
+		rows, _ := conn.Query(uncancelled, bareClaim, limit) // CollectRows returns the error
+		tasks, err := pgx.CollectRows(rows, pgx.RowToStructByPos[bareTask])
 		if err != nil {
 			return err
 		}
 		if len(tasks) == 0 {
-			waiting, cancel := context.WithTimeout(ctx, sql.poll)
+			waiting, cancel := context.WithTimeout(ctx, time.Second)
 			_, err := conn.Conn().WaitForNotification(waiting)
 			timedOut := waiting.Err() != nil
 			cancel()
@@ -186,20 +178,20 @@ func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig,
 			continue
 		}
 		var handlers errgroup.Group
-		keys := make([]K, len(tasks))
+		ids := make([]int64, len(tasks))
 		for i, t := range tasks {
-			keys[i] = t.Key
+			ids[i] = t.ID
 			handlers.Go(func() error {
 				config.handle()
 				return nil
 			})
 		}
 		err = handlers.Wait()
-		tag, completeErr := conn.Exec(uncancelled, sql.complete, keys)
+		tag, completeErr := conn.Exec(uncancelled, bareComplete, ids)
 		if err := errors.Join(err, completeErr); err != nil {
 			return err
 		}
-		if int(tag.RowsAffected()) != len(keys) {
+		if int(tag.RowsAffected()) != len(ids) {
 			return errors.New("bare SQL completed not what it claimed")
 		}
 	}

@@ -81,21 +81,19 @@ func TestAdapters(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer pool.Close()
-			if s.name != gueSystem().name && s.name != bareInsertSystem().name {
+			if s.name != bareInsertSystem().name {
 				checkUnique(ctx, t, q)
 			}
 			if err := i.empty(ctx); err != nil {
 				t.Fatal(err)
 			}
 			checkCount(ctx, t, q, 0, 0)
-			if s.name != bareHeldSystem().name { // that system cannot delay tasks, and this check delays half of them
-				if err := q.load(ctx, 2*loadBatch, true); err != nil {
-					t.Fatal(err)
-				}
-				checkCount(ctx, t, q, 2*loadBatch, 0)
-				drainQueue(ctx, t, q, loadBatch)
-				checkCount(ctx, t, q, loadBatch, loadBatch)
+			if err := q.load(ctx, 2*loadBatch); err != nil {
+				t.Fatal(err)
 			}
+			checkCount(ctx, t, q, 2*loadBatch, 0)
+			drainQueue(ctx, t, q, 2*loadBatch)
+			checkCount(ctx, t, q, 0, 2*loadBatch)
 		})
 	}
 }
@@ -105,9 +103,6 @@ func checkUnique(ctx context.Context, t *testing.T, q queue) {
 		if created, err := q.enqueue(ctx, 1); err != nil || created != want {
 			t.Fatalf("enqueue: created %v, %v", created, err)
 		}
-	}
-	if _, held := q.(*bareHeldQueue); held {
-		return
 	}
 	if created, err := q.enqueueMany(ctx, []int{1, 2, 3}); err != nil || created != 2 {
 		t.Fatalf("enqueueMany: created %d, %v", created, err)
@@ -157,17 +152,5 @@ func TestWorkloadsAreDistinct(t *testing.T) {
 			t.Errorf("%s is listed twice", w.id)
 		}
 		seen[w.id] = true
-	}
-}
-
-func TestHeadlineTargets(t *testing.T) {
-	at := func(name string, rate float64) variant { return variant{Name: name, Samples: []sample{{Rate: rate}}} }
-	live := group{Workload: "W23", Variants: []variant{at(pgqueueName, 140), at(riverTunedName, 50), at(graphileTunedSystem().name, 100)}}
-	if got := evaluateTargets([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured == nil || *got[0].Measured != 1.4 {
-		t.Errorf("1.4 times the faster peer: %+v", got)
-	}
-	live.Variants = live.Variants[:2]
-	if got := evaluateTargets([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured != nil {
-		t.Errorf("with one peer missing: %+v", got)
 	}
 }

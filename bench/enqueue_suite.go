@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"slices"
 	"time"
 )
 
@@ -28,10 +27,4 @@ func enqueueScale(s scale, quick bool) scale {
 		s.rounds, s.cell, s.warm, s.sustained = 1, 200*time.Millisecond, 100*time.Millisecond, 1000
 	}
 	return s
-}
-
-// measuredOnly removes from list the performance targets that have no measurement. For example, a target that compares pgqueue with River
-// has none if the run skipped River.
-func measuredOnly(list []targetResult) []targetResult {
-	return slices.DeleteFunc(list, func(b targetResult) bool { return b.Measured == nil })
 }

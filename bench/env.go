@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -135,15 +134,11 @@ func (e *env) checkpoint(ctx context.Context) error {
 	return err
 }
 
-// next is the highest number from which a task's key has been derived so far. The workloads W9 and W10 (see README.md) keep their tasks
-// between rounds, so each round continues from this number in order to send new keys.
+// instance is a database in which one system is installed.
 type instance struct {
 	system
 	database, url string
 	filled        bool // whether env.fill has already preloaded this database
-	// W9, W10: these workloads (see README.md) keep their tasks between rounds. Each task's key is derived from a number, and next holds
-	// the highest number used so far, so that later rounds send new keys.
-	next atomic.Int64
 }
 
 // instance returns the database for the system s and the given label. On first use, it creates the database and installs s in it. Most

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -126,10 +125,9 @@ func graphileAddJob(ctx context.Context, queryRow func(context.Context, string, 
 }
 
 type graphileJob struct {
-	Identifier string     `json:"identifier"`
-	Payload    order      `json:"payload"`
-	Key        string     `json:"job_key,omitempty"`
-	RunAt      *time.Time `json:"run_at,omitempty"`
+	Identifier string `json:"identifier"`
+	Payload    order  `json:"payload"`
+	Key        string `json:"job_key,omitempty"`
 }
 
 // graphileAdd is the query that graphile-worker's client sends for a batch. Like that client's query, it returns all columns.
@@ -186,16 +184,11 @@ func (q *graphileQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-func (q *graphileQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
-	later := time.Now().Add(time.Hour)
+func (q *graphileQueue) load(ctx context.Context, tasks int) error {
 	return batches(tasks, func(from, to int) error {
 		jobs := make([]graphileJob, 0, to-from)
 		for n := from; n < to; n++ {
-			job := graphileJob{Identifier: taskName, Payload: newOrder(n)}
-			if delayHalf && n%2 == 1 {
-				job.RunAt = &later
-			}
-			jobs = append(jobs, job)
+			jobs = append(jobs, graphileJob{Identifier: taskName, Payload: newOrder(n)})
 		}
 		_, err := q.add(ctx, jobs)
 		return err

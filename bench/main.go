@@ -149,10 +149,6 @@ func runWorkloads(ctx context.Context, o options) (err error) {
 		return errors.New("nothing to run: no cell matches --only, --cells and --systems")
 	}
 	r.Seconds = time.Since(start).Seconds()
-	r.Bars = evaluateTargets(r.Groups)
-	if o.enqueues {
-		r.Bars = measuredOnly(r.Bars)
-	}
 	return r.write(o)
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// mergeReports combines the JSON reports in the named files into one report, and evaluates the performance targets on the combined results.
+// mergeReports combines the JSON reports in the named files into one report.
 // This allows each system to be measured in a separate run. The description of the server is taken from the first file.
 func mergeReports(names []string) (merged report, err error) {
 	for n, name := range names {
@@ -30,7 +30,6 @@ func mergeReports(names []string) (merged report, err error) {
 			}
 		}
 	}
-	merged.Bars = evaluateTargets(merged.Groups)
 	return merged, nil
 }
 

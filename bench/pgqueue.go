@@ -95,28 +95,25 @@ func (q *pgqueueQueue) enqueueDelayed(ctx context.Context) error {
 	return err
 }
 
-func (q *pgqueueQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
+func (q *pgqueueQueue) load(ctx context.Context, tasks int) error {
 	if !q.grouped {
-		return q.loadInto(ctx, tasks, delayHalf, pgqueue.TaskID{})
+		return q.loadInto(ctx, tasks, pgqueue.TaskID{})
 	}
 	last, err := q.client.OpenGroup(ctx, plainOrder.Request(newOrder(0)))
 	if err != nil {
 		return err
 	}
-	if err := q.loadInto(ctx, tasks-1, delayHalf, last.TaskID); err != nil {
+	if err := q.loadInto(ctx, tasks-1, last.TaskID); err != nil {
 		return err
 	}
 	return q.client.SealGroup(ctx, last.TaskID, pgqueue.GroupOptions{NeedsSuccess: true})
 }
 
-func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, delayHalf bool, group pgqueue.TaskID) error {
+func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, group pgqueue.TaskID) error {
 	return batches(tasks, func(from, to int) error {
 		requests := make([]pgqueue.Request, 0, to-from)
 		for n := from; n < to; n++ {
 			r := plainOrder.Request(newOrder(n), pgqueue.WithGroup(group))
-			if delayHalf && n%2 == 1 {
-				r.Delay = time.Hour
-			}
 			if q.resourceKey != nil {
 				r.ResourceKeys = []string{q.resourceKey()}
 			}
@@ -227,7 +224,7 @@ func pgqueueGroupSystem() system {
 	return s
 }
 
-// pgqueueZeroRetentionSystem deletes each task as it completes, as gue and graphile-worker do.
+// pgqueueZeroRetentionSystem deletes each task as it completes, as graphile-worker does.
 func pgqueueZeroRetentionSystem() system {
 	s := pgqueueSystem()
 	s.name = zeroRetention

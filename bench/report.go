@@ -21,7 +21,6 @@ type report struct {
 	Server  serverInfo        `json:"server"`
 	Systems map[string]string `json:"versions"`
 	Groups  []group           `json:"groups"`
-	Bars    []targetResult    `json:"bars"`
 }
 
 func (r report) writeJSON(name string) error {
@@ -50,7 +49,6 @@ func (r report) writeMarkdown(w io.Writer) error {
 		}
 		g.table(&b)
 	}
-	r.targets(&b)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -85,10 +83,6 @@ func (g group) table(b *strings.Builder) {
 		g.featureTable(b)
 		return
 	}
-	reference := bareName
-	if g.Workload == "W3" {
-		reference = bareHeldSystem().name
-	}
 	latency := g.Workload == "W6"
 	unit := "tasks/s"
 	if latency {
@@ -102,7 +96,7 @@ func (g group) table(b *strings.Builder) {
 		if latency {
 			m, digits = extra("p50_ms"), 2
 		}
-		bare := g.samples(g.counterpart(v.Name, reference))
+		bare := g.samples(g.counterpart(v.Name, bareName))
 		river, graphile := g.samples(g.counterpart(v.Name, riverName, riverTunedName)), g.samples(g.counterpart(v.Name, graphileModule, graphileTunedSystem().name))
 		values := pick(v.Samples, m)
 		fmt.Fprintf(b, "| %s | %s | %s - %s | %s | %s | %s | %s | %s | %s | %s | %s |\n", v.Name,
@@ -130,100 +124,6 @@ func (g group) counterpart(name string, systems ...string) (found string) {
 		return found + state
 	}
 	return found
-}
-
-// remarks formats the figures that only some workloads have.
-func (g group) remarks(v variant) string {
-	var list []string
-	addRemark := func(format string, value float64) {
-		if !math.IsNaN(value) {
-			list = append(list, fmt.Sprintf(format, value))
-		}
-	}
-	switch g.Workload {
-	case "W3":
-		addRemark("%.0f %% of the calls made a task", 100*median(pick(v.Samples, extra("created_share"))))
-	case "W23":
-		addRemark("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
-	case "W18":
-		addRemark("%.2f of the rate without keys", ratio(v.Samples, g.samples(pgqueueName), rate))
-	case "W31":
-		addRemark("%.0f/s up to the last completion", median(pick(v.Samples, extra("settled_per_second"))))
-	case "W5":
-		addRemark("%.0f/s up to the last completion", median(pick(v.Samples, extra("settled_per_second"))))
-		addRemark("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
-	case "W6":
-		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
-		addRemark("tuned River p50 %.2f ms", median(pick(v.Samples, extra("peer_p50_ms"))))
-		addRemark("p99 %.2f ms (WAL and CPU average both)", median(pick(v.Samples, extra("peer_p99_ms"))))
-		addRemark("from the enqueue's return p50 %.2f ms", median(pick(v.Samples, extra("returned_p50_ms"))))
-		addRemark("tuned River %.2f ms", median(pick(v.Samples, extra("peer_returned_p50_ms"))))
-	case "W10":
-		addRemark("p99 before %.2f ms", median(pick(v.Samples, extra("baseline_p99_ms"))))
-		addRemark("beside the pruners %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
-	case "W11":
-		for i, rate := range v.Samples[0].Windows {
-			addRemark("%.0f/s", rate)
-			addRemark("%.0f MB", v.Samples[0].Megabytes[i])
-		}
-	case "W12":
-		addRemark("p50 %.2f ms", median(pick(v.Samples, extra("p50_ms"))))
-		addRemark("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
-		addRemark("at most %.0f within a second", median(pick(v.Samples, extra("most_in_a_second"))))
-	case "W13":
-		addRemark("p99 %.2f s late", median(pick(v.Samples, extra("p99_s"))))
-		addRemark("at most %.2f s", median(pick(v.Samples, extra("most_s"))))
-		addRemark("p50 %.3f ms", median(pick(v.Samples, extra("p50_ms"))))
-	case "W14":
-		addRemark("known after p50 %.0f ms", median(pick(v.Samples, extra("p50_ms"))))
-		addRemark("p99 %.0f ms", median(pick(v.Samples, extra("p99_ms"))))
-		addRemark("%.1f queries a second", median(pick(v.Samples, extra("queries_per_second"))))
-	case "W16":
-		addRemark("late by p50 %.1f ms", median(pick(v.Samples, extra("p50_ms"))))
-		addRemark("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
-	case "W17":
-		for _, figure := range [][2]string{
-			{"upper_quartile_rate", "upper quartile %.0f/s"},
-			{"p99_ms", "p99 %.0f ms"}, {"last_to_first_minute", "last minute / first %.2f"}, {"table_mb", "tables %.0f MB"}, {"kept", "%.0f tasks kept"},
-			{"retention_s", "retention %.0f s"}, {"pruning_lag_s", "pruning %.0f s behind"}, {"scrape_ms", "scrape %.0f ms"}, {"worker_peak_mb", "worker %.0f MB"},
-		} {
-			addRemark(figure[1], median(pick(v.Samples, extra(figure[0]))))
-		}
-	case "W20":
-		addRemark("%.2f times one server's CPU", ratio(v.Samples, g.samples(oneServer), server))
-		addRemark("coordinator %.1f%%", 100*median(pick(v.Samples, extra("coordinator_share"))))
-	case "W15":
-		addRemark("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
-	case "W7":
-		addRemark("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), extra("handlers_per_second")))
-	case "W24":
-		list = liveSnapshotRemarks(v.Samples[0])
-	case "W8", "W25":
-		addRemark("last window %.0f/s", median(pick(v.Samples, lastWindow)))
-		addRemark("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), lastWindow))
-	case "W9":
-		system, _, _ := strings.Cut(v.Name, ", ")
-		low, _ := growth(g, system)
-		addRemark("%.0f %% of the rate with the fewest rows", 100*ratio(v.Samples, low, rate))
-	}
-	return strings.Join(list, ", ")
-}
-
-func (r report) targets(b *strings.Builder) {
-	if len(r.Bars) == 0 {
-		return
-	}
-	b.WriteString("\n## Targets\n\n| | | target | measured | |\n| --- | --- | --- | ---: | --- |\n")
-	for _, t := range r.Bars {
-		measured, verdict := "-", "not measured"
-		if t.Measured != nil {
-			measured, verdict = number(*t.Measured, 2), "missed"
-			if t.Met {
-				verdict = "met"
-			}
-		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s | %s |\n", t.Workload, t.What, t.Target, measured, verdict)
-	}
 }
 
 func number(value float64, digits int) string {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -125,16 +124,11 @@ func (q *riverQueue) enqueueDelayed(ctx context.Context) error {
 	return err
 }
 
-func (q *riverQueue) load(ctx context.Context, tasks int, delayHalf bool) error {
-	later := &river.InsertOpts{ScheduledAt: time.Now().Add(time.Hour)}
+func (q *riverQueue) load(ctx context.Context, tasks int) error {
 	return batches(tasks, func(from, to int) error {
 		params := make([]river.InsertManyParams, 0, to-from)
 		for n := from; n < to; n++ {
-			p := river.InsertManyParams{Args: riverArgs(newOrder(n))}
-			if delayHalf && n%2 == 1 {
-				p.InsertOpts = later
-			}
-			params = append(params, p)
+			params = append(params, river.InsertManyParams{Args: riverArgs(newOrder(n))})
 		}
 		_, err := q.client.InsertManyFast(ctx, params)
 		return err
@@ -177,5 +171,3 @@ func (q *riverQueue) work(ctx context.Context, config workConfig) error {
 	defer cancel()
 	return client.Stop(stopping)
 }
-
-var errNoUnique = errors.New("this system has no unique tasks")

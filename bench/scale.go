@@ -19,17 +19,13 @@ type scale struct {
 	slowTasks       int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
 	latencies       int                // W6: tasks whose latency is measured
 	quietLatencies  int                // W6: the same for tasks that are 2 s apart
-	pending         int                // W7, W18, W27, W28, W29: tasks in the long backlog
-	snapshotTasks   int                // W8, W27: number of tasks to run (in W8, while another session holds an old snapshot)
-	history         []int              // W9: the sizes of the history to compare, in tasks
-	pruned          int                // W10: finished tasks to prune
+	pending         int                // W18, W27, W28, W29: tasks in the long backlog
+	sequencedTasks  int                // W27: tasks in the 1,000 sequences
 	sustained       int                // W11: tasks to run; 0 skips the workload
 	retention       time.Duration      // W11: how long finished tasks are kept
 	waiting         int                // W12: tasks that wait for a resource key
 	serialTasks     int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
 	rateLimitLength time.Duration      // W12: duration of the run under a rate limit
-	schedules       int                // W13: schedules that are due together
-	awaited         int                // W14: tasks that the client awaits
 	members         int                // W15: members of the group
 	keyLength       time.Duration      // W25, W33: duration of each run
 	fleets          bool               // whether to run W30 and W33
@@ -49,16 +45,16 @@ type longScale struct {
 func newScale(o options) scale {
 	s := scale{
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
-		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshotTasks: 100_000,
-		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, sustained: 3_000_000, retention: time.Minute,
-		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
+		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, sequencedTasks: 100_000,
+		sustained: 3_000_000, retention: time.Minute,
+		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, members: 10_000,
 		quietLatencies: 15, fleets: true, endToEnd: 100_000,
 	}
 	if o.quick {
 		s = scale{
 			rounds: 3, slowRounds: 1, latencyRounds: 1, budget: 215 * time.Second, weights: quickWeights, cell: 500 * time.Millisecond, warm: 200 * time.Millisecond,
-			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, snapshotTasks: 30_000,
-			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, serialTasks: 200, rateLimitLength: 5 * time.Second, keyLength: time.Second, schedules: 1000, awaited: 2000, members: 10_000,
+			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, sequencedTasks: 30_000,
+			waiting: 20_000, serialTasks: 200, rateLimitLength: 5 * time.Second, keyLength: time.Second, members: 10_000,
 			quietLatencies: 2, endToEnd: 10_000,
 		}
 	}
@@ -75,7 +71,7 @@ func newScale(o options) scale {
 }
 
 // quickWeights are the workloads' relative shares of the time budget with --quick. Each is roughly the seconds that its workload takes.
-var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W3": 14, "W4": 40, "W5": 28, "W6": 15, "W7": 20, "W8": 26, "W9": 28, "W10": 12, "W12": 35}
+var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W4": 40, "W5": 28, "W6": 15, "W12": 35}
 
 // budgetOf returns the share of the remaining time budget that goes to left[0], where left lists the workloads that have yet to run. It
 // returns 0 if there is no budget.

@@ -56,13 +56,6 @@ func lastWindow(s sample) float64 {
 	return s.Windows[len(s.Windows)-1]
 }
 
-func firstWindow(s sample) float64 {
-	if len(s.Windows) == 0 {
-		return math.NaN()
-	}
-	return s.Windows[0]
-}
-
 func pick(samples []sample, m measure) []float64 {
 	var values []float64
 	for _, s := range samples {

@@ -10,6 +10,16 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+// Names of the report's rows.
+const (
+	pgqueueName    = "pgqueue"
+	zeroRetention  = "pgqueue, retention 0"
+	riverName      = "River"
+	riverTunedName = "River, tuned"
+	bareName       = "bare"
+	baselineSuffix = ", alone"
+)
+
 // system is a task queue implementation that the benchmark measures: either a library or a baseline written in plain SQL.
 type system struct {
 	name   string
@@ -29,8 +39,8 @@ type queue interface {
 	enqueueMany(ctx context.Context, numbers []int) (created int, err error)
 	// enqueuePlain enqueues a task without a key, and wakes the worker immediately if the system can.
 	enqueuePlain(ctx context.Context, number int) error
-	// load enqueues the given number of tasks to build a backlog. If delayHalf is true, every other task is delayed by an hour.
-	load(ctx context.Context, tasks int, delayHalf bool) error
+	// load enqueues the given number of tasks to build a backlog.
+	load(ctx context.Context, tasks int) error
 	// busy reports whether any task is pending.
 	busy(ctx context.Context) (bool, error)
 	count(ctx context.Context) (counts, error)
@@ -94,8 +104,8 @@ func systems() []system {
 		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueZeroRetentionSystem(),
 		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(), pgqueueTenantsSystem(),
 		pgqueueSequencesSystem(), nodeSystem(), nodePrefetchSystem(),
-		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),
-		bareSystem(), bareLoopsSystem(), bareInsertSystem(), bareHeldSystem(),
+		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(),
+		bareSystem(), bareLoopsSystem(), bareInsertSystem(),
 	}
 }
 

@@ -16,6 +16,9 @@ const (
 	sustainedPending = 1000 // limit on pending tasks, so that any table growth is due to finished tasks
 )
 
+// sustainedWindows is the number of equal parts of the run for which W11 reports the rate and the size of the tables.
+const sustainedWindows = 10
+
 // W11: whether table size and throughput level off in a long-running service, which enqueues and runs tasks in one process. The retention
 // is short, and only the service's own worker prunes.
 func workload11() workload {
@@ -51,14 +54,14 @@ func (e *env) sustainService(ctx context.Context) (s sample, err error) {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	pending := make(chan struct{}, sustainedPending)
-	tenths := make(chan time.Time, snapshotWindows)
+	tenths := make(chan time.Time, sustainedWindows)
 	var enqueued, handled atomic.Int64
 	errs := make([]error, sustainedCallers+1)
 	var running sync.WaitGroup
 	running.Go(func() {
 		errs[sustainedCallers] = q.work(working, workConfig{concurrency: workerConcurrency, handle: func() {
 			<-pending
-			if n := int(handled.Add(1)); n%(e.sustained/snapshotWindows) == 0 {
+			if n := int(handled.Add(1)); n%(e.sustained/sustainedWindows) == 0 {
 				tenths <- time.Now()
 			}
 		}})
@@ -74,13 +77,13 @@ func (e *env) sustainService(ctx context.Context) (s sample, err error) {
 			}
 		})
 	}
-	for before := start.at; len(s.Windows) < snapshotWindows; {
+	for before := start.at; len(s.Windows) < sustainedWindows; {
 		select {
 		case <-working.Done():
 			running.Wait()
 			return s, errors.Join(errs...)
 		case at := <-tenths:
-			s.Windows = append(s.Windows, float64(e.sustained/snapshotWindows)/at.Sub(before).Seconds())
+			s.Windows = append(s.Windows, float64(e.sustained/sustainedWindows)/at.Sub(before).Seconds())
 			before = at
 		}
 		var size float64

@@ -92,7 +92,7 @@ func holdOneKey(ctx context.Context, pool *pgxpool.Pool) error {
 
 func loadOneKey(ctx context.Context, q queue, tasks int) error {
 	q.(*pgqueueQueue).resourceKey = func() string { return oneKey }
-	return q.load(ctx, tasks, false)
+	return q.load(ctx, tasks)
 }
 
 // measureHandoff measures the delay between the end of one task and the start of the next task with the same resource key.
@@ -107,7 +107,7 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 		if !ended.IsZero() {
 			latencies = append(latencies, start.Sub(ended).Seconds()*1000)
 		}
-		hold(keyHold)
+		time.Sleep(keyHold)
 		ended = time.Now()
 	}, func(context.Context, *pgxpool.Pool) (map[string]float64, error) {
 		slices.Sort(latencies)

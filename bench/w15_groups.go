@@ -42,7 +42,7 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 		return s, err
 	}
 	defer pool.Close()
-	if err := q.load(ctx, e.members, false); err != nil {
+	if err := q.load(ctx, e.members); err != nil {
 		return s, err
 	}
 	if err := i.vacuum(ctx); err != nil {

@@ -177,14 +177,3 @@ func (e *env) newKeyDelay(state string, capacity int) variant {
 		return len(newKeyNames), peak, nil
 	})
 }
-
-func fairnessTargets(g group, t *targetList) {
-	for _, v := range g.Variants {
-		switch g.Name {
-		case behindBacklog:
-			t.atMost(2, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))))
-		case weighted:
-			t.atMost(5, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))))
-		}
-	}
-}

@@ -16,7 +16,7 @@ func workload1() workload {
 		for _, p := range []producers{{1, 1}, {manyCallers, 1}, {8, 8}, {someCallers, 8}, {manyCallers, 8}} {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			compared := p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())
-			if p.callers == someCallers { // its target needs both peers
+			if p.callers == someCallers { // this cell is published with both peers
 				compared = append(compared, graphileSystem())
 			}
 			for _, s := range e.available(compared) {

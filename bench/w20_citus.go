@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -49,14 +48,6 @@ func workload20() workload {
 		}
 		return groups
 	}}
-}
-
-func citusTargets(g group, t *targetList) {
-	t.atMost(0.05, "coordinator's share of the CPU, "+twoNodes, median(pick(g.samples(twoNodes), extra("coordinator_share"))))
-	t.atMost(1.15, "server CPU, 4 nodes / 2", ratio(g.samples(fourNodes), g.samples(twoNodes), server))
-	if strings.HasPrefix(g.Name, lifeCells) {
-		t.atMost(2.2, "server CPU, 2 nodes / one server", ratio(g.samples(twoNodes), g.samples(oneServer), server))
-	}
 }
 
 // citusStep does one unit of the measured work, such as one enqueue or one batch, and returns the number of tasks that it processed.

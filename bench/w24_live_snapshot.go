@@ -108,13 +108,11 @@ func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, lengt
 	return s, nil
 }
 
-// liveFigures lists the metrics that W24 reports. Each is measured both before and while another session holds a snapshot open. A metric
-// meets its target if its worst value while the snapshot is open, divided by its value beforehand, is at most limit.
+// liveFigures lists the metrics that W24 reports. Each is measured both before and while another session holds a snapshot open.
 var liveFigures = []struct {
-	name  string
-	of    func(point) float64
-	limit float64
-}{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
+	name string
+	of   func(point) float64
+}{{"pages per task", pagesOf}, {"p50 wait in ms", p50Of}, {"p99 wait in ms", p99Of}}
 
 // extremes returns three values of one metric in a W24 sample: the value before the snapshot, the value in the last interval, and the
 // highest value in any interval with the snapshot. If the metric is NaN in any interval with the snapshot, worst is NaN.
@@ -125,18 +123,6 @@ func extremes(s sample, of func(point) float64) (baseline, last, worst float64) 
 		values[n] = of(p)
 	}
 	return values[0], values[len(values)-1], slices.Max(values[1:])
-}
-
-func liveSnapshotTargets(g group, t *targetList) {
-	for _, name := range []string{pgqueueName, pgqueueTenantsSystem().name} {
-		for _, s := range g.samples(name) {
-			for _, f := range liveFigures {
-				baseline, _, worst := extremes(s, f.of)
-				t.atMost(f.limit, name+": "+f.name+", worst interval / without the snapshot", worst/baseline)
-			}
-			t.atLeast(0.99, name+": rate / offered rate", s.Rate/s.Extra["offered_per_second"])
-		}
-	}
 }
 
 func liveSnapshotRemarks(s sample) []string {

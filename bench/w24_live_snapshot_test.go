@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,13 +16,16 @@ func liveReport(name string, pages ...*float64) report {
 	return report{Groups: []group{{Workload: "W24", Name: "live", Variants: []variant{{Name: name, Samples: []sample{s}}}}}}
 }
 
-func TestLiveTargetsUseTheWorstInterval(t *testing.T) {
-	got := evaluateTargets(liveReport(pgqueueName, new(10.0), new(40.0), new(10.0)).Groups)
-	if len(got) != 4 || got[0].Met || *got[0].Measured != 4 || !got[1].Met || !got[2].Met || !got[3].Met {
-		t.Errorf("four times the pages in one interval: %+v", got)
+func TestWorstInterval(t *testing.T) {
+	worstOf := func(middle *float64) float64 {
+		_, _, worst := extremes(liveReport(pgqueueName, new(10.0), middle, new(10.0)).Groups[0].samples(pgqueueName)[0], pagesOf)
+		return worst
 	}
-	if got := evaluateTargets(liveReport(pgqueueName, new(10.0), nil, new(10.0)).Groups); got[0].Met {
-		t.Errorf("an interval without a task: %+v", got[0])
+	if got := worstOf(new(40.0)); got != 40 {
+		t.Errorf("40 pages in one interval: %v", got)
+	}
+	if got := worstOf(nil); !math.IsNaN(got) {
+		t.Errorf("an interval without a task: %v", got)
 	}
 }
 

@@ -75,8 +75,3 @@ func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error)
 	}
 	return s, i.cleanUpOneKey(ctx, q, counts{tasks - settled, settled + 1})
 }
-
-func keySnapshotTargets(g group, t *targetList) {
-	t.atLeast(0.5, "rate, with / alone", t.ratioTo(pgqueueName+baselineSuffix, rate))
-	t.atLeast(0.5, "rate of the last quarter, with / alone", t.ratioTo(pgqueueName+baselineSuffix, lastWindow))
-}

@@ -66,7 +66,7 @@ func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err err
 	} else {
 		pgqueue.Handle(w, plainOrder, func(context.Context, *pgqueue.Task[order]) error { return call() })
 	}
-	if err := errors.Join(q.load(ctx, tasks, false), i.vacuum(ctx)); err != nil {
+	if err := errors.Join(q.load(ctx, tasks), i.vacuum(ctx)); err != nil {
 		return s, err
 	}
 	before, err := e.read(ctx)
@@ -83,8 +83,4 @@ func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err err
 		return s, errors.Join(err, fmt.Errorf("of %d tasks, %d are pending and %d successful", tasks, c.pending, c.settled))
 	}
 	return s, i.cleanUp(ctx, false)
-}
-
-func batchHandlerTargets(g group, t *targetList) {
-	t.atLeast(100, "rate, HandleBatch / Handle", ratio(g.samples(batchedCalls), g.samples(pgqueueName), rate))
 }

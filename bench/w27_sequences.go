@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -22,10 +21,10 @@ const (
 func workload27() workload {
 	return workload{"W27", "sequences", func(e *env) []group {
 		// Archiving (moving finished tasks to task_history) starts only after a second, so both variants need enough tasks to run longer
-		// than that and not just wait for it. e.snapshotTasks is used only because it is large enough. This workload holds no snapshot.
-		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshotTasks), rounds: e.rounds}
+		// than that and not just wait for it.
+		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.sequencedTasks), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
-			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshotTasks, mark: 1000}))
+			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.sequencedTasks, mark: 1000}))
 		}
 		others := group{Name: fmt.Sprintf("W5 beside a sequence of %d waiting tasks", e.pending), rounds: e.rounds}
 		for _, v := range []struct {
@@ -47,17 +46,6 @@ func workload27() workload {
 		}
 		return []group{many, others, one}
 	}}
-}
-
-func sequenceTargets(g group, t *targetList) {
-	switch {
-	case strings.HasPrefix(g.Name, oneSequence):
-		t.ratioAtMost(1.1, shortSequence, server, "server CPU")
-	case strings.HasPrefix(g.Name, "W5 beside"):
-		t.atLeast(0.9, "rate, beside it / alone", ratio(g.samples(withLongSequence), g.samples(pgqueueName), rate))
-	default:
-		t.atLeast(0.5, "rate, in sequences / plain", ratio(g.samples(inSequences), g.samples(pgqueueName), rate))
-	}
 }
 
 // pgqueueSequencesSystem spreads the tasks that it loads over 1,000 sequences.
@@ -83,7 +71,7 @@ func fillSequence(ctx context.Context, i *instance, tasks int) error {
 	}
 	defer pool.Close()
 	q.(*pgqueueQueue).sequenceKey = func(int) string { return oneKey }
-	return q.load(ctx, tasks, false)
+	return q.load(ctx, tasks)
 }
 
 // fillHeldSequence enqueues tasks+1 tasks in one sequence. It claims the first and leaves it RUNNING, so that the others stay blocked. If

@@ -94,7 +94,10 @@ func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
 	if s, err = e.since(ctx, start, e.pending, elapsed); err != nil {
 		return s, err
 	}
-	s.Extra = map[string]float64{"expired_starts": float64(run.stale.Load()), "longest_wait_ms": run.longestWait.Seconds() * 1000}
+	if stale := run.stale.Load(); stale > 0 {
+		return s, fmt.Errorf("%d expired tasks started", stale)
+	}
+	s.Extra = map[string]float64{"longest_wait_ms": run.longestWait.Seconds() * 1000}
 	return s, i.empty(ctx)
 }
 
@@ -121,9 +124,4 @@ func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *p
 		}
 	}
 	return nil
-}
-
-func expiryTargets(g group, t *targetList) {
-	t.atMost(0, "expired tasks that started", median(pick(g.samples(pgqueueName), extra("expired_starts"))))
-	t.atMost(1000, "longest wait of a live task, ms", median(pick(g.samples(pgqueueName), extra("longest_wait_ms"))))
 }

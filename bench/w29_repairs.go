@@ -31,7 +31,7 @@ func workload29() workload {
 }
 
 // moveBacklog measures how fast a backlog is moved to another queue. Workers serve both queues during the move, and afterward until all
-// tasks have run. The sample also counts the tasks that never ran or ran more than once.
+// tasks have run. It fails unless each task ran exactly once.
 func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {
@@ -89,9 +89,10 @@ func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	}
 	stop()
 	workers.Wait()
-	s.Extra = map[string]float64{
-		"moved": float64(moved), "lost": float64(int64(e.pending) - distinct.Load()), "repeated": float64(repeated.Load()),
+	if lost := int64(e.pending) - distinct.Load(); err == nil && (lost > 0 || repeated.Load() > 0) {
+		err = fmt.Errorf("%d tasks never ran, and %d ran again", lost, repeated.Load())
 	}
+	s.Extra = map[string]float64{"moved": float64(moved)}
 	return s, errors.Join(append(errs, err, i.empty(ctx))...)
 }
 
@@ -142,13 +143,4 @@ func (e *env) drainWithPausedTenant(name string, paused int) variant {
 		}
 		return e.work(ctx, cell)
 	}}
-}
-
-func repairTargets(g group, t *targetList) {
-	if len(g.Variants) > 1 {
-		t.rateAtLeast(0.9, notPaused)
-		return
-	}
-	t.atMost(0, "tasks that never ran", median(pick(g.samples(pgqueueName), extra("lost"))))
-	t.atMost(0, "tasks that ran again", median(pick(g.samples(pgqueueName), extra("repeated"))))
 }

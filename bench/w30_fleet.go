@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	targetFleet  = 50 // the number of workers that the targets apply to
+	smallFleet   = 50
 	largeFleet   = 200
 	singleWorker = ", 1 worker"
 
@@ -40,7 +40,7 @@ func workload30() workload {
 			fmt.Fprintln(os.Stderr, "bench: W30 is left out: it starts its own servers, which must be PostgreSQL 15 or later")
 			return nil
 		}
-		return []group{fleetGroup(targetFleet, e.slowRounds), fleetGroup(largeFleet, e.slowRounds)}
+		return []group{fleetGroup(smallFleet, e.slowRounds), fleetGroup(largeFleet, e.slowRounds)}
 	}}
 }
 

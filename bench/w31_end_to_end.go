@@ -53,7 +53,7 @@ func (e *env) measureEndToEnd(ctx context.Context, system system, c endToEndCell
 	warm := c
 	warm.tasks = 10 * c.callers * c.batch
 	total := 1 + warm.tasks + c.tasks // with the task of startLiveWorker
-	w, err := i.startLiveWorker(ctx, q, total, 0)
+	w, err := i.startLiveWorker(ctx, q, total)
 	if err != nil {
 		return s, err
 	}

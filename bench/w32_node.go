@@ -36,12 +36,6 @@ func workload32() workload {
 	}}
 }
 
-func nodeTargets(g group, t *targetList) {
-	for _, name := range []string{nodeName, nodePrefetchName} {
-		t.atLeast(0.8, "rate, "+name+" / "+graphileModule, ratio(g.samples(name), g.samples(graphileModule), rate))
-	}
-}
-
 func nodeSystem() system { return nodeWith(nodeName, "{}") }
 
 func nodePrefetchSystem() system { return nodeWith(nodePrefetchName, `{"prefetch": 20}`) }

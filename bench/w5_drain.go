@@ -10,7 +10,7 @@ func workload5() workload {
 	return workload{"W5", "work off a queue", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks, one worker of concurrency %d", e.tasks, workerConcurrency), rounds: e.rounds}
 		for _, s := range e.available([]system{
-			pgqueueSystem(), pgqueueZeroRetentionSystem(), riverSystem(), riverTunedSystem(), graphileSystem(), graphileTunedSystem(), gueSystem(), bareSystem(), bareLoopsSystem(),
+			pgqueueSystem(), pgqueueZeroRetentionSystem(), riverSystem(), riverTunedSystem(), graphileSystem(), graphileTunedSystem(), bareSystem(), bareLoopsSystem(),
 		}) {
 			g.Variants = append(g.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.tasksOf(s, e.tasks), mark: 1000}))
 		}
@@ -24,7 +24,7 @@ func (e *env) workVariant(name string, c workCell) variant {
 
 func (e *env) tasksOf(s system, tasks int) int {
 	switch s.name {
-	case gueSystem().name, riverSystem().name, graphileSystem().name:
+	case riverSystem().name, graphileSystem().name:
 		return min(e.slowTasks, tasks)
 	}
 	return tasks

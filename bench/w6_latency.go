@@ -24,7 +24,7 @@ const (
 func workload6() workload {
 	return workload{"W6", "pick-up latency", func(e *env) []group {
 		idle, steady := group{Name: idlePickUp, rounds: e.latencyRounds}, group{Name: trickle, rounds: e.latencyRounds}
-		for _, s := range e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileSystem(), gueSystem(), bareSystem()}) {
+		for _, s := range e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileSystem(), bareSystem()}) {
 			idle.Variants = append(idle.Variants, variant{Name: s.name, run: func(ctx context.Context, round int) (sample, error) {
 				random := rand.New(rand.NewPCG(6, uint64(round)))
 				return e.latency(ctx, s, func(time.Duration) time.Duration { return time.Duration(30+random.IntN(30)) * time.Millisecond })

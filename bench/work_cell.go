@@ -23,16 +23,12 @@ type workCell struct {
 	mark   int    // the worker's rate is also reported for each consecutive block of this many tasks
 	// concurrency defaults to workerConcurrency.
 	concurrency int
-	// backlog, if not 0, makes the worker take its tasks from a long queue that is kept from round to round, and of which each round runs
-	// only a part. If no task is pending, env.work first fills the queue with this many tasks, half of them not yet due.
+	// backlog, if not 0, is the number of tasks that the caller has loaded. The worker runs only some of them.
 	backlog int
 	// keep leaves the existing rows in the tables instead of emptying them.
 	keep bool
 	// vacuum makes env.work vacuum the tables before it measures, which it otherwise skips if keep is set.
 	vacuum bool
-	// snapshot makes another session take a snapshot just before the measurement, and hold it throughout. pgqueue postpones
-	// archiving while the snapshot is open, so such a measurement ends with the last completion.
-	snapshot bool
 	// archiveLast keeps the worker from archiving, so that env.work does all of it afterwards. It needs keep. A worker starts to archive at
 	// a random time, and so slows some short measurements more than others.
 	archiveLast bool
@@ -51,13 +47,6 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	before, w, err := e.readyWorker(ctx, i, q, c)
 	if err != nil {
 		return s, err
-	}
-	if c.snapshot {
-		release, holdErr := i.holdSnapshot(ctx)
-		if holdErr != nil {
-			return s, w.killWithError(holdErr)
-		}
-		defer func() { err = errors.Join(err, release()) }()
 	}
 	start, err := e.read(ctx)
 	if err != nil {
@@ -79,7 +68,7 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 		}
 	}
 	settled := time.Now()
-	if !byHandlers && !c.snapshot {
+	if !byHandlers {
 		if err := untilArchived(ctx, q); err != nil {
 			return s, w.killWithError(err)
 		}
@@ -118,23 +107,13 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 // readyWorker loads the tasks that c describes, and starts and warms up a worker process. It returns the task counts in the database at the
 // start of the measurement, and the worker, which is waiting for a call of begin.
 func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell) (before counts, w *workerProcess, err error) {
-	if before, err = q.count(ctx); err != nil {
-		return before, nil, err
-	}
-	if c.backlog > 0 {
-		// No separate warm-up tasks are loaded, because the warm-up takes its tasks from the backlog.
-		if before.pending == 0 {
-			if err := e.load(ctx, q, c.backlog, true); err != nil {
-				return before, nil, err
-			}
-		}
-	} else {
+	if c.backlog == 0 { // otherwise the warm-up takes its tasks from the backlog
 		if !c.keep {
 			if err := i.empty(ctx); err != nil {
 				return before, nil, err
 			}
 		}
-		if err := e.load(ctx, q, warmTasks, false); err != nil {
+		if err := e.load(ctx, q, warmTasks); err != nil {
 			return before, nil, err
 		}
 	}
@@ -148,11 +127,11 @@ func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell)
 	return before, w, nil
 }
 
-func (e *env) load(ctx context.Context, q queue, tasks int, delayHalf bool) error {
+func (e *env) load(ctx context.Context, q queue, tasks int) error {
 	if err := e.checkpoint(ctx); err != nil {
 		return err
 	}
-	return q.load(ctx, tasks, delayHalf)
+	return q.load(ctx, tasks)
 }
 
 // loadCell prepares the tables after the worker's warm-up, and returns the task counts from before the measurement. Unless the tasks to
@@ -165,7 +144,7 @@ func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (b
 				return before, err
 			}
 		}
-		if err := q.load(ctx, c.tasks, false); err != nil {
+		if err := q.load(ctx, c.tasks); err != nil {
 			return before, err
 		}
 	}

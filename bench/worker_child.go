@@ -23,7 +23,6 @@ type workerSpec struct {
 	Concurrency int           `json:"concurrency"`
 	Warm        int           `json:"warm"`         // how many tasks to run as a warm-up, before the process reports that it is ready
 	Mark        int           `json:"mark"`         // send a mark event at the start of the first task and of every Mark-th task
-	Hold        time.Duration `json:"hold"`         // how long a handler takes
 	SampleEvery int           `json:"sample_every"` // if not 0, send a sample event at the start of each task whose payload number is a multiple of this
 	Retention   time.Duration `json:"retention"`
 	Length      time.Duration `json:"length"` // planned duration of the measurement, if known; extends the process's timeout
@@ -128,7 +127,6 @@ func workAndReport(ctx context.Context, q queue, spec workerSpec, events *json.E
 		if n == 1 || n%spec.Mark == 0 {
 			marks <- event{Event: eventMark, Tasks: n, At: time.Now().UnixNano()}
 		}
-		hold(spec.Hold)
 	}}
 	if spec.SampleEvery > 0 {
 		config.sampleEvery = spec.SampleEvery
@@ -156,10 +154,4 @@ func warmWorker(ctx context.Context, q queue, spec workerSpec) error {
 		return fmt.Errorf("%d tasks were handled of at least %d", n, spec.Warm)
 	}
 	return err
-}
-
-func hold(d time.Duration) {
-	if d > 0 {
-		time.Sleep(d)
-	}
 }

@@ -32,7 +32,11 @@ type variant struct {
 }
 
 func workloads() []workload {
-	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29(), workload30(), workload31(), workload32(), workload33()}
+	return []workload{
+		workload1(), workload2(), workload4(), workload5(), workload6(), workload11(), workload12(), workload15(), workload16(),
+		workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(),
+		workload26(), workload27(), workload28(), workload29(), workload30(), workload31(), workload32(), workload33(),
+	}
 }
 
 // run measures the selected groups of a workload, and returns them with their samples.
