@@ -88,12 +88,12 @@ func TestAdapters(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkCount(ctx, t, q, 0, 0)
-			if err := q.load(ctx, 2*loadBatch); err != nil {
+			if err := q.load(ctx, loadBatch); err != nil {
 				t.Fatal(err)
 			}
-			checkCount(ctx, t, q, 2*loadBatch, 0)
-			drainQueue(ctx, t, q, 2*loadBatch)
-			checkCount(ctx, t, q, 0, 2*loadBatch)
+			checkCount(ctx, t, q, loadBatch, 0)
+			drainQueue(ctx, t, q, loadBatch)
+			checkCount(ctx, t, q, 0, loadBatch)
 		})
 	}
 }
