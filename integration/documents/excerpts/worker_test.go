@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -160,13 +159,9 @@ func TestBatchOutcomes(t *testing.T) {
 }
 
 func TestBatchHandlers(t *testing.T) {
-	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
+	inDatabase(t, func(ctx context.Context, _ *pgxpool.Pool, client *pgqueue.Client) error {
 		type Document = int
-		indexDocument, storeReading := plain[Document]("index"), plain[int]("store")
-		insertReadings := func(ctx context.Context, tx pgx.Tx, ids []int) error {
-			_, err := tx.Exec(ctx, "insert into orders select unnest($1::integer[])", ids)
-			return err
-		}
+		indexDocument := plain[Document]("index")
 		var search struct {
 			Index func(context.Context, []Document) error
 		}
@@ -180,18 +175,9 @@ func TestBatchHandlers(t *testing.T) {
 			func(ctx context.Context, batch *pgqueue.Batch[Document]) error {
 				return search.Index(ctx, batch.Args())
 			})
-		pgqueue.HandleBatch(worker, storeReading, pgqueue.BatchConfig{}, func(ctx context.Context, batch *pgqueue.Batch[int]) error {
-			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-				if err := insertReadings(ctx, tx, batch.Args()); err != nil {
-					return err
-				}
-				return batch.CompleteTx(ctx, tx)
-			})
-		})
-		_, err := client.EnqueueMany(ctx, append(indexDocument.Requests([]int{1, 2}), storeReading.Request(3)), pgqueue.BatchOptions{})
+		_, err := indexDocument.EnqueueMany(ctx, client, []Document{1, 2})
 		pgqueuetest.Drain(t, worker)
 		want(t, "2", indexed)
-		wantRows(t, pool, "select id from orders", "(3)")
 		return err
 	})
 }

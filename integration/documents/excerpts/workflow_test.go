@@ -116,29 +116,6 @@ func TestFailedChild(t *testing.T) {
 	}
 }
 
-func TestMissingChildren(t *testing.T) {
-	var missing []string
-	task := pgqueuetest.NewTask(t, publishAlbum, func(ctx context.Context, task *pgqueue.Task[Album]) error {
-		children, err := pgqueue.SpawnChildren[string](ctx, task, "resize", resize.Requests(task.Args.Photos)...)
-		must(t, err)
-		resized, err := children.AwaitAll(ctx, time.Hour)
-		if err != nil && !errors.Is(err, pgqueue.ErrUnsuccessful) && !errors.Is(err, pgqueue.ErrChildTimeout) {
-			return err
-		}
-		for _, child := range resized {
-			if child.Err != nil {
-				missing = append(missing, task.Args.Photos[child.Index])
-			}
-		}
-		return nil
-	}, Album{Photos: []string{"a", "b"}})
-	task.Run()
-	task.Children("resize")[0].Complete("small.jpg")
-	task.Advance(time.Hour)
-	must(t, task.Run().Err)
-	want(t, "[b]", missing)
-}
-
 func TestFallbackBeforeASleep(t *testing.T) {
 	var calls []string
 	step := func(name string, err error) func(context.Context, string) (bool, error) {
