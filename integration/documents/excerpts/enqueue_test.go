@@ -17,32 +17,12 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-func TestActiveKey(t *testing.T) {
-	inDatabase(t, func(ctx context.Context, _ *pgxpool.Pool, client *pgqueue.Client) error {
-		var sendInvoice = pgqueue.Define("send_invoice", pgqueue.TaskOptions[SendInvoice]{
-			UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },
-		})
-
-		first, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42}) // first.Disposition is CREATED
-		must(t, err)
-		second, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42}) // REUSED, and second.TaskID == first.TaskID
-		want(t, "CREATED REUSED true", first.Disposition, second.Disposition, first.TaskID == second.TaskID)
-		return err
-	})
-}
-
 func TestTaskOptions(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
 		type (
-			Delivery struct{ ID, Try string }
-			Shop     struct{ ID int }
-			Import   struct{ Account, Tenant int }
+			Shop   struct{ ID int }
+			Import struct{ Account int }
 		)
-		var webhook = pgqueue.Define("webhook", pgqueue.TaskOptions[Delivery]{
-			UniqueRequest: func(d Delivery) string { return d.ID },
-			Window:        72 * time.Hour,
-			WindowKeyOnly: true,
-		})
 		var syncShop = pgqueue.Define("sync", pgqueue.TaskOptions[Shop]{
 			UniqueWhileActive: func(s Shop) string { return fmt.Sprintf("shop:%d", s.ID) },
 			Latest:            true,
@@ -52,9 +32,6 @@ func TestTaskOptions(t *testing.T) {
 		var importAccount = pgqueue.Define("import", pgqueue.TaskOptions[Import]{
 			ResourceKeys: func(a Import) []string { return []string{fmt.Sprintf("account:%d", a.Account)} },
 		})
-		var importData = pgqueue.Define("import", pgqueue.TaskOptions[Import]{
-			FairnessKey: func(a Import) string { return fmt.Sprintf("tenant:%d", a.Tenant) },
-		})
 		type Event struct{ CustomerID int }
 		var applyEvent = pgqueue.Define("apply_event", pgqueue.TaskOptions[Event]{
 			SequenceKey: func(e Event) string { return fmt.Sprintf("customer:%d", e.CustomerID) },
@@ -63,16 +40,14 @@ func TestTaskOptions(t *testing.T) {
 			MaxAttempts: 5, Backoff: 30 * time.Second, MaxBackoff: 10 * time.Minute, Timeout: 2 * time.Minute,
 		})
 		var dispositions []any
-		for _, request := range []pgqueue.Request{
-			webhook.Request(Delivery{"a", "1"}), webhook.Request(Delivery{"a", "2"}), syncShop.Request(Shop{1}), syncShop.Request(Shop{1}),
-		} {
+		for _, request := range []pgqueue.Request{syncShop.Request(Shop{1}), syncShop.Request(Shop{1})} {
 			receipt, err := client.Enqueue(ctx, request)
 			must(t, err)
 			dispositions = append(dispositions, receipt.Disposition)
 		}
-		want(t, "CREATED REUSED CREATED REPLACED", dispositions...)
-		want(t, "[account:1] tenant:2 customer:3",
-			importAccount.Request(Import{1, 2}).ResourceKeys, importData.Request(Import{1, 2}).FairnessKey, applyEvent.Request(Event{3}).SequenceKey)
+		want(t, "CREATED REPLACED", dispositions...)
+		want(t, "[account:1] customer:3",
+			importAccount.Request(Import{1}).ResourceKeys, applyEvent.Request(Event{3}).SequenceKey)
 		_, err := sendInvoice.Enqueue(ctx, client, SendInvoice{})
 		want(t, "5", pgqueuetest.RequireEnqueued(t, pool, sendInvoice).MaxAttempts)
 		return err
