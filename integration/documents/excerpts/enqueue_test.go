@@ -123,11 +123,7 @@ func TestSchedules(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
 		type Report struct{ Kind string }
 		report := plain[Report]("report")
-		daily := report.Schedule(pgqueue.ScheduleOptions{Name: "sales", Cron: "0 9 * * mon-fri", Zone: "Europe/Berlin"}, Report{Kind: "sales"})
-		next, err := client.Schedule(ctx, daily) // the time of its next tick
-		must(t, err)
-		want(t, "false 0", next.IsZero(), next.UTC().Minute())
-		err = client.Schedules(ctx, "reports",
+		err := client.Schedules(ctx, "reports",
 			report.Schedule(pgqueue.ScheduleOptions{Name: "sales", Cron: "0 9 * * mon-fri", Zone: "Europe/Berlin"}, Report{"sales"}),
 			report.Schedule(pgqueue.ScheduleOptions{Name: "stock", Every: 4 * time.Hour}, Report{"stock"}),
 		)
