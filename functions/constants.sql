@@ -35,3 +35,37 @@ task, but it can miss one that is being enqueued concurrently. If a task has jus
 
 {{- /* The member of a request's metadata that lists, with commas between them, the other members that a tracing propagator added. */ -}}
 {{- define "trace fields" }}'pgqueue.trace_fields'{{ end -}}
+
+{{- /* Precedes each lease ID in the argument of _notify. No queue's name has a control character. */ -}}
+{{- define "lease mark" }}E'\n'{{ end -}}
+
+{{- /* The first key of the advisory locks of _writer_lock: "pgqw" in ASCII. */ -}}
+{{- define "writer locks" }}1885827447{{ end -}}
+
+{{- /* A list of more queues than this is not read one queue at a time if most of them are empty. */ -}}
+{{- define "few queues" }}8{{ end -}}
+
+{{- /* The index reads that one claimed task is expected to cost. Any further reads count as waste. */ -}}
+{{- define "reads per task" }}10{{ end -}}
+
+{{- /* A value of rotation.served that ends any lane's turn: a turn has as many tasks as the lane's weight, which is at most 100. */ -}}
+{{- define "turn complete" }}100{{ end -}}
+
+{{- /* A waiter that has left a due task for this long may be dead. */ -}}
+{{- define "time to answer" }}interval '100 ms'{{ end -}}
+
+{{- /* Costs are in index entries; see _claim_reads. A position keeps no ranges if a full scan costs less than this. */ -}}
+{{- define "min position cost" }}500{{ end -}}
+
+{{- /* The most ranges of a position. */ -}}
+{{- define "max ranges" }}2000{{ end -}}
+
+{{- /* How many tasks with its other_key a scan of a line skips at most. It returns the next one, whose claim then moves the bound. */ -}}
+{{- define "max skipped" }}200{{ end -}}
+
+{{- /* The limits of one task's steps, and of its signals. */ -}}
+{{- define "max steps" }}1000{{ end -}}
+{{- define "max step bytes" }}16777216{{ end -}}
+
+{{- /* How many tasks one call of _search_step examines. */ -}}
+{{- define "search step" }}250{{ end -}}

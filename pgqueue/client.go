@@ -15,7 +15,7 @@ import (
 )
 
 // schemaNeeded is the oldest schema version that has all functions which this package calls.
-const schemaNeeded = 35
+const schemaNeeded = 38
 
 // Config configures a [Client]. The zero value suits most applications.
 type Config struct {

@@ -1,5 +1,3 @@
-{{- /* Precedes each lease ID in the argument of _notify. No queue's name has a control character. */ -}}
-{{- define "lease mark" }}E'\n'{{ end -}}
 -- Notifies workers, unless the setting pgqueue.notify is off. Callers that use two-phase commit turn it off, because PREPARE TRANSACTION
 -- rejects a transaction that has sent a notification.
 --

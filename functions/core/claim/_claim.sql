@@ -1,5 +1,3 @@
-{{- /* A list of more queues than this is not read one queue at a time if most of them are empty. */ -}}
-{{- define "few queues" }}8{{ end -}}
 -- Claims up to p_max tasks for claim or poll, whose comments describe the other arguments. Each step takes and returns the claim's state, a
 -- _claiming record, whose fields gen/schema.sql describes. The result has the tasks in its field "tasks". A claim that finds no task locks
 -- nothing, and writes nothing but a position. p_gated: whether it lets its peers go first (see _await_gate).

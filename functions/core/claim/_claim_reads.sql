@@ -1,6 +1,3 @@
-{{- /* The index reads that one claimed task is expected to cost. Any further reads count as waste. */ -}}
-{{- define "reads per task" }}10{{ end -}}
-
 -- Returns a counter of how much of task_claim_idx this session has read, measured in index entries. Callers subtract two values to get the
 -- cost of a scan.
 --

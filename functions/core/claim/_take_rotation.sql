@@ -1,5 +1,3 @@
-{{- /* A value of rotation.served that ends any lane's turn: a turn has as many tasks as the lane's weight, which is at most 100. */ -}}
-{{- define "turn complete" }}100{{ end -}}
 -- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
 -- row of the table pgqueue.rotation that records from which lane (see _lane) a task was last claimed. If no such row exists, the result is
 -- a new cursor whose used_at is null.

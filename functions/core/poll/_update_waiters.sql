@@ -1,5 +1,3 @@
-{{- /* A waiter that has left a due task for this long may be dead. */ -}}
-{{- define "time to answer" }}interval '100 ms'{{ end -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
 -- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
 --

@@ -1,5 +1,3 @@
-{{- /* Costs are in index entries; see _claim_reads. A position keeps no ranges if a full scan costs less than this. */ -}}
-{{- define "min position cost" }}500{{ end -}}
 {{- /* A position expires after a time that is proportional to the cost of the scan that rebuilds it, and after an hour at most. */ -}}
 {{- $lifetimePerEntry := "interval '2 ms'" -}}
 {{- $maxLifetimeCost := 1800000 -}}
@@ -9,7 +7,6 @@
 {{- $singleRangeCost := 20 -}}
 {{- /* Below this cost, a scan from the front is cheaper than ranges behind which woken tasks keep landing. */ -}}
 {{- $wakingCost := 5000 -}}
-{{- define "max ranges" }}2000{{ end -}}
 -- Saves a position (see "Positions" in README.md) as a new row of claim_position, and deletes the row that it replaces. p_position is the
 -- result of _load_position. p_cost is the number of index reads that the claim wasted, that is, those beyond the reads expected for the
 -- tasks that it claimed (see _claim_reads). p_waking: whether it has met tasks that are blocked and woken, which keep landing behind the

@@ -2,8 +2,6 @@
 {{- define "in line" -}}
 t.namespace = p_namespace and t.waits_for = pgqueue._key_wait({{ . }}) and t.queue = l.queue and t.priority = l.priority
 {{- end -}}
-{{- /* How many tasks with its other_key a scan of a line skips at most. It returns the next one, whose claim then moves the bound. */ -}}
-{{- define "max skipped" }}200{{ end -}}
 {{- define "collect heads" -}}
 select array_agg({{ template "contender" "false" }} order by t.queue, t.priority desc, t.run_after, t.id) into v_heads
 		from rows from (unnest(v_keys), unnest(v_limits), unnest(v_lines)) l (key, wanted)

@@ -1,5 +1,3 @@
-{{- define "max steps" }}1000{{ end -}}
-{{- define "max step bytes" }}16777216{{ end -}}
 -- Raises an error if the number of a task's steps or signals (p_count) or their total size (p_bytes) exceeds the limit per task. p_what:
 -- 'steps' or 'signals', for the message.
 create or replace function pgqueue._check_step_limits(p_what text, p_count bigint, p_bytes bigint)

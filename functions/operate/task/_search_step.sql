@@ -1,4 +1,3 @@
-{{- define "search step" }}250{{ end -}}
 -- Selects the next tasks for find_tasks to check against its filters. find_tasks searches in descending ID order, from p_before (exclusive)
 -- down to p_from. Each call of this function covers only a small part of that range, because each task may cost a disk read.
 --
