@@ -85,6 +85,9 @@ class Admin(TestCase):
         sql("select pgqueue.pause_queue('default')")
         for text in "&quot;sold out&quot;", "raise OutOfStock(text)", "not due yet", "is paused", "No running worker":
             self.assertContains(self.detail(retrying), text)
+        for stored, shown in ("2100-01-01 00:00:07Z", "2100-01-01 05:30:07"), ("12000-01-01Z", "12000-01-01"):
+            sql("update pgqueue.task set run_after = %s where id = %s", stored, retrying)
+            self.assertContains(self.detail(retrying), shown)
         holder = tasks.reindex.enqueue().id
         claim("mail")
         self.assertContains(self.detail(tasks.reindex.enqueue().id), f"It follows the task {holder}")

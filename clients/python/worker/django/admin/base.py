@@ -13,11 +13,11 @@ from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.utils.dateparse import parse_datetime
 from django.utils.html import format_html
+from django.utils.timezone import localtime
 
 from ..access import Refused, Row
 from ..backend import PgqueueBackend, backends
 from ..models import Entry
-from ..results import to_time
 
 
 @dataclass
@@ -139,7 +139,7 @@ def column(name: str, title: str, show: Callable[[Any], object] = lambda value: 
     return admin.display(value, description=title)
 
 
-def moment(text: str | None) -> object:
-    """Leaves a time as text, such as infinity, unless datetime can hold it in every time zone."""
+def moment(text: str | None) -> str | None:
+    """Formats a time in the current time zone, with seconds. One that datetime cannot hold stays as it is."""
     parsed = text and parse_datetime(text)
-    return to_time(parsed) if parsed and 1 < parsed.year < 9999 else text
+    return f"{localtime(parsed):%Y-%m-%d %H:%M:%S}" if parsed and 1 < parsed.year < 9999 else text
