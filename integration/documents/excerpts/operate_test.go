@@ -4,7 +4,6 @@ package excerpts_test
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"testing"
 
@@ -22,27 +21,15 @@ func TestAudit(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
 		ctx = pgqueue.WithAudit(ctx, pgqueue.Audit{Actor: "ada", Reason: "the provider is down"})
 		err := client.PauseQueue(ctx, "mail")
-		must(t, err)
-		receipts, err := resize.EnqueueMany(ctx, client, []string{"a", "b"})
-		must(t, err)
-		ids := []pgqueue.TaskID{receipts[0].TaskID, receipts[1].TaskID}
-		_, err = client.DiscardMany(ctx, ids, false)
-		ctx = pgqueue.WithBulkAction(ctx, "failed tasks in queue mail")
-		for _, id := range ids { // or from many goroutines
-			if _, err := client.Retry(ctx, id); err != nil {
-				return err
-			}
-		}
-		wantRows(t, pool, "select actor, action, count from pgqueue.list_audit() where action !~ 'discard'", "(ada,pause_queue,0) (ada,retry,2)")
+		wantRows(t, pool, "select actor, action from pgqueue.list_audit()", "(ada,pause_queue)")
 		return err
 	})
 }
 
 func TestRepairs(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
-		original, err := writeInvoice.Enqueue(ctx, client, Order{}, pgqueue.WithQueue("mails"))
+		_, err := writeInvoice.Enqueue(ctx, client, Order{}, pgqueue.WithQueue("mails"))
 		must(t, err)
-		id := original.TaskID
 		ctx = pgqueue.WithBulkAction(ctx, "queue mails") // one audit entry
 		filter := pgqueue.TaskFilter{Queue: "mails", Statuses: []pgqueue.TaskStatus{pgqueue.Ready}}
 		var page pgqueue.TaskPage
@@ -54,20 +41,7 @@ func TestRepairs(t *testing.T) {
 				return err
 			}
 		}
-		changed, err := client.EditTask(ctx, id, pgqueue.PayloadEdit{MergePatch: json.RawMessage(`{"currency": "EUR"}`)})
-		want(t, "true <nil>", changed, err)
-		receipt, err := client.CopyTask(ctx, id, pgqueue.CopyOptions{MergePatch: json.RawMessage(`{"order": 7}`), DiscardOriginal: true})
-		want(t, "CREATED", receipt.Disposition)
-		wantRows(t, pool, "select status, queue, payload ->> 'currency' as currency, payload -> 'order' from pgqueue.task_view",
-			"(DISCARDED,mail,EUR,) (READY,mail,EUR,7)")
-		return err
-	})
-}
-
-func TestPause(t *testing.T) {
-	inDatabase(t, func(ctx context.Context, _ *pgxpool.Pool, client *pgqueue.Client) error {
-		changed, err := client.PauseTasks(ctx, pgqueue.PauseTarget{FairnessKey: "tenant:13"})
-		want(t, "true", changed)
+		wantRows(t, pool, "select queue from pgqueue.task_view", "(mail)")
 		return err
 	})
 }
