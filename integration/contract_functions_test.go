@@ -165,7 +165,7 @@ var bodyRules = map[string]string{
 			and f.name not in ('_mark_claim', '_is_latest_version', '_queues_to_notify', '_has_open_writers') -- they never wait, and run on the node that has the row
 			and exists (select from function g where not g.public and strpos(g.prosrc, 'pgqueue.' || f.name || '(') > 0
 				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task', '_move_ahead', '_end_tasks', '_hand_back', '_reap_tasks') -- their callers know only the tasks that they were given
-				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- a receipt cannot say that the start moved earlier`,
+				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- its callers notify only for new tasks`,
 	"no function reads a constraint or table name from error diagnostics": FunctionsSQL + `
 		select f.signature from function f where f.prosrc ~ '(constraint_name|table_name)\M' and f.prosrc ~ 'get stacked diagnostics'`,
 }

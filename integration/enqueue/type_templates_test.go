@@ -41,7 +41,7 @@ func TestD14_TemplateOnAllPaths(t *testing.T) {
 			}
 		}
 		for payload, code := range map[string]string{
-			`{"shop": "a"}`: "PQ004", `{"shop": null, "id": 1}`: "PQ004", `null`: "PQ004",
+			`{"shop": "a"}`: "PQ004", `{"shop": null, "id": 1}`: "PQ004", `null`: "PQ004", `{"shop": "", "id": ""}`: "PQ005",
 			`{"shop": {}, "id": 1}`: "PQ005", `{"shop": "a", "id": [1]}`: "PQ005", `[{"shop": 1, "id": 1}, {"id": 2}]`: "PQ005",
 			`{"shop": "\n", "id": 1}`: "PQ006", `{"id": 1, "shop": "` + strings.Repeat("x", 510) + `"}`: "PQ006",
 		} {
@@ -63,10 +63,22 @@ func TestD14_ValuesDoNotRunTogether(t *testing.T) {
 		created := Value[int](t, e.Pool, `
 			select count(*) from pgqueue.enqueue_many((
 				select jsonb_agg(jsonb_build_object('task_name', $1::text, 'payload', array[a, b, c]))
-				from unnest($2::text[]) a, unnest($2::text[]) b, unnest($2::text[]) c), namespace => $3)
+				from unnest($2::text[]) a, unnest($2::text[]) b, unnest($2::text[]) c where a || b || c <> ''), namespace => $3)
 			where disposition = 'CREATED'`, template, values, e.NS)
-		if want := len(values) * len(values) * len(values); created != want {
+		if want := len(values)*len(values)*len(values) - 1; created != want {
 			t.Errorf("%s gives %d keys to %d payloads", template, created, want)
+		}
+	}
+}
+
+func TestD14_EqualNumbersGiveOneKey(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "ship", ActiveKeyTemplate: Ptr(orderTemplate)})
+	for id, want := range map[string]string{`2.50`: "2.5", `10.0`: "10", `"2.50"`: "2.50"} {
+		task := e.Task(t, *e.Enqueue(t, e.Typed("ship", `{"shop": "a", "id": `+id+`}`)).TaskID)
+		if *task.ActiveKey != "order:a:"+want {
+			t.Errorf("%s gives the key %s", id, *task.ActiveKey)
 		}
 	}
 }

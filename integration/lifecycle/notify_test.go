@@ -113,8 +113,8 @@ func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
 	w.poll(t, time.Second, true)
 }
 
-// L19: replacing a task (on_duplicate LATEST) notifies the worker if the task becomes due earlier or moves into the worker's queue,
-// provided that it is then due within wait_for. A replacement that only postpones the task does not notify.
+// L19, L35: replacing a task (on_duplicate LATEST) notifies the worker if the task is then due within wait_for. That includes postponing
+// it, because the worker may have skipped the task while it was locked.
 func TestL19_ReplacedTaskNotifies(t *testing.T) {
 	t.Parallel()
 	for name, sql := range map[string]string{
@@ -128,7 +128,7 @@ func TestL19_ReplacedTaskNotifies(t *testing.T) {
 			w.expect(t, false, sql, "default", "1 day")
 			w.expect(t, false, sql, "default", "1 hour")
 			w.expect(t, true, sql, "default", "1 s")
-			w.expect(t, false, sql, "default", "2 s")
+			w.expect(t, true, sql, "default", "2 s")
 			w.expect(t, false, sql, "other", "2 s")
 			w.expect(t, true, sql, "default", "2 s")
 		})

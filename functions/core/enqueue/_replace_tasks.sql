@@ -22,6 +22,9 @@ declare
 	v_paused uuid[];
 	v_started uuid[];
 	v_waits text[];
+	v_queues text[];
+	v_queue text;
+	v_due timestamptz;
 	v_row record;
 begin
 	for v_row in
@@ -36,7 +39,7 @@ begin
 				select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1
 			) l
 			cross join lateral (
-				select o.ctid as row_id, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
+				select o.ctid as row_id, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
 					case when o.backoff_until < o.run_after then o.backoff_until
 						when o.backoff_until is not null then o.run_after end as earliest
 				from pgqueue.task_live o
@@ -68,7 +71,7 @@ begin
 				then t.requeued_at else v_now end
 		from locked i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at,
+		returning i.ordinal, i.awaits, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at,
 			t.lease_number, t.waits_for, t.also_waits_for, i.fairness_key,
 			i.sequence_key is not null and i.sequence_key is distinct from t.sequence_key as drift
 	loop
@@ -77,9 +80,8 @@ begin
 		if v_row.lease_number > 0 then
 			v_started := array_append(v_started, v_row.id);
 		end if;
-		if v_row.run_after < v_row.old_start or v_row.queue <> v_row.old_queue then
-			perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_row.queue, v_now, v_row.run_after) q;
-		end if;
+		v_queues := array_append(array_remove(v_queues, v_row.queue), v_row.queue);
+		v_due := least(v_due, v_row.run_after);
 		if v_row.awaits is not null or pgqueue._is_wait(v_row.waits_for, 'key') or pgqueue._is_wait(v_row.waits_for, 'refused') then
 			-- The request makes the task wait for a group (awaits is set), or the task is waiting for a resource key. Rebuild its wait
 			-- reasons:
@@ -94,6 +96,10 @@ begin
 			-- may no longer apply, so check again which pauses do.
 			v_paused := array_append(v_paused, v_row.id);
 		end if;
+	end loop;
+	-- Notify of a postponed task too: a worker whose timer fires before the commit skips the locked task, and sets no other.
+	foreach v_queue in array coalesce(v_queues, '{}') loop
+		perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_queue, v_now, v_due) q;
 	end loop;
 	if num_nonnulls(v_paused, v_started) > 0 then
 		perform pgqueue._notify(p_namespace, q) from pgqueue._on_replaced(p_namespace, v_paused, v_started, v_now) q;

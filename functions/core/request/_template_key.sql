@@ -14,6 +14,7 @@ declare
 	v_unescaped text;
 	v_found jsonb;
 	v_value text;
+	v_values text;
 	v_text text;
 begin
 	for i in 2 .. coalesce(cardinality(v_parts), 0) by 2 loop
@@ -25,6 +26,10 @@ begin
 			return;
 		end if;
 		v_value := v_found ->> 0;
+		if v_value like '%.%0' then -- clients drop a number's trailing zeros when they encode the payload again
+			v_value := case when jsonb_typeof(v_found -> 0) = 'number' then trim_scale(v_value::numeric)::text else v_value end;
+		end if;
+		v_values := concat(v_values, v_value);
 		v_text := v_parts[i + 1];
 		if p_given is not null then
 			v_unescaped := coalesce(v_unescaped, v_parts[1]) || v_value || v_text;
@@ -34,7 +39,10 @@ begin
 		end if;
 		key := coalesce(key, v_parts[1]) || v_value || v_text;
 	end loop;
-	if p_given not in (key, v_unescaped) then
+	if v_values = '' then
+		key := null;
+		refusal := pgqueue._selection_error(p_task_name, p_what, p_template, 'at least one of its values must not be empty');
+	elsif p_given not in (key, v_unescaped) then
 		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);
 	end if;
 end
