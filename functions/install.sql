@@ -288,6 +288,7 @@ $$;
 {{ template "core/position/_advance_ranges.sql" . }}
 {{ template "core/position/_save_position.sql" . }}
 {{ template "core/position/_skip_expired.sql" . }}
+{{ template "core/claim/_may_have_tasks.sql" . }}
 {{ template "core/claim/_next_due.sql" . }}
 {{ template "core/claim/_register_waiter.sql" . }}
 {{ template "core/claim/_set_polling.sql" . }}

@@ -15,8 +15,7 @@ declare
 	v_due timestamptz;
 begin
 	if p_ranges is null then
-		p_queues := pgqueue._queues_with_tasks(p_namespace, p_queues, null);
-		if p_queues = '{}' then
+		if not pgqueue._may_have_tasks(p_namespace, p_queues) then
 			return null;
 		end if;
 		p_ranges := pgqueue._find_ranges(p_namespace, p_queues, {{ template "every task" }}, p_after, null, false);

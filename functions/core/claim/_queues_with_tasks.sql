@@ -8,7 +8,7 @@ stable
 as $$
 declare
 	v_sorted text[] collate "C";
-	v_from text := case when cardinality(p_queues) = 1 then p_queues[1] else '' end;
+	v_from text := '';
 	v_queue text collate "C";
 	v_found text[];
 begin
@@ -19,9 +19,7 @@ begin
 		select t.queue into v_queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable and t.queue >= v_from
 		order by 1 limit 1;
 		exit when not found;
-		if cardinality(p_queues) = 1 then
-			return case when v_from in (v_queue, '*') then p_queues else '{}' end;
-		elsif v_sorted is null then
+		if v_sorted is null then
 			v_sorted := array(select q from unnest(p_queues) q where q is not null order by q collate "C");
 		end if;
 		v_found := v_found || v_queue;

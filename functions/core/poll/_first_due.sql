@@ -10,8 +10,7 @@ declare
 	v_ranges pgqueue._claim_range[] := c.ranges;
 begin
 	if v_ranges is null then
-		p_queues := pgqueue._queues_with_tasks(c.namespace, p_queues, null);
-		if p_queues = '{}' then
+		if not pgqueue._may_have_tasks(c.namespace, p_queues) then
 			return null;
 		end if;
 		v_ranges := pgqueue._find_ranges(c.namespace, p_queues, coalesce(c.lease_names, c.task_names), c.now, v_max_lanes, true);
