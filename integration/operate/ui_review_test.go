@@ -91,6 +91,8 @@ func TestQ36_StaleForms(t *testing.T) {
 			id := q.requestPrice(t, 0, "newest")
 			submitPage(t, ui, path, page, typed...).RedirectPath(t)
 			ui.GetWhenLoaded(t, path, "5 changed, 1 rejected", id.String()+" has changed")
+			submitPage(t, ui, path, page, typed...).RedirectPath(t)
+			submitPage(t, ui, path, page, slices.Concat(typed, []string{"priority", "4"})...).WantText(t, "already started with other input")
 		}
 	}
 	repairCases(t, cases)

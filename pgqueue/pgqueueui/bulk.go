@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net/http"
@@ -34,6 +35,7 @@ type bulkAction struct {
 	bulkProgress
 	ids    []pgqueue.TaskID
 	hashes bulk.Seen
+	input  [sha256.Size]byte  // the hash of the form that started it
 	stop   context.CancelFunc // cancels the phase that applies the action; nil until that phase has started
 }
 
@@ -194,11 +196,13 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 		return question, err
 	}
 	ctx, stop := context.WithCancel(pgqueue.WithAudit(s.background.ctx, auditOf(r)))
-	first := false
+	input := sha256.Sum256([]byte(r.PostForm.Encode()))
+	var first, differs bool
 	b.locked(func() {
 		if first = b.Counted && !b.Started; first {
-			b.Started, b.Spread, b.stop = true, spread, stop
+			b.Started, b.Spread, b.stop, b.input = true, spread, stop, input
 		}
+		differs = b.Started && b.input != input
 	})
 	if first {
 		s.runPhase(func() {
@@ -207,6 +211,9 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 		})
 	} else {
 		stop()
+	}
+	if differs {
+		return view{}, userError{http.StatusConflict, "This action has already started with other input. Search again to apply the new one."}
 	}
 	return back, nil
 }

@@ -36,3 +36,11 @@ class Reload(TransactionTestCase):
         self.assertEqual(worker.stdout.readline(), "corrected\n")
         worker.terminate()
         self.assertEqual((worker.communicate("finished\n", timeout=60)[0], worker.returncode), ("finished\n", 0))
+
+    def test_waits_after_a_failed_check(self) -> None:
+        folder = Path(self.enterContext(TemporaryDirectory()))
+        (folder / "manage.py").write_text(MANAGE)
+        (folder / "work.py").write_text("from django.core.checks import *; register(lambda **_: [Error('broken')])")
+        path = os.pathsep.join([os.getcwd(), os.environ["PYTHONPATH"]])
+        worker = start(self, str(folder / "manage.py"), "pgqueue_worker", "--reload", "-v0", PYTHONPATH=path)
+        self.assertIn("has failed", worker.stdout.readline())

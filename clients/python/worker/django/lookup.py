@@ -48,7 +48,7 @@ def exports_task(module: str, name: str, seen: set[tuple[str, str]]) -> bool:
         return False
     seen.add((module, name))
     source = get_source(spec.name) or ""
-    nodes = list(ast.walk(ast.parse(source)))
+    nodes = list(ast.walk(ast.parse(source, spec.origin or module)))
     package = module if spec.submodule_search_locations else module.rpartition(".")[0]
     return defines_task(source, nodes, name) or any(
         exports_task(origin or module, original, seen) for origin, original in origins(nodes, package, name)

@@ -49,6 +49,11 @@ class Command(BaseCommand):
             StopSignal(number, lambda: self._worker.stop() if self._worker else sys.exit(0))
         super().run_from_argv(argv)
 
+    def execute(self, *args: Any, **options: Any) -> Any:
+        if options["reload"] and not reloader.is_child():  # its child runs them, and starts again after a correction
+            options["skip_checks"] = True
+        return super().execute(*args, **options)
+
     def handle(self, **options: Any) -> None:
         if not options["reload"] or reloader.is_child():
             self._work(options)
