@@ -173,7 +173,7 @@ func (s secretWorkflow) repair() {
 	t, ctx := s.t, s.t.Context()
 	id, patch := s.id(chargeCard.Enqueue(ctx, s.Client, cardCharge{})), json.RawMessage(`{"Card": "`+cardSecret+`"}`)
 	for _, edit := range []pgqueue.PayloadEdit{{MergePatch: patch}, {Patch: patch}, {Payload: patch}} {
-		options := pgqueue.CopyOptions{Payload: edit.Payload, Patch: edit.Patch}
+		options := pgqueue.CopyOptions{Payload: edit.Payload, Patch: edit.Patch, MergePatch: edit.MergePatch}
 		NoError(t, ErrorOf(s.ExplainCopies(ctx, []pgqueue.TaskID{id}, &options)))
 		NoError(t, ErrorOf(s.ExplainEdits(ctx, []pgqueue.TaskID{id}, edit)))
 		s.id(s.CopyTask(ctx, id, options))

@@ -192,7 +192,9 @@ func TestD9_D10_EverySettingOfAType(t *testing.T) {
 	full := stored(`declare_task('x', 'q', 1, 2, '1s', '1 day', '3s', '4s', true, '$.a', true, '$."b c"', '1h', 99, '{r}', 'LATEST',
 		fairness_key => 'f', on_failure => 'undo', on_failure_discarded => true, sequence_key => 's', continue_sequence => true,
 		expires_after => '5s', window_key_only => true, resource_costs => '{"r": 2}', release => 1)`)
-	if strings.Contains(strings.Replace(full, `"encoded": null`, "", 1), "null") { // it excludes selectors, so it comes last
+	// These exclude selectors, so they come last.
+	later := strings.NewReplacer(`"encoded": null`, "", `"active_key_template": null`, "", `"window_key_template": null`, "")
+	if strings.Contains(later.Replace(full), "null") {
 		t.Fatalf("the test must set every column: %s", full)
 	}
 	if got := stored("declare_task('x', known_settings => '{}')"); got != full {
@@ -212,6 +214,15 @@ func TestD9_D10_EverySettingOfAType(t *testing.T) {
 	}
 	if got := stored("withdraw_release(3)"); got != full {
 		t.Errorf("the rollback of a codec leaves %s, want %s", got, full)
+	}
+	for _, call := range []string{
+		"declare_task('x', active_key_template => 'a{$.a}', window_key_template => 'w{$.b}', window_length => '1h', release => 4)",
+		"declare_task('x', known_settings => '{}')",
+	} {
+		WantInOutput(t, stored(call), `"active_key_template": "a{$.a}"`, `"window_key_template": "w{$.b}"`)
+	}
+	if got := stored("withdraw_release(4)"); got != full {
+		t.Errorf("the rollback of templates leaves %s, want %s", got, full)
 	}
 	for call, code := range map[string]string{
 		"declare_task('x', known_settings => '{qeue}')": "22023", "withdraw_release(null)": "22023", "withdraw_release(7)": "PQ009",
