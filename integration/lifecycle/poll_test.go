@@ -230,6 +230,20 @@ func TestL35_OpenTransactionIsWatched(t *testing.T) {
 	}
 }
 
+func TestL35_OldSnapshotWakesAll(t *testing.T) {
+	NotOnCitus(t, "its nodes take their own snapshots")
+	t.Parallel()
+	f := newFleet(t, "a")
+	f.poll("a", 0, 0)
+	producer := f.OpenTransaction(t, RepeatableRead)
+	Exec(t, producer, "select 1")
+	f.poll("a", 10, 0)
+	f.wantNextPoll("no transaction has enqueued yet", f.poll("a", 10, 0, routine), nil)
+	Exec(t, producer, "select pgqueue.enqueue('a', namespace => $1)", f.NS)
+	Exec(t, producer, "commit")
+	f.wantWoken("an enqueue that sees the worker as full", "all of default")
+}
+
 func TestL35_ReclaimedTaskWakesAWorker(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b")

@@ -40,7 +40,7 @@ var polling = []Mutation{
 	{
 		Name:  "old snapshot that decides whom to wake",
 		Edits: []Edit{{"_was_replaced", "<> p_ctid", "is null"}},
-		Tests: "TestL35_WakeModel",
+		Tests: "TestL35_OldSnapshot",
 	},
 	{
 		Name:  "retry that wakes nobody",
