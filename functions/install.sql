@@ -278,6 +278,7 @@ $$;
 {{ template "core/claim/_mark_claim.sql" . }}
 {{ template "core/claim/_start_tasks.sql" . }}
 {{ template "core/claim/_lock_round.sql" . }}
+{{ template "core/claim/_rest_of_queue.sql" . }}
 {{ template "core/claim/_claim_queue.sql" . }}
 {{ template "core/claim/_next_queue.sql" . }}
 {{ template "core/claim/_claim_reads.sql" . }}

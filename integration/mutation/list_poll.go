@@ -69,7 +69,7 @@ var polling = []Mutation{
 	},
 	{
 		Name:  "timer for another type's task",
-		Edits: []Edit{{"_claim_queue", "then t.run_after else '-infinity'", "then t.run_after else t.run_after"}},
+		Edits: []Edit{{"_rest_of_queue", "then t.run_after else '-infinity'", "then t.run_after else t.run_after"}},
 		Tests: "TestL19_NextPoll",
 	},
 	{

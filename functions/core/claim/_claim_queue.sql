@@ -28,7 +28,7 @@ declare
 	v_expires_at timestamptz;
 	v_ctids tid[];
 	v_run_after timestamptz;
-	v_lower boolean;
+	v_rest record;
 	v_next_due timestamptz;
 begin
 	if p_explain_conflict then
@@ -103,20 +103,10 @@ begin
 		end if;
 		v_remaining := p_limit - coalesce(cardinality(v_claimed.tasks), 0);
 		exit when v_remaining = 0;
-		if v_due and v_lane = {{ template "unkeyed lane" }} then -- usually nothing but delayed tasks is left, and one query shows that
-			select least(v_next_due, (
-					select case when (t.name = any (p_task_names)) is not false and pgqueue._is_capable(p_task_names, t.policy)
-						then t.run_after else '-infinity' end
-					from pgqueue.task_live t
-					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority
-						and t.lane = {{ template "unkeyed lane" }} and t.run_after > p_now
-					order by t.run_after limit 1
-				)), (
-					select true from pgqueue.task_live t
-					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
-					order by t.priority desc limit 1)
-			into v_next_due, v_lower;
-			exit when v_lower is null;
+		if v_due and v_lane = {{ template "unkeyed lane" }} then -- usually nothing but delayed tasks is left
+			v_rest := pgqueue._rest_of_queue(p_namespace, p_queue, v_priority, p_task_names, p_now);
+			v_next_due := least(v_next_due, v_rest.next_due);
+			exit when v_rest.lower is null;
 		else
 			v_next_due := '-infinity';
 		end if;
