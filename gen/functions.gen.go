@@ -3347,8 +3347,8 @@ type DiscardManyParams struct {
 // Discards those of the tasks that are READY, all at once, and returns their IDs. None of them is released by the end of
 // another, even if they wait for each other in a cycle.
 //
-// cancel: record them as cancelled; default false. The audit log has the action cancel or discard. task_ids: up to 250000 IDs.
-// namespace: default 'default'. Errors: 22023 too many IDs.
+// cancel: record them as cancelled; default false. The audit log has the action cancel or discard. task_ids: more than 250000
+// IDs are deprecated, and cause a warning. namespace: default 'default'.
 func DiscardMany(ctx context.Context, db DB, p DiscardManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -4976,7 +4976,7 @@ type ListFailureLinksParams struct {
 // ListFailureLinks calls pgqueue.list_failure_links.
 //
 // Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or
-// discard many tasks. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+// discard many tasks. task_ids: more than 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 func ListFailureLinks(ctx context.Context, db DB, p ListFailureLinksParams) ([]FailureLink, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5106,7 +5106,7 @@ type ListPastExpiryParams struct {
 // ListPastExpiry calls pgqueue.list_past_expiry.
 //
 // Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs
-// ignore_expiry. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+// ignore_expiry. task_ids: more than 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 func ListPastExpiry(ctx context.Context, db DB, p ListPastExpiryParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5256,8 +5256,8 @@ type ListSequencePositionsParams struct {
 // ListSequencePositions calls pgqueue.list_sequence_positions.
 //
 // Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the
-// order in which they run. That order can differ from the order of their IDs. task_ids: up to 250000 IDs. namespace: default
-// 'default'. Errors: 22023 too many IDs.
+// order in which they run. That order can differ from the order of their IDs. task_ids: more than 250000 IDs are deprecated,
+// and cause a warning. namespace: default 'default'.
 func ListSequencePositions(ctx context.Context, db DB, p ListSequencePositionsParams) ([]SequencePosition, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5363,8 +5363,8 @@ type ListTasksParams struct {
 // ListTasks calls pgqueue.list_tasks.
 //
 // Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can
-// also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: up to 250000
-// IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+// also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: more than
+// 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5403,8 +5403,8 @@ type ListWaitStatesParams struct {
 // ListWaitStates calls pgqueue.list_wait_states.
 //
 // Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs.
-// Together with list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: up to 250000
-// IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+// Together with list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: more than
+// 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 func ListWaitStates(ctx context.Context, db DB, p ListWaitStatesParams) ([]WaitState, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -5434,7 +5434,8 @@ type ListWaitsParams struct {
 // continuing from them; default false.
 //
 // max_neighbors: how many dependents to read for one task, or members in each state, and after how many tasks a transitive
-// search stops; default all. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
+// search stops; default all. task_ids: more than 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
+// Errors: 22023 bad argument.
 func ListWaits(ctx context.Context, db DB, p ListWaitsParams) ([]WaitEdge, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -6313,8 +6314,8 @@ type RetryParams struct {
 // for it again (waiting_tasks).
 //
 // A task that halts its sequence keeps its place. One that has left its sequence goes to the end of it, but ahead of any task
-// that waits for it. keep_order_with: up to 250000 other tasks that are being retried. This task, and those of them that halt a
-// sequence or are READY again, return to the order that they had among themselves; default none.
+// that waits for it. keep_order_with: other tasks that are being retried (more than 250000 cause a warning). This task, and
+// those of them that halt a sequence or are READY again, return to the order that they had among themselves; default none.
 //
 // A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
 // the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.

@@ -2116,7 +2116,7 @@ create function pgqueue.list_errors(
 ) returns setof pgqueue.error_group;
 
 -- Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or discard
--- many tasks. task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+-- many tasks. task_ids: more than 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 create function pgqueue.list_failure_links(task_ids uuid[], namespace text default null) returns setof pgqueue.failure_link;
 
 -- Lists the task types that declare on_failure, by name. A worker can check with it that the failure tasks it relies on are declared.
@@ -2150,7 +2150,7 @@ create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], na
 create function pgqueue.list_namespaces() returns setof text;
 
 -- Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs ignore_expiry.
--- task_ids: up to 250000 IDs. namespace: default 'default'. Errors: 22023 too many IDs.
+-- task_ids: more than 250000 IDs are deprecated, and cause a warning. namespace: default 'default'.
 create function pgqueue.list_past_expiry(task_ids uuid[], namespace text default null) returns setof uuid;
 
 -- Lists the paused queues, task types and fairness keys, in that order and then by name. namespace: default 'default'.
@@ -2186,8 +2186,8 @@ create function pgqueue.list_schedules(namespace text default null) returns seto
 create function pgqueue.list_scopes(max_scopes integer default null, namespace text default null) returns setof pgqueue.scope_state;
 
 -- Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the order in
--- which they run. That order can differ from the order of their IDs. task_ids: up to 250000 IDs. namespace: default 'default'. Errors:
--- 22023 too many IDs.
+-- which they run. That order can differ from the order of their IDs. task_ids: more than 250000 IDs are deprecated, and cause a warning.
+-- namespace: default 'default'.
 create function pgqueue.list_sequence_positions(task_ids uuid[], namespace text default null) returns setof pgqueue.sequence_position;
 
 -- Returns the outcomes of the given tasks that have finished. Pending tasks are omitted, so poll again for those. An unknown or pruned task
@@ -2212,8 +2212,8 @@ create function pgqueue.list_task_actions(
 ) returns setof pgqueue.task_action;
 
 -- Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be
--- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: up to 250000 IDs. namespace:
--- default 'default'. Errors: 22023 too many IDs.
+-- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. task_ids: more than 250000 IDs are
+-- deprecated, and cause a warning. namespace: default 'default'.
 create function pgqueue.list_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.task_summary;
 
 -- Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another worker, or their
@@ -2222,8 +2222,8 @@ create function pgqueue.list_tasks(task_ids uuid[], namespace text default null)
 create function pgqueue.list_unhandled(lease_id uuid, namespace text default null) returns setof pgqueue.unhandled_type;
 
 -- Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs. Together with
--- list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: up to 250000 IDs. namespace: default
--- 'default'. Errors: 22023 too many IDs.
+-- list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: more than 250000 IDs are deprecated,
+-- and cause a warning. namespace: default 'default'.
 create function pgqueue.list_wait_states(task_ids uuid[], namespace text default null) returns setof pgqueue.wait_state;
 
 -- Returns the links from these tasks to those that they wait for: members and children that have not succeeded, a predecessor under LATEST,

@@ -192,7 +192,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, be
 	return call(ctx, c, func(db gen.DB) (TaskPage, error) { return gen.FindTasks(ctx, db, p) })
 }
 
-// ListTasks returns a summary of each of up to 250,000 tasks in input order, skipping unknown IDs.
+// ListTasks returns a summary of each task in input order, skipping unknown IDs.
 func (c *Client) ListTasks(ctx context.Context, ids []TaskID) ([]TaskSummary, error) {
 	return call(ctx, c, func(db gen.DB) ([]TaskSummary, error) {
 		return gen.ListTasks(ctx, db, gen.ListTasksParams{TaskIDs: ids, Namespace: &c.namespace})

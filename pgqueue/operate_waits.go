@@ -18,7 +18,7 @@ type WaitEdgeOptions struct {
 	Succeeded bool
 }
 
-// WaitEdges returns the links from up to 250,000 tasks to those that they wait for; see pgqueue.list_waits.
+// WaitEdges returns the links from tasks to those that they wait for; see pgqueue.list_waits.
 func (c *Client) WaitEdges(ctx context.Context, ids []TaskID, options WaitEdgeOptions) ([]WaitEdge, error) {
 	return call(ctx, c, func(db gen.DB) ([]WaitEdge, error) {
 		return gen.ListWaits(ctx, db, gen.ListWaitsParams{
@@ -36,7 +36,7 @@ func (c *Client) WaitNodes(ctx context.Context, ids []TaskID) ([]WaitNode, error
 }
 
 // DiscardMany discards those of the tasks that are READY in one transaction, so that none is released by the end of another, and returns
-// their IDs. With cancel, they are recorded as cancelled. It takes up to 250,000 IDs.
+// their IDs. With cancel, they are recorded as cancelled.
 func (c *Client) DiscardMany(ctx context.Context, ids []TaskID, cancel bool) ([]TaskID, error) {
 	return auditedCall(ctx, c, func(db gen.DB) ([]TaskID, error) {
 		return gen.DiscardMany(ctx, db, gen.DiscardManyParams{TaskIDs: ids, Cancel: &cancel, Namespace: &c.namespace})

@@ -24,7 +24,8 @@ are written in the order in which they would run.
 pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
 results, steps, signals, dependencies and window keys are not exported. An
 imported task expires when its original does. If its type is LATEST, it does not
-replace a payload that was pending before the import.`,
+replace a payload that was pending before the import, unless it was exported
+while waiting for its predecessor.`,
 		Example: `  pgqueue export --status FAILED --name send_invoice > failed.ndjson
   pgqueue export 1b2c3d4e | jq .payload
   pgqueue export --status READY | pgqueue enqueue --ndjson - --namespace test`,

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -16,12 +19,28 @@ func TestOversizedRepairsAreRefused(t *testing.T) {
 	t.Parallel()
 	repairCases(t, map[string]func(*testing.T, repairEnv){
 		"arrays of IDs": func(t *testing.T, q repairEnv) {
-			for name := range strings.FieldsSeq(`explain_edits explain_copies export_tasks list_payloads list_waits
-				list_wait_states list_tasks
-				list_past_expiry list_retryable list_sequence_positions list_failure_links discard_many run_now time_out_signals`) {
+			for name := range strings.FieldsSeq(`explain_edits explain_copies export_tasks list_payloads list_retryable run_now
+				time_out_signals`) {
 				_, err := q.Pool.Exec(t.Context(), "select pgqueue."+name+"(array_fill(gen_random_uuid(), '{250001}'))")
 				WantInOutput(t, fmt.Sprint(name, err), "task_ids has 250001 tasks, the limit is", "22023")
 			}
+		},
+		"arrays that schema 35 accepts": func(t *testing.T, q repairEnv) {
+			slow.Long(t)
+			NotOnCitus(t, "calls of this size take minutes there")
+			var warning string
+			config := q.Pool.Config().ConnConfig
+			config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warning = n.Message }
+			session, err := pgx.ConnectConfig(t.Context(), config)
+			NoError(t, err)
+			defer session.Close(t.Context())
+			for name := range strings.FieldsSeq(`list_waits list_wait_states list_tasks list_past_expiry list_sequence_positions
+				list_failure_links discard_many`) {
+				warning = ""
+				NoError(t, ErrorOf(session.Exec(t.Context(), "select pgqueue."+name+"(array_fill(gen_random_uuid(), '{250001}'))")))
+				WantInOutput(t, name+warning, "task_ids has 250001 tasks")
+			}
+			NoError(t, ErrorOf(session.Exec(t.Context(), "select pgqueue.export_tasks(array_fill(gen_random_uuid(), '{10001}'))")))
 		},
 		"a payload that no selected type allows": func(t *testing.T, q repairEnv) {
 			ids, large := sendItems(t, q.Env, "", ""), []byte(`"`+strings.Repeat("x", 1<<20)+`"`)

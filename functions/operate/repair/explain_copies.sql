@@ -21,7 +21,6 @@ declare
 	v_namespace text := pgqueue._authorized('explain_copies', explain_copies.namespace);
 	v_now timestamptz := pgqueue._now();
 begin
-	perform pgqueue._check_id_count('task_ids', explain_copies.task_ids, 10000); -- duplicates count, because each gets a row
 	perform pgqueue._check_repair_ids(explain_copies.task_ids);
 	if explain_copies.resolve then
 		return query

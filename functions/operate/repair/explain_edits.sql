@@ -22,7 +22,6 @@ declare
 	v_names text[];
 	v_types pgqueue.task_type[];
 begin
-	perform pgqueue._check_id_count('task_ids', explain_edits.task_ids, 10000); -- duplicates count, because each gets a row
 	perform pgqueue._check_repair_ids(explain_edits.task_ids);
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;

@@ -21,7 +21,6 @@ declare
 	v_task pgqueue.exported_task;
 	y pgqueue.task_type;
 begin
-	perform pgqueue._check_id_count('task_ids', export_tasks.task_ids, 10000); -- duplicates count, because each gets a row
 	perform pgqueue._check_repair_ids(export_tasks.task_ids);
 	select d.names, d.types into v_names, v_types from pgqueue._types_of_tasks(v_namespace, export_tasks.task_ids, null) d;
 	for v_task in select r.* from pgqueue._task_requests(v_namespace, export_tasks.task_ids, v_now) r loop
