@@ -56,14 +56,20 @@ func (c *conformanceEnv) install(t *testing.T, source string) {
 		outputIn(t, app, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "pg", "./"+archive)
 		c.command = "node " + copyFile("conformance.js")
 	default:
-		outputIn(t, app, pythonWithLibraries(t), "-m", "pip", "install", "--no-cache-dir", "--no-index", "--no-build-isolation",
-			"--no-deps", "--target", app, filepath.Join(source, "clients/python"))
+		installPythonPackage(t, source, app)
 		c.set("PYTHONPATH=" + app)
 		c.command = "PYTHON " + copyFile("conformance.py")
 		if c.language == "django" {
 			copyFile("conformance_tasks.py")
 		}
 	}
+}
+
+// installPythonPackage installs the package of the repository at source into the directory app.
+func installPythonPackage(t *testing.T, source, app string) {
+	t.Helper()
+	outputIn(t, app, pythonWithLibraries(t), "-m", "pip", "install", "--no-cache-dir", "--no-index", "--no-build-isolation",
+		"--no-deps", "--target", app, filepath.Join(source, "clients/python"))
 }
 
 // drill causes eight incidents, each while the workers have a backlog. hog is the handler that fills a pool.

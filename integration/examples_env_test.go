@@ -76,10 +76,16 @@ func newConformanceEnv(t *testing.T, programs string, w conformanceWorker) *conf
 // newDedicatedEnv starts a server that the test may restart and reconfigure.
 func newDedicatedEnv(t *testing.T, programs string, w conformanceWorker) *conformanceEnv {
 	t.Helper()
+	return newInstalledEnv(t, programs, w, func(url string) { noError(t, sql.Migrate(t.Context(), ConnectPlain(t, url))) })
+}
+
+// newInstalledEnv is like newDedicatedEnv, but leaves the schema to install.
+func newInstalledEnv(t *testing.T, programs string, w conformanceWorker, install func(url string)) *conformanceEnv {
+	t.Helper()
 	options := testserver.Options(map[string]string{"synchronous_commit": "on", "shared_buffers": "32MB"})
 	options.TCP = true
 	c := &conformanceEnv{server: StartEmptyServer(t, options), conformanceWorker: w, role: "app"}
-	noError(t, sql.Migrate(t.Context(), ConnectPlain(t, c.server.URL)))
+	install(c.server.URL)
 	pool, err := pgxpool.New(t.Context(), c.server.TCPURL)
 	noError(t, err)
 	t.Cleanup(pool.Close)
