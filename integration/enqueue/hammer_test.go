@@ -92,6 +92,13 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 	}
 }
 
+// editFunction returns a statement that replaces a fragment of a function's definition, or fails if there is no such fragment.
+func editFunction(name, fragment, replacement string) string {
+	return fmt.Sprintf(`do $$ declare v_text text := pg_get_functiondef('pgqueue.%[1]s'::regproc); begin
+		assert strpos(v_text, '%[2]s') > 0, '%[1]s lacks "%[2]s"';
+		execute replace(v_text, '%[2]s', '%[3]s'); end $$;`, name, fragment, replacement)
+}
+
 // The stress test must detect each of these injected faults, or passing it would prove nothing.
 func TestHammerFindsFaults(t *testing.T) {
 	slow.Long(t)
@@ -112,14 +119,13 @@ func TestHammerFindsFaults(t *testing.T) {
 		"an error": {byKey, `create function public.fault() returns trigger language plpgsql as $$
 			begin raise 'fault'; end $$;
 			create trigger fault before insert on pgqueue.task for each row execute function public.fault()`, "error: ERROR: fault"},
-		"no order among batches": {batches, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._take_keys'::regproc), '(key, id) order by i.key', '(key, id) order by i.id'); end $$;`, "deadlocks [1-9]"},
-		"a place too many": {limits, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
-		"no rate": {limits, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
-		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[]) returns text[]
-			language sql as $$ select null::text[] $$`, "have had free capacity for|never start"},
+		"no order among batches": {batches, editFunction("_take_keys", "(key, id) order by i.key", "(key, id) order by i.id"),
+			"deadlocks [1-9]"},
+		"a place too many": {limits, editFunction("_read_rooms", "v_key.capacity - ", "v_key.capacity + 1 - "), "tasks run with key"},
+		"no rate":          {limits, editFunction("_read_rooms", "if v_rated", "if false"), "tasks with key rate started within"},
+		"an end that wakes nobody, and no sweep": {limits,
+			editFunction("_wake", "limit l.slots", "limit 0") + editFunction("_wake_tasks", "o.ctid = any (p_rows)", "false"),
+			"have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if strings.Contains(fault.sql, "create trigger") {
