@@ -145,12 +145,18 @@ func (m *wakeModel) missing() *wakeWorker {
 	return nil
 }
 
+// check allows one periodic poll that starts a task for each worker that has died. One that only finds a task's key full is not counted,
+// because that task could not have started.
 func (m *wakeModel) check() {
+	blocked := func() int { return Value[int](m.t, m.Pool, "select count(waits_for) from pgqueue.task_view where namespace = $1", m.NS) }
 	for w := m.missing(); w != nil; w = m.missing() {
-		if m.deaths--; m.deaths < 0 {
+		if m.deaths == 0 {
 			m.failf("%s has missed a task", w.name)
 		}
-		m.pollAs(w, time.Hour)
+		running, waiting := len(w.running), blocked()
+		if m.pollAs(w, time.Hour); len(w.running) > running || blocked() <= waiting {
+			m.deaths--
+		}
 	}
 }
 

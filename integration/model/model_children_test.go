@@ -95,6 +95,22 @@ func (f family) met() bool {
 	return f.of != nil && (slices.ContainsFunc(f.of.children, f.endsWait) || !slices.ContainsFunc(f.of.children, member.pending))
 }
 
+// needed returns the IDs of the children without whose end the wait cannot end. A wait for the first child needs only a last one.
+func (f family) needed() (ids []string) {
+	if f.of == nil {
+		return nil
+	}
+	for _, e := range f.of.children {
+		if e.pending() && !slices.Contains(ids, e.id) {
+			ids = append(ids, e.id)
+		}
+	}
+	if f.until != "ALL" && len(ids) > 1 {
+		return nil
+	}
+	return ids
+}
+
 func (f family) rows() []childRow {
 	var rows []childRow
 	for _, e := range f.children {

@@ -257,7 +257,7 @@ func (m *model) advanceRevival(t *task) bool {
 	return true
 }
 
-// hasCycle reports whether READY tasks wait for each other (G14).
+// hasCycle reports whether tasks wait for each other (G14).
 func (m *model) hasCycle() bool {
 	edges := map[string][]string{}
 	for _, t := range m.where(func(t *task) bool { return t.is(ready) }) {
@@ -269,6 +269,11 @@ func (m *model) hasCycle() bool {
 			for _, e := range t.members {
 				edges[t.id] = append(edges[t.id], e.id)
 			}
+		}
+	}
+	for _, t := range m.where(func(t *task) bool { return t.is(running) || t.is(ready) && t.suspended && t.due.After(m.now) }) {
+		for _, wait := range t.openWaits() {
+			edges[t.id] = append(edges[t.id], wait.needed()...)
 		}
 	}
 	return cyclic(edges)
