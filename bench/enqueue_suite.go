@@ -11,9 +11,9 @@ func (o *options) selectEnqueues() error {
 	if o.only != "" || o.cells.re != nil || o.systems.re != nil {
 		return errors.New("--enqueues cannot be combined with --only, --cells or --systems")
 	}
-	o.only, o.interleave = "W1,W2,W4,W11,W21,W22,W23", true
+	o.only, o.interleave = "W1,W2,W4,W21,W22,W23", true
 	return errors.Join(
-		o.cells.set(`^new keys, (1|8|(16|64) callers on 8) |^duplicates of 1000 tasks, 8 |^1,000 new keys a call, . connections?$|kept for|^kinds|transaction`),
+		o.cells.set(`^new keys, (1|8|(16|64) callers on 8) |^duplicates of 1000 tasks, 8 |^1,000 new keys a call, . connections?$|^kinds|transaction`),
 		o.systems.set(`^(pgqueue(, (no options|window keys|key from the payload|LATEST))?|River.*|graphile.*)$`),
 	)
 }
@@ -22,9 +22,8 @@ func (o *options) selectEnqueues() error {
 // only large enough to check that every measurement works.
 func enqueueScale(s scale, quick bool) scale {
 	s.rounds, s.cell, s.warm = 3, time.Second, 300*time.Millisecond
-	s.sustained, s.retention = 600_000, 20*time.Second
 	if quick {
-		s.rounds, s.cell, s.warm, s.sustained = 1, 200*time.Millisecond, 100*time.Millisecond, 1000
+		s.rounds, s.cell, s.warm = 1, 200*time.Millisecond, 100*time.Millisecond
 	}
 	return s
 }

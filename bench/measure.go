@@ -17,11 +17,8 @@ type sample struct {
 	ServerMicros *float64           `json:"server_cpu_us_per_task,omitempty"`
 	ClientMicros float64            `json:"client_cpu_us_per_task"`
 	Extra        map[string]float64 `json:"extra,omitempty"`
-	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
-	// Some workloads divide a run into consecutive intervals. Windows[i] is the rate during interval i, and Megabytes[i] is the total size
-	// of the tables at its end.
-	Megabytes []float64 `json:"windows_table_megabytes,omitempty"`
-	Timeline  []point   `json:"timeline,omitempty"`
+	Windows      []float64          `json:"windows_tasks_per_second,omitempty"` // the rate in each of consecutive intervals
+	Timeline     []point            `json:"timeline,omitempty"`
 }
 
 // meter is a reading of the WAL position and of the CPU time of the server and this process.

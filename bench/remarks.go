@@ -64,11 +64,6 @@ func (g group) remarks(v variant) string {
 	switch g.Workload {
 	case "W5":
 		add("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
-	case "W11":
-		for i, rate := range v.Samples[0].Windows {
-			add("%.0f/s", rate)
-			add("%.0f MB", v.Samples[0].Megabytes[i])
-		}
 	case "W24":
 		list = liveSnapshotRemarks(v.Samples[0])
 	case "W25":

@@ -21,8 +21,6 @@ type scale struct {
 	quietLatencies  int                // W6: the same for tasks that are 2 s apart
 	pending         int                // W18, W27, W28, W29: tasks in the long backlog
 	sequencedTasks  int                // W27: tasks in the 1,000 sequences
-	sustained       int                // W11: tasks to run; 0 skips the workload
-	retention       time.Duration      // W11: how long finished tasks are kept
 	waiting         int                // W12: tasks that wait for a resource key
 	serialTasks     int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
 	rateLimitLength time.Duration      // W12: duration of the run under a rate limit
@@ -46,7 +44,6 @@ func newScale(o options) scale {
 	s := scale{
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
 		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, sequencedTasks: 100_000,
-		sustained: 3_000_000, retention: time.Minute,
 		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, members: 10_000,
 		quietLatencies: 15, fleets: true, endToEnd: 100_000,
 	}

@@ -33,7 +33,7 @@ type variant struct {
 
 func workloads() []workload {
 	return []workload{
-		workload1(), workload2(), workload4(), workload5(), workload6(), workload11(), workload12(), workload15(), workload16(),
+		workload1(), workload2(), workload4(), workload5(), workload6(), workload12(), workload15(), workload16(),
 		workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(),
 		workload26(), workload27(), workload28(), workload29(), workload30(), workload31(), workload32(), workload33(),
 	}
