@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -50,6 +51,21 @@ func TestQ32_Consequences(t *testing.T) {
 	e.WantStatus(t, ids[3], gen.TaskStatusReady)
 	e.WantStatus(t, refund, gen.TaskStatusDiscarded)
 	e.WantDue(t, parent, ids[1], ids[4])
+}
+
+// Q32: replacing a member discards its group, which passes its turn to a selected task. That is not another task which starts.
+func TestQ32_ReplacedTaskIsNoConsequence(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t)
+	ids := sendItems(t, e, "", `"after": [1], "continue_sequence": true, S`, "S")
+	e.Wake(t)
+	replace := bulk.Copy(pgqueue.CopyOptions{DiscardOriginal: true})
+	plan, err := bulk.Prepare(t.Context(), e.Client(t), replace, []pgqueue.TaskID{ids[0], ids[2]})
+	NoError(t, err)
+	if got, err := plan.Consequences(t.Context()); err != nil || len(got) != 1 || got[0].Kind != bulk.Discarded {
+		t.Errorf("the consequences are %v, %v; want only the group's discard", got, err)
+	}
 }
 
 func hiddenInputs(page string) url.Values {

@@ -236,6 +236,11 @@ func (p *Plan) predictGroups(ctx context.Context, f *forecast, joins map[pgqueue
 	if err != nil {
 		return err
 	}
-	f.addAftermath(graph.AfterReplacing(ended))
+	after, replaced := graph.AfterReplacing(ended), map[pgqueue.TaskID]bool{}
+	for _, id := range p.ids {
+		replaced[id] = !f.stays(id)
+	}
+	after.Released = slices.DeleteFunc(after.Released, func(n *waitgraph.Node) bool { return replaced[n.TaskID] })
+	f.addAftermath(after)
 	return p.predictRevivals(ctx, f, graph, revived)
 }
