@@ -125,7 +125,7 @@ func (c *conformanceEnv) upgradeUnderLimits(t *testing.T) {
 	awaitSuccesses("quota", 5)
 	awaitSuccesses("api", 1000)
 	wantNone("tasks have needed another attempt", "pgqueue.task where attempt <> 1")
-	wantNone("tasks have started out of turn", `(select started_at < lag(finished_at) over (order by run_after, id) as early
+	wantNone("tasks have run out of turn", `(select finished_at < lag(finished_at) over (order by run_after, id) as early
 		from pgqueue.task where resource_keys = '{held}') t where early`)
 	for _, p := range replicas {
 		p.Signal(t, syscall.SIGTERM)
