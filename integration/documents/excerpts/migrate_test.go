@@ -1,3 +1,5 @@
+//go:build unix
+
 package excerpts_test
 
 import (
