@@ -1,6 +1,7 @@
 package operate_test
 
 import (
+	"fmt"
 	"html"
 	"net/http"
 	"net/url"
@@ -54,18 +55,19 @@ func TestQ32_Consequences(t *testing.T) {
 }
 
 // Q32: replacing a member discards its group, which passes its turn to a selected task. That is not another task which starts.
+// A selected task whose copy is refused is one.
 func TestQ32_ReplacedTaskIsNoConsequence(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := NewEnv(t)
-	ids := sendItems(t, e, "", `"after": [1], "continue_sequence": true, S`, "S")
+	ids := sendItems(t, e, "", `"after": [1], "continue_sequence": true, S`, "S", `"task_name": "refused", "after": [1], ANYWAY`)
 	e.Wake(t)
 	replace := bulk.Copy(pgqueue.CopyOptions{DiscardOriginal: true})
-	plan, err := bulk.Prepare(t.Context(), e.Client(t), replace, []pgqueue.TaskID{ids[0], ids[2]})
+	plan, err := bulk.Prepare(t.Context(), e.Client(t), replace, []pgqueue.TaskID{ids[0], ids[2], ids[3]})
 	NoError(t, err)
-	if got, err := plan.Consequences(t.Context()); err != nil || len(got) != 1 || got[0].Kind != bulk.Discarded {
-		t.Errorf("the consequences are %v, %v; want only the group's discard", got, err)
-	}
+	got, err := plan.Consequences(t.Context())
+	NoError(t, err)
+	WantInOutput(t, fmt.Sprint(got), "[1 other task will stop waiting and can start: refused 1 other task will be discarded: send]")
 }
 
 func hiddenInputs(page string) url.Values {

@@ -217,18 +217,18 @@ func (c *copying) predictCopies(ctx context.Context, f *forecast) error {
 			f.add(FailureTask, id, name)
 		}
 	}
-	return c.predictGroups(ctx, f, c.joins)
+	return c.predictGroups(ctx, f)
 }
 
 // predictGroups adds the consequences of replacing members. For a group, that is a retry if the copy joins it, and otherwise a discard.
-func (p *Plan) predictGroups(ctx context.Context, f *forecast, joins map[pgqueue.TaskID]bool) error {
+func (c *copying) predictGroups(ctx context.Context, f *forecast) error {
 	var ended, revived []*waitgraph.Node
-	graph, err := waitgraph.Load(ctx, p.client, oldestFirst(slices.Collect(maps.Keys(joins))), func(n *waitgraph.Node) error {
+	graph, err := waitgraph.Load(ctx, c.client, oldestFirst(slices.Collect(maps.Keys(c.joins))), func(n *waitgraph.Node) error {
 		switch {
 		case f.stays(n.TaskID):
-		case !joins[n.TaskID] && n.Status == pgqueue.Ready:
+		case !c.joins[n.TaskID] && n.Status == pgqueue.Ready:
 			ended = append(ended, n)
-		case joins[n.TaskID] && !n.Pending():
+		case c.joins[n.TaskID] && !n.Pending():
 			revived = append(revived, n)
 		}
 		return nil
@@ -237,10 +237,10 @@ func (p *Plan) predictGroups(ctx context.Context, f *forecast, joins map[pgqueue
 		return err
 	}
 	after, replaced := graph.AfterReplacing(ended), map[pgqueue.TaskID]bool{}
-	for _, id := range p.ids {
-		replaced[id] = !f.stays(id)
+	for _, id := range c.ids {
+		replaced[id] = !f.stays(id) && !c.unfit.has(id)
 	}
 	after.Released = slices.DeleteFunc(after.Released, func(n *waitgraph.Node) bool { return replaced[n.TaskID] })
 	f.addAftermath(after)
-	return p.predictRevivals(ctx, f, graph, revived)
+	return c.predictRevivals(ctx, f, graph, revived)
 }
