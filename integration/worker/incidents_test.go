@@ -154,7 +154,7 @@ func TestWorkerStopsOnDeadConnections(t *testing.T) {
 	h.AwaitStatus(t, id, pgqueue.Successful)
 	network.Each(func(c *LossyConn) { c.Close() })
 	stop()
-	h.AwaitRow(t, "select where not exists (select from pgqueue.lease where closed_at is null)")
+	h.AwaitRow(t, "select count(*) from pgqueue.lease where closed_at is null having count(*) = 0", new(int))
 }
 
 func TestWorkerCommandStoppedWhileConnecting(t *testing.T) {
