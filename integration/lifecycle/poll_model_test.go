@@ -148,7 +148,9 @@ func (m *wakeModel) missing() *wakeWorker {
 // check allows one periodic poll that starts a task for each worker that has died. One that only finds a task's key full is not counted,
 // because that task could not have started.
 func (m *wakeModel) check() {
-	blocked := func() int { return Value[int](m.t, m.Pool, "select count(waits_for) from pgqueue.task_view where namespace = $1", m.NS) }
+	blocked := func() int {
+		return Value[int](m.t, m.Pool, "select count(waits_for) from pgqueue.task_view where namespace = $1", m.NS)
+	}
 	for w := m.missing(); w != nil; w = m.missing() {
 		if m.deaths == 0 {
 			m.failf("%s has missed a task", w.name)

@@ -3,7 +3,7 @@
 create or replace function pgqueue._warn_of_many_ids(p_name text, p_ids uuid[])
 returns void
 language plpgsql
-stable
+immutable
 parallel safe
 as $$
 begin
