@@ -29,19 +29,26 @@ func (q *pgqueueQueue) archive(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-// untilArchived waits until the running worker has archived every task. It returns at once if the system does not archive.
+// untilArchived archives what the running worker has left, and waits for any batch that the worker is archiving. It does not wait for the
+// worker's next archiving step, because that would measure seconds of idle time. It returns at once if the system does not archive.
 func untilArchived(ctx context.Context, q queue) error {
 	a, ok := q.(archiver)
 	if !ok {
 		return nil
 	}
-	if err := waitWhile(ctx, a.unarchived); err != nil {
+	err := waitWhile(ctx, func(ctx context.Context) (bool, error) {
+		if _, err := archiveRest(ctx, q); err != nil {
+			return false, err
+		}
+		return a.unarchived(ctx)
+	})
+	if err != nil {
 		return fmt.Errorf("tasks are settled but not archived: %w", err)
 	}
 	return nil
 }
 
-// archiveRest archives the finished tasks that a stopped worker has left, and returns how long that took.
+// archiveRest archives the finished tasks that a worker has left, and returns how long that took.
 func archiveRest(ctx context.Context, q queue) (took time.Duration, err error) {
 	start := time.Now()
 	for a, more := q.(archiver); more && err == nil; {

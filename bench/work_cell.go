@@ -58,7 +58,7 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	// Normally the measurement ends when no task is pending and the worker has archived all of them. With c.backlog, tasks always remain
+	// Normally the measurement ends when no task is pending and all of them are archived. With c.backlog, tasks always remain
 	// pending, and with c.keep, the old rows can make untilFinished's query slow. In those two cases (byHandlers), the duration is computed
 	// from the handlers' start times instead, plus the time that it takes to archive what the worker has left.
 	byHandlers := c.backlog > 0 || c.keep
