@@ -241,6 +241,41 @@ func TestM7_CleanupWaits(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
+// M7: a busy queue always has short transactions open. They must not count as an old snapshot, also if they end while maintenance runs.
+func TestM7_ShortTransactionsDoNotDeferCleanup(t *testing.T) {
+	slow.Test(t)
+	e, clock := NewClockEnv(t, pgtest.Alone())
+	clock.Stop(t, Noon)
+	conn, lease := e.Session(t, ReadCommitted), e.Lease(t, time.Hour)
+	for _, table := range []string{"task_live", "task_history"} { // an automatic ANALYZE would hold a snapshot of its own
+		Exec(t, conn, "alter table pgqueue."+table+" set (autovacuum_enabled = off)")
+	}
+	for range 4 {
+		Exec(t, conn, "select count(*) from pgqueue.enqueue_arrays(array_fill('work'::text, '{4000}'), namespace => $1::text)", e.NS)
+		Exec(t, conn, `select count(*) from (select array_agg(id) as ids, array_agg(lease_number) as numbers
+			from pgqueue.claim($2::uuid, max_tasks => 4000, namespace => $1::text)) c,
+			pgqueue.complete_many(c.ids, c.numbers, namespace => $1::text)`, e.NS, lease)
+	}
+	archive := func(step string, want int) {
+		t.Helper()
+		Exec(t, conn, "select pgqueue.archive_step($1::text)", e.NS)
+		if left := Value[int](t, conn, "select count(*) from pgqueue.task_live where namespace = $1::text", e.NS); left != want {
+			t.Fatalf("%s: %d tasks are not archived, want %d", step, left, want)
+		}
+	}
+	release := e.HoldSnapshot(t)
+	archive("the first allowance", 11000)
+	// Like prune_step, archive several batches in one transaction.
+	Exec(t, conn, "begin")
+	Exec(t, conn, "select from pg_stat_activity")
+	archive("the second allowance", 6000)
+	archive("beside a snapshot that has just begun", 1000)
+	release()
+	clock.Forward(t, 2*time.Second)
+	archive("after that snapshot has ended", 0)
+	Exec(t, conn, "commit")
+}
+
 // M7: archiving and pruning must not leave a multixact in the xmax of the rows that they delete. An index scan normally marks the entry of
 // a deleted row as dead, so that later scans skip it, but it does not if xmax is a multixact. Each pruning step would then visit every row
 // that was deleted since the last vacuum.

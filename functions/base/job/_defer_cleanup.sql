@@ -4,7 +4,8 @@
 --
 -- The row 'snapshot' in chore stores an allowance: the number of rows that maintenance may delete before it checks for old snapshots again.
 -- When the allowance is used up, maintenance waits until every snapshot that is older than the start of that allowance has ended. It then
--- gets a new allowance.
+-- gets a new allowance. An allowance lasts at least a second: a busy queue can use one up in milliseconds, and its own short transactions
+-- would then count as old snapshots.
 --
 -- If maintenance had to wait, the new allowance is twice as large. Otherwise it is half as large, but at least v_min_allowance. The
 -- doubling matters where some long-lived snapshot is always open, as on a busy standby. Maintenance must then wait after every allowance,
@@ -16,8 +17,9 @@ volatile
 as $$
 declare
 	v_min_allowance constant bigint := 5000::bigint;
-	-- The JSON object that is stored in the row 'snapshot'. 'allowance' is the current allowance, in rows. 'xid' and 'deleted' are the
-	-- transaction ID and the value of v_deleted when that allowance began. The key 'waiting' is present while cleanup is deferred.
+	v_now constant timestamptz := pgqueue._now();
+	-- The JSON object that is stored in the row 'snapshot'. 'allowance' is the current allowance, in rows. 'since', 'xid' and 'deleted' are
+	-- the time, the transaction ID and the value of v_deleted when that allowance began. 'waiting' is present while cleanup is deferred.
 	v_state jsonb;
 	v_deleted bigint;
 	v_allowance bigint;
@@ -30,16 +32,19 @@ begin
 	-- from task_live and c.finished - c.kept from task_history, for a total of 2 * c.finished - c.kept.
 	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
 	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
-	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then
+	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance
+		or v_now - (v_state ->> 'since')::timestamptz between interval '0' and interval '1 second' then
 		return false;
 	end if;
+	-- PostgreSQL caches the list of sessions until the transaction ends, and prune_step gets here once per batch.
+	perform pg_stat_clear_snapshot();
 	v_waiting := pgqueue._old_snapshot_exists((v_state ->> 'xid')::bigint) is true;
 	if v_waiting and v_state ? 'waiting' then
 		return true;
 	elsif v_waiting then
 		v_position := (v_state || '{"waiting": true}')::text;
 	else
-		v_position := jsonb_build_object('xid', pg_current_xact_id()::text::bigint, 'deleted', v_deleted,
+		v_position := jsonb_build_object('since', v_now, 'xid', pg_current_xact_id()::text::bigint, 'deleted', v_deleted,
 			'allowance', case when v_state ? 'waiting' then 2 * v_allowance else greatest(v_allowance / 2, v_min_allowance) end)::text;
 	end if;
 	if (pgqueue._lock_job(p_namespace, 'snapshot', 'infinity')).name is not null then
