@@ -11,19 +11,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/hammer"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// runHammer runs the stress test in a new database, after executing the SQL statements in before. It returns the stress test's output.
-func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error) {
+// runHammer runs the stress test in a new database, after injecting the faults. It returns the stress test's output.
+func runHammer(t *testing.T, o hammer.Options, faults ...fault) (string, error) {
 	t.Helper()
 	db := pgtest.New(t)
 	conn := db.Conn(t)
-	for _, statement := range before {
-		Exec(t, conn, statement)
+	for _, inject := range faults {
+		inject(t, conn)
 	}
 	var out bytes.Buffer
 	o.DatabaseURL, o.Out, o.Log, o.Random = db.URL(), &out, t.Output(), slow.Rand(t, 0)
@@ -92,11 +95,24 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 	}
 }
 
-// editFunction returns a statement that replaces a fragment of a function's definition, or fails if there is no such fragment.
-func editFunction(name, fragment, replacement string) string {
-	return fmt.Sprintf(`do $$ declare v_text text := pg_get_functiondef('pgqueue.%[1]s'::regproc); begin
-		assert strpos(v_text, '%[2]s') > 0, '%[1]s lacks "%[2]s"';
-		execute replace(v_text, '%[2]s', '%[3]s'); end $$;`, name, fragment, replacement)
+// A fault breaks the installation before the stress test runs.
+type fault func(*testing.T, *pgx.Conn)
+
+func execute(script string) fault {
+	return func(t *testing.T, conn *pgx.Conn) {
+		if strings.Contains(script, "create trigger") {
+			NotOnCitus(t, "it sets a trigger on a table of the queue")
+		}
+		for statement := range strings.SplitAfterSeq(script, "$$;") {
+			Exec(t, conn, statement)
+		}
+	}
+}
+
+func mutate(edits ...mutation.Edit) fault {
+	return func(t *testing.T, conn *pgx.Conn) {
+		NoError(t, mutation.Mutation{Name: t.Name(), Edits: edits}.Apply(t.Context(), conn))
+	}
 }
 
 // The stress test must detect each of these injected faults, or passing it would prove nothing.
@@ -106,35 +122,36 @@ func TestHammerFindsFaults(t *testing.T) {
 	byKey := hammer.Options{Sessions: 8, Keys: 3, Workers: 4, Duration: time.Minute, FailFast: true}
 	batches := hammer.Options{Sessions: 8, Keys: 6, Workers: 4, Batches: true, Rounds: 3000, FailFast: true}
 	limits := hammer.Options{Sessions: 8, Keys: 4, Limits: true, Backlog: 300, Duration: time.Minute, FailFast: true}
-	for name, fault := range map[string]struct {
+	for name, c := range map[string]struct {
 		options hammer.Options
-		sql     string
+		fault   fault
 		want    string
 	}{
-		"keys that are no keys": {byKey, `create or replace function pgqueue._lock_key(p_task_name text, p_active_key text) returns uuid language sql volatile as
-			$$ select case when p_active_key is not null then gen_random_uuid() end $$`, "of the same key was claimed"},
-		"a task without its key": {byKey, `create function public.fault() returns trigger language plpgsql as $$
+		"keys that are no keys": {byKey, execute(`create or replace function pgqueue._lock_key(p_task_name text, p_active_key text) returns uuid language sql volatile as
+			$$ select case when p_active_key is not null then gen_random_uuid() end $$`), "of the same key was claimed"},
+		"a task without its key": {byKey, execute(`create function public.fault() returns trigger language plpgsql as $$
 			begin delete from pgqueue.unique_lock where task_id = new.id; return new; end $$;
-			create trigger fault after insert on pgqueue.task for each row execute function public.fault()`, "of the same key was claimed|was running throughout|a pending task holds its active key"},
-		"an error": {byKey, `create function public.fault() returns trigger language plpgsql as $$
+			create trigger fault after insert on pgqueue.task for each row execute function public.fault()`), "of the same key was claimed|was running throughout|a pending task holds its active key"},
+		"an error": {byKey, execute(`create function public.fault() returns trigger language plpgsql as $$
 			begin raise 'fault'; end $$;
-			create trigger fault before insert on pgqueue.task for each row execute function public.fault()`, "error: ERROR: fault"},
-		"no order among batches": {batches, editFunction("_take_keys", "(key, id) order by i.key", "(key, id) order by i.id"),
+			create trigger fault before insert on pgqueue.task for each row execute function public.fault()`), "error: ERROR: fault"},
+		"no order among batches": {batches,
+			mutate(mutation.Edit{Function: "_take_keys", Old: "(key, id) order by i.key", New: "(key, id) order by i.id"}),
 			"deadlocks [1-9]"},
-		"a place too many": {limits, editFunction("_read_rooms", "v_key.capacity - ", "v_key.capacity + 1 - "), "tasks run with key"},
-		"no rate":          {limits, editFunction("_read_rooms", "if v_rated", "if false"), "tasks with key rate started within"},
+		"a place too many": {limits,
+			mutate(mutation.Edit{Function: "_read_rooms", Old: "v_key.capacity - ", New: "v_key.capacity + 1 - "}), "tasks run with key"},
+		"no rate": {limits,
+			mutate(mutation.Edit{Function: "_read_rooms", Old: "if v_rated", New: "if false"}), "tasks with key rate started within"},
 		"an end that wakes nobody, and no sweep": {limits,
-			editFunction("_wake", "limit l.slots", "limit 0") + editFunction("_wake_tasks", "o.ctid = any (p_rows)", "false"),
+			mutate(mutation.Edit{Function: "_wake", Old: "limit l.slots", New: "limit 0"},
+				mutation.Edit{Function: "_wake_tasks", Old: "o.ctid = any (p_rows)", New: "false"}),
 			"have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if strings.Contains(fault.sql, "create trigger") {
-				NotOnCitus(t, "it sets a trigger on a table of the queue")
-			}
 			t.Parallel()
-			out, err := runHammer(t, fault.options, strings.SplitAfter(fault.sql, "$$;")...)
-			if !errors.Is(err, hammer.ErrNotOK) || !regexp.MustCompile(fault.want).MatchString(out) || !strings.HasSuffix(out, ": FAILED\n") {
-				t.Errorf("%s%v; want a report of %q", out, err, fault.want)
+			out, err := runHammer(t, c.options, c.fault)
+			if !errors.Is(err, hammer.ErrNotOK) || !regexp.MustCompile(c.want).MatchString(out) || !strings.HasSuffix(out, ": FAILED\n") {
+				t.Errorf("%s%v; want a report of %q", out, err, c.want)
 			}
 		})
 	}

@@ -36,7 +36,7 @@ func FromEnv(ctx context.Context, conn *pgx.Conn) error {
 	}
 	for _, m := range All {
 		if m.Name == name {
-			return m.apply(ctx, conn)
+			return m.Apply(ctx, conn)
 		}
 	}
 	return fmt.Errorf("%s: there is no mutation %q", Env, name)
@@ -46,7 +46,8 @@ func FromEnv(ctx context.Context, conn *pgx.Conn) error {
 // longer in the function.
 const ApplyError = "mutation not applied"
 
-func (m Mutation) apply(ctx context.Context, conn *pgx.Conn) error {
+// Apply makes the edits in the database. Each fragment must occur exactly once in its function.
+func (m Mutation) Apply(ctx context.Context, conn *pgx.Conn) error {
 	definitions := map[string]string{}
 	for _, edit := range m.Edits {
 		text, read := definitions[edit.Function]
