@@ -236,11 +236,17 @@ func (c *copying) predictGroups(ctx context.Context, f *forecast) error {
 	if err != nil {
 		return err
 	}
-	after, replaced := graph.AfterReplacing(ended), map[pgqueue.TaskID]bool{}
-	for _, id := range c.ids {
-		replaced[id] = !f.stays(id) && !c.unfit.has(id)
+	after, starts := graph.AfterReplacing(ended), map[pgqueue.TaskID]bool{}
+	for _, n := range after.Released {
+		starts[n.TaskID] = true
 	}
-	after.Released = slices.DeleteFunc(after.Released, func(n *waitgraph.Node) bool { return replaced[n.TaskID] })
+	// A released task does not start if it is replaced too.
+	for _, id := range c.ids {
+		if starts[id] {
+			starts[id] = f.stays(id) || c.unfit.has(id)
+		}
+	}
+	after.Released = slices.DeleteFunc(after.Released, func(n *waitgraph.Node) bool { return !starts[n.TaskID] })
 	f.addAftermath(after)
 	return c.predictRevivals(ctx, f, graph, revived)
 }
