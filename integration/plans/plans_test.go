@@ -67,8 +67,8 @@ type scan struct {
 // scans lists the functions that may exceed maxRows, because they are meant to read a whole namespace or a large batch. Their reads must
 // still be linear in the number of rows.
 var scans = map[string]scan{
-	"check_invariants":        {60, "checks every row against each rule"},
-	"diagnose":                {40, "counts pending tasks, and samples up to 5,000 rows for each check"},
+	"check_invariants":        {80, "checks every row against each rule"},
+	"diagnose":                {70, "reads the pending tasks a few times for each check"},
 	"recount_tasks":           {8, "counts every task"},
 	"queue_stats":             {8, "counts the tasks that are not archived"},
 	"queue_activity":          {8, "counts the tasks that are not archived"},
@@ -118,7 +118,13 @@ var states = map[string]string{
 	"one task": `select pgqueue.complete(
 		scenario.start('{ns}', pgqueue.open_lease('w', namespace => '{ns}'), '{}'), 1, namespace => '{ns}')`,
 	"another namespace": `select scenario.fixture('other', false)`,
+	// Vacuum shrinks neither task_live nor its indexes, so after a backlog they have many pages for each row.
+	"drained":        backlog + `analyze pgqueue.task_live; delete from pgqueue.task_live`,
+	"nearly drained": backlog + `delete from pgqueue.task_live where id not in (select id from pgqueue.task_live order by id desc limit 3)`,
 }
+
+const backlog = `select pgqueue.enqueue_arrays(array_fill('old'::text, '{10000}'),
+	queues => array_fill('old'::text, '{10000}'), namespace => '{ns}');`
 
 // Every public function reads a bounded number of rows after the tables have grown. The test checks this in a session that cached its plans
 // while the tables were small, and in a new session that makes its plans from the outdated statistics.
