@@ -211,6 +211,31 @@ func TestS9_LinesDoNotWaitForEachOther(t *testing.T) {
 	}
 }
 
+// S5, S9: a task that stands for the tasks of another line must not hold them up while its third key is full.
+func TestS9_ThirdKeyHoldsUpNoOtherTask(t *testing.T) {
+	t.Parallel()
+	q := newLineEnv(t)
+	add := func(keys string) uuid.UUID { return q.load(1, "'resource_keys', '{"+keys+"}'::text[]")[0] }
+	onC := q.starts(add("c"))
+	add("a,b,c")
+	withoutA := add("b,c")
+	q.starts()
+	onB := q.starts(add("b"))
+	q.load(1, "'resource_keys', '{a,b}'::text[], 'run_after', pgqueue._now() - interval '10 seconds'")
+	q.starts()
+	q.complete(onC)
+	q.starts() // the task with three keys moves from the line of c to that of b
+	q.starts(add("a"))
+	q.complete(onB)
+	var started []gen.ClaimedTask
+	for range 3 { // each of the two tasks with key a may take a claim to move on
+		started = append(started, q.ClaimMany(t, q.Pool, q.lease, 100)...)
+	}
+	if len(started) != 1 || started[0].ID != withoutA {
+		t.Errorf("%d tasks started, want only the one whose keys are free", len(started))
+	}
+}
+
 // S6: tasks whose first key has become free are soon listed with the key that still blocks them.
 func TestS6_ListedWithTheKeyThatIsFull(t *testing.T) {
 	t.Parallel()

@@ -21,7 +21,7 @@ begin
 				order by t.run_after, t.id limit 1
 			) f
 			left join lateral (
-				-- The first task without other_key, or else the last one that is read.
+				-- The first task that the scout does not stand for, or else the last one that is read.
 				select s.run_after, s.id
 				from (
 					select n.*, lead(n.id) over (order by n.run_after, n.id) as next_id
@@ -32,7 +32,9 @@ begin
 						order by t.run_after, t.id limit 5 * {{ template "max skipped" }}
 					) n
 				) s
-				where l.other_key <> all (s.resource_keys) or s.next_id is null
+				where s.next_id is null or not {{ template "scouted" "r.key" }}
+					-- This claim has not saved its own scouts yet.
+					or s.id in (select n.scout from unnest(p_rooms) o cross join lateral unnest(o.lines) n)
 				order by s.run_after, s.id limit 1
 			) o on true)
 		from unnest(p_rooms) with ordinality r

@@ -33,6 +33,9 @@ begin
 		for i in 1 .. cardinality((p_rooms[v_index]).lines) loop
 			if ((p_rooms[v_index]).lines[i]).other_key = any (v_task.keys) then
 				p_rooms[v_index].lines[i].scout := null;
+				if ((p_rooms[v_index]).lines[i]).other_key <> v_task.line_key then -- the next scout's scans must not begin past this task
+					p_rooms[v_index].lines[i].other_key := null;
+				end if;
 			end if;
 		end loop;
 		v_index := (v_indexes -> v_task.line_key)::integer;

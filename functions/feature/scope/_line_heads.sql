@@ -2,6 +2,17 @@
 {{- define "in line" -}}
 t.namespace = p_namespace and t.waits_for = pgqueue._key_wait({{ . }}) and t.queue = l.queue and t.priority = l.priority
 {{- end -}}
+{{- /* Whether the scout of the line l, of the key that is the argument, stands for the task s. It does not for the scout of a third key's
+line, because the tasks in that line may lack other_key. */ -}}
+{{- define "scouted" -}}
+(l.other_key = any (s.resource_keys) and case when cardinality(s.resource_keys) = 2 then true else (
+				select true
+				from unnest(array_remove(array_remove(s.resource_keys, l.other_key), {{ . }})) third (key)
+				cross join lateral ({{ template "key state" "third.key" }}) k
+				cross join lateral unnest(k.lines) origin
+				where origin.scout = s.id and origin.other_key = {{ . }}
+				limit 1) is null end)
+{{- end -}}
 {{- define "collect heads" -}}
 select array_agg({{ template "contender" "false" }} order by t.queue, t.priority desc, t.run_after, t.id) into v_heads
 		from rows from (unnest(v_keys), unnest(v_limits), unnest(v_lines)) l (key, wanted)
@@ -75,7 +86,7 @@ begin
 				{{ template "scan line" }}
 				limit case when l.scout is null then l.wanted else {{ template "max skipped" }} end
 			) s
-			where l.scout is null or l.other_key <> all (s.resource_keys) or s.number = {{ template "max skipped" }}
+			where l.scout is null or not {{ template "scouted" "l.key" }} or s.number = {{ template "max skipped" }}
 			limit l.wanted
 		) t;
 	elsif v_lines is not null then
