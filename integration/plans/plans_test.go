@@ -67,8 +67,8 @@ type scan struct {
 // scans lists the functions that may exceed maxRows, because they are meant to read a whole namespace or a large batch. Their reads must
 // still be linear in the number of rows.
 var scans = map[string]scan{
-	"check_invariants":        {80, "checks every row against each rule"},
-	"diagnose":                {70, "reads the pending tasks a few times for each check"},
+	"check_invariants":        {60, "checks every row against each rule"},
+	"diagnose":                {40, "reads the pending tasks a few times for each check"},
 	"recount_tasks":           {8, "counts every task"},
 	"queue_stats":             {8, "counts the tasks that are not archived"},
 	"queue_activity":          {8, "counts the tasks that are not archived"},
@@ -123,6 +123,9 @@ var states = map[string]string{
 	"nearly drained": backlog + `delete from pgqueue.task_live where id not in (select id from pgqueue.task_live order by id desc limit 3)`,
 }
 
+// drainedPasses replaces the limits of scans in the drained states, where these functions' plans read the namespace a few more times.
+var drainedPasses = map[string]int64{"check_invariants": 80, "diagnose": 70}
+
 const backlog = `select pgqueue.enqueue_arrays(array_fill('old'::text, '{10000}'),
 	queues => array_fill('old'::text, '{10000}'), namespace => '{ns}');`
 
@@ -156,8 +159,12 @@ func TestPlans(t *testing.T) {
 			}
 			admin.exec(t, "select scenario.fill($1::text, $2::integer)", namespace, filled)
 
-			t.Run("cached", func(t *testing.T) { cached.check(t, scenarios, names) })
-			t.Run("fresh", func(t *testing.T) { connect(t, db).check(t, scenarios, names) })
+			var raised map[string]int64
+			if strings.HasPrefix(prepare, backlog) {
+				raised = drainedPasses
+			}
+			t.Run("cached", func(t *testing.T) { cached.check(t, scenarios, names, raised) })
+			t.Run("fresh", func(t *testing.T) { connect(t, db).check(t, scenarios, names, raised) })
 		})
 	}
 }
@@ -189,11 +196,11 @@ func (s *session) exec(t *testing.T, query string, args ...any) {
 	}
 }
 
-func (s *session) check(t *testing.T, scenarios []scenario.Scenario, names scenario.Names) {
+func (s *session) check(t *testing.T, scenarios []scenario.Scenario, names scenario.Names, raised map[string]int64) {
 	t.Helper()
 	for _, c := range scenarios {
 		rows, pages := int64(maxRows), int64(maxPages)
-		if passes := scans[c.Function].passes; passes > 0 {
+		if passes := max(scans[c.Function].passes, raised[c.Function]); passes > 0 {
 			rows, pages = passes*filled, passes*filled/rowsPerPage
 		}
 		t.Run(c.Name, func(t *testing.T) {
