@@ -94,13 +94,14 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 }
 
 // runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow job does not delay the others. A run's
-// timeout is the job's interval, clamped between one second and maintenanceTimeout. A run that times out is rolled back. So that a slow
-// server can still finish the work, the next run then gets twice the timeout, up to maintenanceTimeout.
+// timeout is that of the worker's other calls, but at least a second and the job's interval. A shorter one would add to the load of a slow
+// server, because a run that times out is rolled back and its connection replaced. So that such a server can still finish the work, the
+// next run then gets twice the timeout, up to maintenanceTimeout.
 //
 // The first run waits for a random part of the interval, including the job's stagger. Otherwise workers for many namespaces, which start
 // together and share a pool, would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	baseTimeout := min(max(c.interval, time.Second), maintenanceTimeout)
+	baseTimeout := min(max(c.interval, w.callTimeout(), time.Second), maintenanceTimeout)
 	limit := baseTimeout
 	sleep(ctx, rand.N(c.interval-maxStagger(c.interval)))
 	for pause := (*time.Duration)(nil); ; {

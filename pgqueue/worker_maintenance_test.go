@@ -84,3 +84,28 @@ func TestM8_WorkerStandsBy(t *testing.T) {
 		}
 	})
 }
+
+// M8: maintenance waits as long for a slow server as the worker's other calls do, because a timeout costs the server a new session.
+func TestM8_MaintenanceWaitsForSlowServer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var waits []time.Duration
+		job := w.sharedJob("wake", wakeInterval)
+		job.do = func(ctx context.Context) (*time.Duration, error) {
+			start := time.Now()
+			<-ctx.Done()
+			if waits = append(waits, time.Since(start)); len(waits) == 4 {
+				stop()
+			}
+			return new(time.Second), nil
+		}
+		w.jobs.report([]string{"wake"})
+		w.runPeriodically(ctx, job)
+		if want := []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute}; !slices.Equal(waits, want) {
+			t.Errorf("the runs timed out after %v, want %v", waits, want)
+		}
+	})
+}

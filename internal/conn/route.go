@@ -23,8 +23,12 @@ func ConfigureFailover(config *pgxpool.Config) {
 }
 
 const (
-	// stallTimeout is how long a call may take before failoverRoute.probe checks for a new primary. It is also the pause between probes.
+	// stallTimeout is how long a call may take before failoverRoute.probe checks for a new primary. It is also the shortest pause between probes.
 	stallTimeout = time.Second
+	// A primary that is slow to answer a probe is probably overloaded, and a fleet's probes would add a connection per worker and second.
+	// So the next probe waits probePauseFactor times as long as that one took, up to maxProbePause.
+	probePauseFactor = 20
+	maxProbePause    = 5 * time.Second
 	// sparePoolLifetime is how long calls bypass a pool that is stuck on an unresponsive host.
 	sparePoolLifetime = 5 * time.Minute
 )
@@ -222,8 +226,13 @@ func (r *failoverRoute) startProbe(ctx context.Context) {
 	go func() {
 		// Probes fail while there is no primary. Their errors are dropped, because the stalled calls report the outage.
 		configured := cmp.Or(r.pool.Config().ConnConfig.ConnectTimeout, hostTimeout)
+		start := time.Now()
 		err := r.probe(ctx, min(configured, hostTimeout))
-		time.AfterFunc(stallTimeout, func() { r.probing.Store(false) })
+		pause := stallTimeout
+		if err == nil {
+			pause = min(max(pause, probePauseFactor*time.Since(start)), maxProbePause)
+		}
+		time.AfterFunc(pause, func() { r.probing.Store(false) })
 		if err != nil && configured > hostTimeout && !r.slowProbing.Swap(true) {
 			defer r.slowProbing.Store(false)
 			_ = r.probe(ctx, configured)

@@ -2,15 +2,80 @@ package conn
 
 import (
 	"context"
+	"io"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
+
+// serveProbe answers like a primary that needs the given time for a login.
+func serveProbe(socket net.Conn, login time.Duration) error {
+	backend := pgproto3.NewBackend(socket, socket)
+	if _, err := backend.ReceiveStartupMessage(); err != nil {
+		return err
+	}
+	time.Sleep(login)
+	backend.Send(&pgproto3.AuthenticationOk{})
+	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	if err := backend.Flush(); err != nil {
+		return err
+	}
+	if _, err := backend.Receive(); err != nil {
+		return err
+	}
+	backend.Send(&pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, 4)})
+	backend.Send(&pgproto3.DataRow{Values: [][]byte{[]byte("1"), []byte("t"), []byte("0"), []byte("f")}})
+	backend.Send(&pgproto3.CommandComplete{CommandTag: []byte("SELECT 1")})
+	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	if err := backend.Flush(); err != nil {
+		return err
+	}
+	_, err := io.Copy(io.Discard, socket)
+	return err
+}
+
+// L21: while calls are stalled, a primary that answers slowly gets fewer probes than one that answers at once.
+func TestProbesSpareSlowPrimary(t *testing.T) {
+	for login, want := range map[time.Duration]int32{10 * time.Millisecond: 30, 100 * time.Millisecond: 15, time.Second: 5} {
+		synctest.Test(t, func(t *testing.T) {
+			config, err := pgxpool.ParseConfig("postgres://user@127.0.0.1/db?sslmode=disable")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var probes atomic.Int32
+			config.ConnConfig.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+				probes.Add(1)
+				client, server := net.Pipe()
+				go func() {
+					if err := serveProbe(server, login); err != nil {
+						t.Errorf("server: %v", err)
+					}
+				}()
+				return client, nil
+			}
+			pool, err := pgxpool.NewWithConfig(t.Context(), config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer pool.Close()
+			r := &failoverRoute{pool: pool, tracker: newTracker(nil)}
+			for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+				r.startProbe(t.Context())
+			}
+			time.Sleep(time.Minute)
+			if got := probes.Load(); got != want {
+				t.Errorf("a primary that needs %s for a login got %d probes in 30 s, want %d", login, got, want)
+			}
+		})
+	}
+}
 
 // L21: if the pool has a long connect_timeout, one of the connections that probe for a new primary uses that timeout. While that probe
 // waits, further probes run with the shorter hostTimeout.
