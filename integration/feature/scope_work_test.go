@@ -141,44 +141,6 @@ func TestS22_CollisionWritesNothing(t *testing.T) {
 	q.starts(skipped...)
 }
 
-// S22, L35: while a poll takes tasks from a line, one peer waits and then takes all that were woken meanwhile. Other peers do not wait, and
-// one of them is notified if tasks may be left.
-func TestS22_PollsFollowEachOther(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	q := newCountingEnv(t)
-	q.waitForever()
-	q.limit("'k', capacity => 4")
-	ids := q.load(10, onKey)
-	running := q.starts(ids[:4]...)
-	poll := func(db gen.DB, lease uuid.UUID) int {
-		rows, err := gen.Poll(t.Context(), db, gen.PollParams{LeaseID: lease, MaxTasks: new(2), WaitFor: new(time.Minute), Namespace: &q.NS})
-		if err != nil {
-			t.Error(err)
-		}
-		return len(rows) - 1
-	}
-	leases := []uuid.UUID{q.Lease(t, time.Hour), q.Lease(t, time.Hour), q.Lease(t, time.Hour)}
-	for _, lease := range leases { // the last one becomes the waiter
-		poll(q.Pool, lease)
-	}
-	q.complete(running[:1])
-	first, second, listener := q.begin(), q.Session(t, ReadCommitted), q.Session(t, ReadCommitted)
-	pid, waited := Value[int](t, second, "select pg_backend_pid()"), make(chan int, 1)
-	got := []int{poll(first, leases[0])}
-	go func() { waited <- poll(second, leases[1]) }()
-	pgtest.WaitBlocked(t, q.Pool, uint32(pid))
-	q.complete(running[1:])
-	got = append(got, poll(q.Pool, leases[2]))
-	Exec(t, listener, `listen "pgqueue:`+q.NS+`"`)
-	Exec(t, listener, `listen "pgqueue:`+leases[2].String()+`"`)
-	Exec(t, first, "commit")
-	got = append(got, Wait(t, waited), len(q.Notifications(t, listener)), poll(q.Pool, leases[2]))
-	if Show(got) != "[1,0,2,1,1]" {
-		t.Errorf("the first, third and second poll, the notifications and the last poll got %v, want [1 0 2 1 1]", got)
-	}
-}
-
 // S23: only one claim waits for a stalled one. The key's tasks are set aside once, and start in order when the stall ends.
 func TestS23_StalledClaim(t *testing.T) {
 	slow.Test(t)

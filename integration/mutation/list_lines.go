@@ -32,6 +32,16 @@ var lines = []Mutation{
 		Tests: "TestS22_PollsFollow",
 	},
 	{
+		Name:  "gate only for workers that listen",
+		Edits: []Edit{{"poll", "poll.queue_slots, true)", "poll.queue_slots, poll.wait_for is not null)"}},
+		Tests: "TestS24_",
+	},
+	{
+		Name:  "slow polls that overlap",
+		Edits: []Edit{{"_admit", "not v_alone and c.queued is null", "false"}},
+		Tests: "TestS24_",
+	},
+	{
 		Name:  "woken tasks that leave their line",
 		Edits: []Edit{{"_wake_tasks", "p_in_line and", "false and"}},
 		Tests: "TestS22_OverlappingClaims",

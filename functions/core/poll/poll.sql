@@ -39,7 +39,7 @@ begin
 
 	-- 1. Claim. The worker has no room for more if it got a task for each free slot, or a batch, which fills its one slot.
 	c := pgqueue._claim(v_namespace, poll.lease_id, null, poll.shuffle, coalesce(poll.max_tasks, 1), poll.prefetch, poll.prefetch_bytes,
-		poll.batch_of, poll.batch_wait, poll.queue_slots, poll.wait_for is not null);
+		poll.batch_of, poll.batch_wait, poll.queue_slots, true);
 	v_has_room := c.remaining > coalesce(poll.prefetch, 0) and (c.together is null or c.served is null);
 	if c.served is not null then
 		return query select t.*, null::interval, null::text[] from unnest(c.tasks) t;

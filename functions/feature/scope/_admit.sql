@@ -17,11 +17,22 @@ declare
 	v_tasks pgqueue.claimed_task[] := array[]::pgqueue.claimed_task[];
 	v_next integer := 1;
 begin
-	-- Close the gate (see _await_gate) if the tasks come from lines, or if claims are piling up on a key that they share.
-	if v_only_limited and (p_tasks[1 + cardinality(p_tasks) / 2]).line_key is not null then
+	-- Close the gate (see _await_gate) if the tasks come from lines, or if this claim is slow. Slow claims that overlap would take each
+	-- other for stalled, and blocking their keys' tasks would slow the server further.
+	if v_only_limited and ((p_tasks[1 + cardinality(p_tasks) / 2]).line_key is not null
+		or pgqueue._now() - c.now > interval '20 ms' + interval '0.1 ms' * cardinality(p_tasks)) then
 		v_alone := pgqueue._close_gate(c.gate);
+		if not v_alone and c.queued is null then -- a peer has closed it since this poll began, so come back and wait there
+			c.tasks := v_tasks;
+			c.exclusive := true;
+			c.yielding := true;
+			c.next_poll := interval '0';
+			return c;
+		end if;
 	end if;
 	v_result := pgqueue._serve_keys(c, p_tasks, p_round);
+
+	-- Also close it if claims are piling up on a key that they share.
 	if v_result.slow and v_only_limited and (p_tasks[1]).keys && (p_tasks[cardinality(p_tasks)]).keys then
 		v_alone := pgqueue._close_gate(c.gate);
 	end if;
