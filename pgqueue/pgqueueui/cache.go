@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// refreshPauseFactor is the pause after a refresh, as a multiple of the time that the refresh took. A refresh is expensive because it
-	// reads many tasks, and a factor of 19 keeps each cache from refreshing for more than 5% of the time.
+	// refreshPauseFactor is the pause after a refresh, as a multiple of the time that a refresh takes. A refresh is expensive because it
+	// reads many tasks, and a factor of 19 keeps each cache refreshing for about 5% of the time. The shorter of the last two refreshes
+	// counts, or one that waited a minute for a lock would leave the pages out of date for 19 minutes.
 	refreshPauseFactor = 19
 	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. If the queues hold few tasks, a
 	// refresh ends within that time, so the request gets current data.
@@ -45,6 +46,7 @@ type cache[T any] struct {
 	at      time.Time // when the latest successful refresh began
 	err     error
 	due     time.Time
+	took    time.Duration // how long the latest refresh took
 	expired bool          // whether expire was called since the latest refresh began
 	running chan struct{} // closed when the current refresh ends; nil if none is running
 }
@@ -104,7 +106,8 @@ func (c *cache[T]) refresh() {
 	if c.err = err; err == nil {
 		c.last, c.at = counted, start
 	}
-	c.due = time.Now().Add(refreshPauseFactor * time.Since(start))
+	took := time.Since(start)
+	c.due, c.took = time.Now().Add(refreshPauseFactor*min(took, c.took)), took
 	close(c.running)
 	c.running = nil
 }

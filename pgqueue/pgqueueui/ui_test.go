@@ -171,6 +171,30 @@ func TestCacheExpiresDuringRefresh(t *testing.T) {
 	})
 }
 
+// One slow refresh, such as one that waited for a lock, does not delay the next. Only two in a row show that refreshing is expensive.
+func TestCachePausesAfterTwoSlowRefreshes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBackground()
+		defer b.close()
+		var takes time.Duration
+		c := newCache(b, func(context.Context) (*int, error) {
+			time.Sleep(takes)
+			return new(0), nil
+		})
+		for i, step := range []struct{ takes, pause time.Duration }{
+			{time.Minute, 0}, {time.Second, 19 * time.Second}, {time.Minute, 19 * time.Second}, {time.Minute, 19 * time.Minute},
+		} {
+			takes = step.takes
+			c.read(t.Context())
+			b.all.Wait()
+			if pause := time.Until(c.due); pause != step.pause {
+				t.Errorf("the pause after refresh %d is %s, want %s", i+1, pause, step.pause)
+			}
+			time.Sleep(time.Until(c.due))
+		}
+	})
+}
+
 func TestTimelineShowsStepsBeforeTheirAttemptFails(t *testing.T) {
 	at := func(second int) *time.Time { return new(time.Date(2030, 1, 31, 12, 0, second, 0, time.UTC)) }
 	task := &pgqueue.TaskInfo{Status: pgqueue.Failed, CreatedAt: *at(0), FinishedAt: at(3)}
