@@ -35,7 +35,7 @@ var polling = []Mutation{
 	{
 		Name:  "open transaction that nobody watches",
 		Edits: []Edit{{"_update_watch", "pgqueue._has_open_writers(c.namespace, c.queues)", "false"}},
-		Tests: "TestL35_WakeModel",
+		Tests: "TestL35_OpenTransactionIsWatched",
 	},
 	{
 		Name:  "old snapshot that decides whom to wake",

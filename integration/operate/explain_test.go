@@ -193,7 +193,8 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"a RUNNING task is among the holders of its resource keys": {fmt.Sprintf(update, "status = 'RUNNING', claimable = false, attempt = 1"),
 			"with held as (insert into pgqueue.resource_key values ($1::text, 'tenant:42', array[gen_random_uuid()])) " +
 				fmt.Sprintf(update, "status = 'RUNNING', claimable = false, attempt = 1")},
-		"no task waits for a resource key that is free": {`with swept as (insert into pgqueue.chore values ($1::text, 'wake', now())),
+		// The rule applies only for 10 seconds after a sweep, so date the sweep ahead for the last check below.
+		"no task waits for a resource key that is free": {`with swept as (insert into pgqueue.chore values ($1::text, 'wake', now() + interval '1 hour')),
 			ended as (
 				insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, attempt, max_attempts, run_after, created_at, finished_at, payload)
 				select $1::text, gen_random_uuid(), 'send', 'default', 'SUCCESSFUL', false, 0, 1, 1, now(), now(), now() - interval '2 minutes', '1'
