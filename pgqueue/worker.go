@@ -357,5 +357,8 @@ func (w *Worker) drain(draining context.Context) {
 // third of the lease's duration, but at most maxCallTimeout, so that a hung call does not stall a worker with a long lease.
 func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
+// roundTimeout is the shortest timeout for a round of maintenance, whose work does not shrink with the lease.
+func (w *Worker) roundTimeout() time.Duration { return max(w.callTimeout(), time.Second) }
+
 // claimTimeout is the timeout for one claim. The worker also counts as unhealthy once its claims have been failing for this long.
 func (w *Worker) claimTimeout() time.Duration { return 3 * w.callTimeout() }

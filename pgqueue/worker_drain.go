@@ -82,7 +82,7 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 // timeout returns the timeout for a round of maintenance. The timeout doubles after each failure, up to maintenanceTimeout, because the
 // failures may be due to a slow server.
 func (d *drainer) timeout() time.Duration {
-	return min(max(d.w.callTimeout(), time.Second)<<min(d.failures, 6), maintenanceTimeout)
+	return min(d.w.roundTimeout()<<min(d.failures, 6), maintenanceTimeout)
 }
 
 // step does a round of maintenance, and reports whether the drain has work left.

@@ -101,7 +101,7 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 // The first run waits for a random part of the interval, including the job's stagger. Otherwise workers for many namespaces, which start
 // together and share a pool, would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	baseTimeout := min(max(c.interval, w.callTimeout(), time.Second), maintenanceTimeout)
+	baseTimeout := min(max(c.interval, w.roundTimeout()), maintenanceTimeout)
 	limit := baseTimeout
 	sleep(ctx, rand.N(c.interval-maxStagger(c.interval)))
 	for pause := (*time.Duration)(nil); ; {
