@@ -5794,7 +5794,8 @@ type PollParams struct {
 // The main call of a worker: it claims tasks as claim does, and then returns one more row, with a null id, that says when to
 // poll again and which maintenance is overdue. Of the idle workers that have the same queues and task types, a new task wakes
 // only one, and they take turns. An idle worker's polls write nothing, except about twice a minute for all of them, and beside
-// an old snapshot or a backlog of other task types.
+// an old snapshot or a backlog of other task types. While one of those workers is claiming tasks that are held back by resource
+// keys, the call can wait for it, at most a second, or return no task and a short next_poll.
 //
 // LISTEN on two channels. 'pgqueue:<lease_id>' wakes this worker: poll even if it has no free slot, so that another is woken
 // instead. 'pgqueue:<namespace>' wakes all workers of the queue in its payload, or those of *: poll if a slot is free.

@@ -2334,7 +2334,8 @@ create function pgqueue.pending_holder(task_name text, active_key text, namespac
 -- The main call of a worker: it claims tasks as claim does, and then returns one more row, with a null id, that says when to poll again and
 -- which maintenance is overdue. Of the idle workers that have the same queues and task types, a new task wakes only one, and they take
 -- turns. An idle worker's polls write nothing, except about twice a minute for all of them, and beside an old snapshot or a backlog of
--- other task types.
+-- other task types. While one of those workers is claiming tasks that are held back by resource keys, the call can wait for it, at most a
+-- second, or return no task and a short next_poll.
 create function pgqueue.poll(
 	lease_id uuid,
 	max_tasks integer default null,
