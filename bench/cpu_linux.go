@@ -41,11 +41,13 @@ func cpuOfParent(backend int) (serverCPU, error) {
 
 // used returns the server's total CPU time, or 0 if its processes are not known. If the postmaster reaps a child process while used is
 // reading the CPU times, used reads them all again, because that child's time could have been missed or counted twice.
+// On an overloaded server sessions can end all the time, so it accepts that error in the last try.
 func (s serverCPU) used() (time.Duration, error) {
 	if !s.known() {
 		return 0, nil
 	}
-	for {
+	const tries = 5
+	for try := 1; ; try++ {
 		before, err := readStat(s.postmaster)
 		if err != nil {
 			return 0, fmt.Errorf("CPU time of the server: %w", err)
@@ -58,7 +60,7 @@ func (s serverCPU) used() (time.Duration, error) {
 		if err != nil {
 			return 0, fmt.Errorf("CPU time of the server: %w", err)
 		}
-		if before.ended == after.ended {
+		if before.ended == after.ended || try == tries {
 			return liveCPU + after.cpu + after.ended, nil
 		}
 	}
