@@ -229,7 +229,8 @@ func (r *failoverRoute) startProbe(ctx context.Context) {
 		start := time.Now()
 		err := r.probe(ctx, min(configured, hostTimeout))
 		pause := stallTimeout
-		if err == nil {
+		// A probe that spans a failover was slow because of the old host, and calls may need the next one to open the spare pool.
+		if at := r.lastFailover.Load(); err == nil && (at == nil || at.Before(start)) {
 			pause = min(max(pause, probePauseFactor*time.Since(start)), maxProbePause)
 		}
 		time.AfterFunc(pause, func() { r.probing.Store(false) })
