@@ -32,6 +32,22 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			WantReused(t, q.Enqueue(t, q.Code()), fresh, gen.DuplicateMatchActive)
 			q.WantDue(t, fresh)
 		},
+		"an expired follower returns the key": func(t *testing.T, q ExpiryEnv) {
+			running := Value[string](t, q.Pool, "select task_id::text from pgqueue.enqueue('send', active_key => 'user:1', namespace => $1)", q.NS)
+			Exec(t, q.Pool, "select pgqueue.claim(pgqueue.open_lease('w', '1 hour', namespace => $1::text), namespace => $1::text)", q.NS)
+			Exec(t, q.Pool, `select pgqueue.enqueue('send', active_key => 'user:1', on_duplicate => 'LATEST', expires_after => '1 second',
+				namespace => $1)`, q.NS)
+			q.Clock.Forward(t, time.Second)
+			for _, call := range []string{
+				"pending_holder('send', 'user:1', $1::text)",
+				"explain_key('send', 'user:1', namespace => $1::text) where held",
+				"enqueue('send', active_key => 'user:1', namespace => $1::text)",
+			} {
+				if got := Value[string](t, q.Pool, "select coalesce(min(task_id::text), 'no task') from pgqueue."+call, q.NS); got != running {
+					t.Errorf("%s returns %s, want %s", call, got, running)
+				}
+			}
+		},
 		"in a batch": func(t *testing.T, q ExpiryEnv) {
 			old := q.Create(t, q.Code())
 			q.Clock.Forward(t, time.Minute)

@@ -17,7 +17,7 @@ func TestSequential(t *testing.T) {
 			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
 			found := decode[receipt](h.db.query(holder.sql()))
 			if len(found) == 0 {
-				return "" // the holder was removed with a plain DELETE, so the key has no holder until the next enqueue
+				return ""
 			}
 			return found[0].TaskID
 		})}

@@ -12,13 +12,15 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('pending_holder', pending_holder.namespace);
-	v_now timestamptz := pgqueue._now();
 	v_key_name constant text := pgqueue._key_name(v_namespace, pending_holder.task_name);
+	v_id constant uuid := pgqueue._key_holder(v_namespace, pgqueue._lock_key(v_key_name, pending_holder.active_key), pgqueue._now());
 begin
-	return query
-	select (h.receipt).*
-	from pgqueue._holder(v_namespace, pgqueue._lock_key(v_key_name, pending_holder.active_key)) h
-	where h.pending and not pgqueue._past_expiry(h.expires_at, v_now);
+	if v_id is not null then
+		return query
+		select (row(1, t.id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null,
+			null, null)::pgqueue.receipt).*
+		from pgqueue.task_live t where t.namespace = v_namespace and t.id = v_id;
+	end if;
 end
 $$;
 comment on function pgqueue.pending_holder is

@@ -21,10 +21,12 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_key_name constant text := pgqueue._key_name(v_namespace, explain_key.task_name);
 	v_lock constant uuid := pgqueue._lock_key(v_key_name, explain_key.active_key);
+	v_holder uuid;
 	v_row record;
 	v_result pgqueue.key_explanation;
 begin
 	if explain_key.active_key is not null then
+		v_holder := pgqueue._key_holder(v_namespace, v_lock, v_now);
 		select l.task_id, t.status, t.created_at, t.run_after, t.finished_at, t.attempt, t.max_attempts, s.worker, s.expires_at,
 			t.expires_at as task_expires_at
 		into v_row
@@ -32,6 +34,7 @@ begin
 			-- A free key usually has no row in unique_lock. Then search for the last task that had the key, but only among the newest 5000
 			-- tasks, because no index finds a task by its key.
 			select coalesce(
+				v_holder,
 				(select u.task_id from pgqueue.unique_lock u where u.namespace = v_namespace and u.key = v_lock),
 				(
 					select n.id
