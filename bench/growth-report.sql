@@ -11,7 +11,7 @@ insert into reason (calls, things, kind, why) values
 		'The first call reads an expired backlog once, and saves a position that later calls use to skip it'),
 	('poll', '^groups$', 'needed',
 		'The members are due tasks of a type that the worker lacks. The first call reads them, and saves a position that later calls use'),
-	('claim|list_scopes|count_startable|wake_step|' || :'jobs', 'holders of', 'capped',
+	('claim|list_scopes|count_startable|report_usage|wake_step|' || :'jobs', 'holders of', 'capped',
 		'A slot is free if its holder has ended, so each holder is looked up. A key has at most 1,000'),
 	('fail|fail_many|snooze|snooze_many|hand_back|close_lease', 'groups of one member', 'capped',
 		'An outcome tells a limited number of groups, and leaves the others to maintenance'),
