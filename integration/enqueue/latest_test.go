@@ -296,7 +296,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		return nil
 	}
 
-	working, stop := context.WithTimeout(t.Context(), WaitTimeout*time.Duration(*Long))
+	working, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
 	run := func(f func(ctx context.Context) error) {
@@ -341,10 +341,12 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for Value[bool](t, e.Pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.NS) && working.Err() == nil {
+	draining, stopDraining := context.WithTimeout(working, WaitTimeout*time.Duration(*Long))
+	defer stopDraining()
+	for Value[bool](t, e.Pool, "select exists (select from pgqueue.task where namespace = $1 and status in ('READY', 'RUNNING'))", e.NS) && draining.Err() == nil {
 		time.Sleep(20 * time.Millisecond)
 	}
-	if errors.Is(working.Err(), context.DeadlineExceeded) {
+	if errors.Is(draining.Err(), context.DeadlineExceeded) {
 		t.Error("tasks are left")
 	}
 	stop()
