@@ -202,7 +202,6 @@ $$;
 {{ template "core/key/_copy_window_statuses.sql" . }}
 {{ template "core/key/_free_keys.sql" . }}
 {{ template "core/key/adopt_pending.sql" . }}
-{{ template "core/key/_holder_of_task.sql" . }}
 {{ template "core/key/_key_holder.sql" . }}
 {{ template "core/key/_reacquire_key.sql" . }}
 {{ template "core/key/unique_key.sql" . }}

@@ -10,6 +10,30 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
+// runWithFollower starts a task with the key user:1, and returns its ID. A follower that expires after a second then takes over the key.
+func runWithFollower(t *testing.T, q ExpiryEnv) string {
+	t.Helper()
+	running := Value[string](t, q.Pool, "select task_id::text from pgqueue.enqueue('send', active_key => 'user:1', namespace => $1)", q.NS)
+	Exec(t, q.Pool, "select pgqueue.claim(pgqueue.open_lease('w', '1 hour', namespace => $1::text), namespace => $1::text)", q.NS)
+	Exec(t, q.Pool, `select pgqueue.enqueue('send', active_key => 'user:1', on_duplicate => 'LATEST', expires_after => '1 second',
+		namespace => $1)`, q.NS)
+	return running
+}
+
+// wantHolderEverywhere checks that the calls that read the key user:1 agree with an enqueue on its holder.
+func wantHolderEverywhere(t *testing.T, q ExpiryEnv, want string) {
+	t.Helper()
+	for _, call := range []string{
+		"pending_holder('send', 'user:1', $1::text)",
+		"explain_key('send', 'user:1', namespace => $1::text) where held",
+		"enqueue('send', active_key => 'user:1', namespace => $1::text)",
+	} {
+		if got := Value[string](t, q.Pool, "select coalesce(min(task_id::text), 'no task') from pgqueue."+call, q.NS); got != want {
+			t.Errorf("%s returns %s, want %s", call, got, want)
+		}
+	}
+}
+
 func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -33,20 +57,14 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			q.WantDue(t, fresh)
 		},
 		"an expired follower returns the key": func(t *testing.T, q ExpiryEnv) {
-			running := Value[string](t, q.Pool, "select task_id::text from pgqueue.enqueue('send', active_key => 'user:1', namespace => $1)", q.NS)
-			Exec(t, q.Pool, "select pgqueue.claim(pgqueue.open_lease('w', '1 hour', namespace => $1::text), namespace => $1::text)", q.NS)
-			Exec(t, q.Pool, `select pgqueue.enqueue('send', active_key => 'user:1', on_duplicate => 'LATEST', expires_after => '1 second',
-				namespace => $1)`, q.NS)
+			running := runWithFollower(t, q)
 			q.Clock.Forward(t, time.Second)
-			for _, call := range []string{
-				"pending_holder('send', 'user:1', $1::text)",
-				"explain_key('send', 'user:1', namespace => $1::text) where held",
-				"enqueue('send', active_key => 'user:1', namespace => $1::text)",
-			} {
-				if got := Value[string](t, q.Pool, "select coalesce(min(task_id::text), 'no task') from pgqueue."+call, q.NS); got != running {
-					t.Errorf("%s returns %s, want %s", call, got, running)
-				}
-			}
+			wantHolderEverywhere(t, q, running)
+		},
+		"a deleted follower returns the key": func(t *testing.T, q ExpiryEnv) {
+			running := runWithFollower(t, q)
+			Exec(t, q.Pool, "delete from pgqueue.task where namespace = $1::text and id <> $2::uuid", q.NS, running)
+			wantHolderEverywhere(t, q, running)
 		},
 		"in a batch": func(t *testing.T, q ExpiryEnv) {
 			old := q.Create(t, q.Code())

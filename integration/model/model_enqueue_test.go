@@ -218,10 +218,16 @@ func (m *model) passKeys() {
 		}
 		m.reached.add("active key passed on")
 		m.holders[key] = heirs[0]
-		if len(heirs) > 1 && m.seen[heirs[0].id] != nil {
-			if chosen := m.byID[m.askHolder(scoped{key.name, m.seen[heirs[0].id].ActiveKey})]; slices.Contains(heirs, chosen) {
-				m.holders[key] = chosen
-			}
+		shown := m.seen[heirs[0].id]
+		if shown == nil || shown.ActiveKey == "" {
+			continue
+		}
+		// The database answers for the end of the current call, by which time the heirs may have ended too.
+		holderID := m.askHolder(scoped{key.name, shown.ActiveKey})
+		if chosen := m.byID[holderID]; slices.Contains(heirs, chosen) {
+			m.holders[key] = chosen
+		} else if holderID == "" && isPending(shown.Status) {
+			differ("pending_holder", "the key is shown as free, but %s inherits it", heirs[0].id)
 		}
 	}
 }

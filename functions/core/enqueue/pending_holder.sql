@@ -17,8 +17,7 @@ declare
 begin
 	if v_id is not null then
 		return query
-		select (row(1, t.id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at,
-			null, null, null, null, null)::pgqueue.receipt).*
+		select (row(1, t.id, {{ template "reuse of holder" "t" }})::pgqueue.receipt).*
 		from pgqueue.task_live t where t.namespace = v_namespace and t.id = v_id;
 	end if;
 end

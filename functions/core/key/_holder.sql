@@ -1,3 +1,9 @@
+{{- /* A receipt's fields after task_id, for an enqueue that reuses the holder of its active key. The argument is the holder's alias. */ -}}
+{{- define "reuse of holder" -}}
+'REUSED', 'ACTIVE', false, {{ . }}.queue, {{ . }}.status, {{ . }}.priority, {{ . }}.run_after, {{ . }}.attempt, {{ . }}.created_at,
+		null, null, null, null, null
+{{- end -}}
+
 -- Looks up an active key by its hash p_key. Returns the task that the key's row in unique_lock points to, whether or not that task is
 -- pending, and the receipt for an enqueue that reuses the task. Returns no row if unique_lock has none for the key.
 -- The column pending is true for a READY or RUNNING task even if the task has expired, so callers must check expires_at.
@@ -8,8 +14,7 @@ stable
 parallel safe
 as $$
 select l.task_id, (t.status in ('READY', 'RUNNING')) is true,
-	row(1, l.task_id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null,
-		null, null)::pgqueue.receipt,
+	row(1, l.task_id, {{ template "reuse of holder" "t" }})::pgqueue.receipt,
 	t.expires_at
 from (
 	select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key

@@ -8,7 +8,8 @@ as $$
 declare
 	v_ids uuid[];
 begin
-	select u.task_id || u.beside into v_ids from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = p_key;
+	select u.task_id || u.beside into v_ids from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key
+	order by u.key desc limit 1;
 	return ({{ template "first pending task of key" "v_ids" }});
 end
 $$;

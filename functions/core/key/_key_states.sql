@@ -16,8 +16,7 @@ as $$
 select k.ordinal::integer, l.task_id, h.pending is true,
 	case when l.beside is not null and w.task_id is not null and h.pending is not true then (
 		{{ template "first pending task of key" "l.beside" }}) end,
-	row(k.ordinal, l.task_id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
-		null, null, null, null, null)::pgqueue.receipt,
+	row(k.ordinal, l.task_id, {{ template "reuse of holder" "h" }})::pgqueue.receipt,
 	case when k.window_hash is not null and h.pending then pgqueue._policy_hash(h.max_attempts, h.policy) end,
 	w.expires_at, w.fingerprint, w.policy_hash,
 	case when w.task_id is not null then

@@ -70,5 +70,5 @@ begin
 end
 $$;
 comment on function pgqueue.adopt_pending is
-'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. namespace: default ''default''.
+'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default ''default''.
 Errors: 22023 the type has no active_key_selector or active_key_template.';

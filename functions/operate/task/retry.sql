@@ -22,7 +22,7 @@ declare
 	v_retried pgqueue.retried;
 	v_own_group uuid[];
 	v_generation uuid;
-	v_now timestamptz;
+	v_key uuid;
 begin
 	perform pgqueue._warn_of_many_ids('keep_order_with', retry.keep_order_with);
 	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task,
@@ -34,7 +34,7 @@ begin
 		update pgqueue.task_live t set generation = v_generation, progress = null where t.namespace = v_namespace and t.id = retry.task_id;
 		perform pgqueue._delete_steps(v_namespace, array[retry.task_id]);
 	end if;
-	select case when t.waits_for is not null then array[t.id] end into v_own_group
+	select case when t.waits_for is not null then array[t.id] end, t.lock_key into v_own_group, v_key
 	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = retry.task_id;
 	-- The last argument, p_budget, is in effect unlimited, so that all dependent tasks have been revived when the call returns.
@@ -59,8 +59,7 @@ begin
 		'ignore_failure_task', retry.ignore_failure_task, 'ignore_expiry', retry.ignore_expiry), array[retry.task_id]);
 	if not v_retried.holds_key then
 		-- The key's row is locked but its holder is not, and may have ended during this call. So read the holder again, last of all.
-		v_now := pgqueue._now();
-		select nullif(h, retry.task_id) into v_retried.key_holder_id from pgqueue._holder_of_task(v_namespace, retry.task_id, v_now) h;
+		v_retried.key_holder_id := nullif(pgqueue._key_holder(v_namespace, v_key, pgqueue._now()), retry.task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
 	return v_retried;
