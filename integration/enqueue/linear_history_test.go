@@ -144,7 +144,7 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 			s.wait(ctx)
 			return false
 		} else if code != "" && code != "PQ008" && code != "PQ009" {
-			s.fault(err)
+			s.fault(withDetail(err))
 			return false
 		}
 	}
@@ -189,6 +189,14 @@ func linearError(err error) (code string, sent bool) {
 		return server.Code, true
 	}
 	return "", true
+}
+
+// withDetail adds the server's detail and call stack to an error, which show the calls that took part in a deadlock.
+func withDetail(err error) error {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return fmt.Errorf("%w\n%s\n%s", err, server.Detail, server.Where)
+	}
+	return err
 }
 
 // wait blocks until the server responds to a ping. It records a failure if that takes longer than WaitTimeout.

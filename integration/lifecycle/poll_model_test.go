@@ -188,6 +188,10 @@ func (m *wakeModel) produce() {
 	case len(m.open) == 0 || n == 0 && len(m.spare) > 0:
 		conn, level := m.spare[0], []string{"read committed", "repeatable read"}[m.random.IntN(2)]
 		m.spare, m.open = m.spare[1:], append(m.open, conn)
+		if level != "read committed" {
+			// L35 does not cover a snapshot that is older than a queue's first worker ever, which creates the queue's row.
+			Exec(m.t, m.Pool, "select pgqueue._add_queue($1, q) from unnest('{q1, q2, *}'::text[]) q", m.NS)
+		}
 		Exec(m.t, conn, "begin isolation level "+level+"; select 1")
 		m.logf("begin %s", level)
 		if level == "read committed" {

@@ -246,14 +246,15 @@ func (s *session) measure(t *testing.T, c scenario.Scenario, names scenario.Name
 // The row count includes only live rows. A count that included dead index entries would vary between runs, because scans can skip a dead
 // entry only after older transactions have ended, including those of parallel tests in other databases.
 // The page count is for indexes only. It excludes three pages per scan, insert and update, which is the allowance for descending the
-// B-tree.
+// B-tree, and three more for each page that a split adds.
 func (s *session) counters(t *testing.T) map[string]reads {
 	t.Helper()
 	rows, err := s.Query(t.Context(), `
 		select c.relname::text,
 			pg_stat_get_xact_tuples_fetched(c.oid) + case when c.relkind = 'r' then pg_stat_get_xact_tuples_returned(c.oid) else 0 end,
 			coalesce(pg_stat_get_xact_blocks_fetched(i.indexrelid) - 3 * (pg_stat_get_xact_numscans(i.indexrelid)
-				+ pg_stat_get_xact_tuples_inserted(i.indrelid) + pg_stat_get_xact_tuples_updated(i.indrelid)), 0)
+				+ pg_stat_get_xact_tuples_inserted(i.indrelid) + pg_stat_get_xact_tuples_updated(i.indrelid)
+				+ pg_relation_size(i.indexrelid) / 8192), 0)
 		from pg_class c
 		left join pg_index i on i.indexrelid = c.oid and pg_relation_size(c.oid) > 2 * 8192
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'i')`)
