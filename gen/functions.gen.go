@@ -2025,7 +2025,7 @@ type TaskView struct {
 	Worker *string
 	// When the lease in lease_id expires; null if it is closed.
 	LeaseExpiresAt *time.Time
-	// The explicit or derived active key.
+	// The explicit or derived active key. A derived key is null if the row no longer yields it, as after a move to another queue.
 	ActiveKey *string
 	// The task's input.
 	Payload json.RawMessage

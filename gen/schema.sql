@@ -1350,7 +1350,7 @@ create table pgqueue.task_view ( -- view
 	worker text,
 	-- When the lease in lease_id expires; null if it is closed.
 	lease_expires_at timestamptz,
-	-- The explicit or derived active key.
+	-- The explicit or derived active key. A derived key is null if the row no longer yields it, as after a move to another queue.
 	active_key text,
 	-- The task's input.
 	payload jsonb not null,

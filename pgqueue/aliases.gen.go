@@ -90,7 +90,8 @@ type Severity = gen.Severity
 //		Worker *string
 //		// When the lease in LeaseID expires; nil if it is closed.
 //		LeaseExpiresAt *time.Time
-//		// The explicit or derived active key.
+//		// The explicit or derived active key. A derived key is nil if the row no longer yields it, as
+//		// after a move to another queue.
 //		ActiveKey *string
 //		// The task's input.
 //		Payload json.RawMessage

@@ -105,8 +105,13 @@ select t.namespace, t.id, t.name, t.queue, t.status, case when t.claimable is no
 	t.attempt, t.max_attempts, t.run_after, t.scheduled_at, t.created_at,
 	t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, '00000000-0000-0000-0000-000000000000') as lease_id, t.lease_number,
 	coalesce(l.worker, t.worker) as worker, l.expires_at as lease_expires_at,
-	coalesce(t.active_key, case when t.lock_key is not null
+	-- A derived key is stored only as a hash (see _lock_key), so it is derived again, and shown if it still has that hash.
+	coalesce(t.active_key, case when t.lock_key is null then null
+		when t.lock_key = encode(substring(sha256(convert_to(t.name || E'\x01'
+			|| encode(sha256(convert_to(jsonb_build_array(t.namespace, t.name, t.queue, t.payload)::text, 'UTF8')), 'hex'), 'UTF8')) for 16), 'hex')::uuid
 		then encode(sha256(convert_to(jsonb_build_array(t.namespace, t.name, t.queue, t.payload)::text, 'UTF8')), 'hex') end) as active_key,
 	t.payload, t.metadata, t.resource_keys, t.policy, t.result, t.progress
 from pgqueue.task t
 left join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id;
+comment on column pgqueue.task_view.active_key is
+'The explicit or derived active key. A derived key is null if the row no longer yields it, as after a move to another queue.';

@@ -31,6 +31,27 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.Claim(t, q.Pool, q.Worker, ready, "mail")
 			q.wantAudit(t, "change_tasks 1")
 		},
+		"a moved task shows no key that it does not hold": func(t *testing.T, q repairEnv) {
+			id := q.One(t, `"payload": 1, "unique": true`)
+			const holders = `select count(h.task_id) || ' of ' || count(t.active_key)
+				from unnest($2::text[]) t (active_key)
+				left join lateral pgqueue.pending_holder($3::text, t.active_key, $1::text) h on t.active_key is not null`
+			wantHeld := func(want string) {
+				t.Helper()
+				var name string
+				keys := make([]*string, 2)
+				NoError(t, q.Pool.QueryRow(t.Context(), "select name, active_key from pgqueue.get_task($2, $1)", q.NS, id).Scan(&name, &keys[0]))
+				keys[1] = Value[*string](t, q.Pool, "select active_key from pgqueue.task_view where namespace = $1 and id = $2", q.NS, id)
+				if got := Value[string](t, q.Pool, holders, q.NS, keys, name); got != want {
+					t.Errorf("%s keys that get_task and task_view show are held, want %s", got, want)
+				}
+			}
+			wantHeld("2 of 2")
+			q.wantChange(t, toMail, "CHANGED", id)
+			wantHeld("0 of 0")
+			q.wantChange(t, pgqueue.TaskChange{Queue: "default"}, "CHANGED", id)
+			wantHeld("2 of 2")
+		},
 		"priority and start time": func(t *testing.T, q repairEnv) {
 			first, second := q.One(t, `"fairness_key": "a"`), q.One(t, `"fairness_key": "a", "delay": "1 day"`)
 			q.wantChange(t, pgqueue.TaskChange{Delay: new(time.Minute)}, "CHANGED, CHANGED", first, second)
