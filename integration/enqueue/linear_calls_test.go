@@ -35,7 +35,7 @@ var linearLifecycle = linearLoad{
 // It reads tasks only at the end. A transaction that outlasts its own window can create a task and then give the window to a holder. If that
 // holder ends before the commit, a read finds the later event without the earlier one, as it would with single enqueues in a transaction.
 var linearBothKeys = linearLoad{
-	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall,
+	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall, fixedSnapshots: true,
 	keysOf: func(random *rand.Rand, k *linearKey) (active, window string) {
 		switch random.IntN(6) {
 		case 0:

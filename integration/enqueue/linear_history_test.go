@@ -46,6 +46,8 @@ type linearLoad struct {
 	sessionCalls int           // calls per session
 	window       time.Duration // the length of every window
 	call         func(*linearSession, context.Context)
+	// fixedSnapshots is true if some batches run above READ COMMITTED.
+	fixedSnapshots bool
 	// keysOf chooses the keys of a request, and is called with linearHistory.mu locked.
 	keysOf func(*rand.Rand, *linearKey) (active, window string)
 }
@@ -142,6 +144,10 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 		var sent bool
 		if code, sent = linearError(err); !sent {
 			s.wait(ctx)
+			return false
+		} else if code == "40P01" && s.fixedSnapshots && OrOnCitus(false, true) {
+			// B4 allows this beside a batch above READ COMMITTED. Only Citus is slow enough to get there, so one server still tests
+			// for deadlocks that last. The call has had no effect.
 			return false
 		} else if code != "" && code != "PQ008" && code != "PQ009" {
 			s.fault(withDetail(err))
