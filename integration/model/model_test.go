@@ -106,7 +106,11 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 func (m *model) apply(c *call, level string, now time.Time, a response, seen view) {
 	m.callState = callState{now: now, seen: seen, strict: level != readCommitted, ended: map[*task]bool{}, decides: map[*task]bool{}}
 	m.passKeys() // a key's holder may have expired since the last call
-	if codes := m.rejections(c); len(codes) > 0 || a.code != "" {
+	codes := m.rejections(c)
+	if len(codes) == 0 && a.code != "" && m.awaitClosesCycle(c) {
+		codes = []string{"22023"}
+	}
+	if len(codes) > 0 || a.code != "" {
 		if !slices.Contains(codes, a.code) {
 			differ("error of "+c.function, "got %q %s, want %q", a.code, a.message, codes)
 		}

@@ -258,7 +258,10 @@ func (m *model) advanceRevival(t *task) bool {
 }
 
 // hasCycle reports whether tasks wait for each other (G14).
-func (m *model) hasCycle() bool {
+func (m *model) hasCycle() bool { return cyclic(m.waitEdges()) }
+
+// waitEdges returns the IDs of the tasks that each task waits for.
+func (m *model) waitEdges() map[string][]string {
 	edges := map[string][]string{}
 	for _, t := range m.where(func(t *task) bool { return t.is(ready) }) {
 		edges[t.id] = []string{idOf(t.follows)}
@@ -276,7 +279,7 @@ func (m *model) hasCycle() bool {
 			edges[t.id] = append(edges[t.id], wait.needed()...)
 		}
 	}
-	return cyclic(edges)
+	return edges
 }
 
 // cyclic reports whether a directed graph has a cycle. It modifies edges: it repeatedly deletes the nodes that have no edge to a remaining

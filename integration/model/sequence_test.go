@@ -103,7 +103,10 @@ func (m *model) passTurns() {
 		m.reached.when(t.waitsTurn && t.follows != nil, "follower waits for its sequence")
 	}
 	for key, gap := range m.sequences.gaps {
-		if tasks := m.inSequence(key); m.maintained && (len(tasks) == 0 || tasks[0].position > gap) {
+		// Maintenance does nothing while no task waits, so a deleted task can stay first in an otherwise empty sequence.
+		tasks := m.inSequence(key)
+		cleared := len(tasks) == 0 && !slices.ContainsFunc(m.tasks, func(t *task) bool { return t.deleted && t.sequenceKey == key })
+		if m.maintained && (cleared || len(tasks) > 0 && tasks[0].position > gap) {
 			delete(m.sequences.gaps, key)
 		}
 	}
@@ -129,6 +132,19 @@ func (m *model) joinsFromBehind(c *call) bool {
 		t, _ := trial.admit(m.resolve(item), "")
 		return t.behind(g)
 	})
+}
+
+// awaitClosesCycle reports whether c is a call of await_children whose task would be part of a cycle. The database refuses the call if it
+// cannot resolve that by reordering a sequence (Z12).
+func (m *model) awaitClosesCycle(c *call) bool {
+	if c.function != "await_children" {
+		return false
+	}
+	t, edges := m.byID[arg[string](c.args, "task_id")], m.waitEdges()
+	for _, child := range t.savedStep(arg[string](c.args, "children")).children {
+		edges[t.id] = append(edges[t.id], child.id)
+	}
+	return cyclic(edges)
 }
 
 type sequenceExplanation struct {
