@@ -5,9 +5,10 @@ import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from importlib import import_module
-from typing import Any
 
-from .database import RESET
+from . import django_finalizers
+from .database import Database
+from .django_reuse import lend_from_pools, pool_of
 
 log = logging.getLogger("pgqueue")
 
@@ -16,17 +17,15 @@ def uses_django() -> bool:
     return hasattr(sys.modules.get("django.db"), "connections") and sys.modules["django.conf"].settings.configured
 
 
-def reset_session(connection: Any) -> None:
-    """A pool keeps a session as the task left it. It replaces one that is closed."""
-    session = connection.connection
+def isolate_tasks(db: Database) -> None:
+    """Called before each task, because a handler can set Django up, or replace a pool."""
     try:
-        session.rollback()
-        with session.transaction():  # so that a transaction pooler uses one server connection
-            session.execute(RESET, prepare=False)
-            connection._configure_connection(session)  # the time zone and role, which the pool sets only once
+        if uses_django():
+            connections = sys.modules["django.db"].connections
+            django_finalizers.install(connections)
+            lend_from_pools(db, connections)
     except Exception:
-        log.exception("resetting a connection of Django's pool failed")
-        session.close()
+        log.exception("preparing Django's connections failed")
 
 
 def close_connections() -> None:
@@ -35,8 +34,8 @@ def close_connections() -> None:
             connections = sys.modules["django.db"].connections
             if sys.modules["django"].VERSION >= (5, 1):  # the first with pools
                 for connection in connections.all(initialized_only=True):
-                    if connection.vendor == "postgresql" and connection.connection and connection.pool:
-                        reset_session(connection)
+                    if connection.connection and pool_of(connection) and not hasattr(connection.pool, "pgqueue_lends"):
+                        connection.connection.close()  # the pool is newer than this task, and would not reset it
             connections.close_all()
     except Exception:
         log.exception("closing Django's connections failed")

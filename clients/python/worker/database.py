@@ -11,8 +11,8 @@ from typing import Any, TypeVar
 
 from .config import Config
 from .connector import Connector
-from .drivers import Driver, load
-from .errors import is_transient
+from .drivers import driver_of, load
+from .errors import is_transient, sqlstate
 from .times import interval
 
 log = logging.getLogger("pgqueue")
@@ -22,14 +22,18 @@ TICK = 0.1  # seconds between checks of the deadlines
 # its own, a transaction pooler could send the reset to another session.
 RESET = """reset all; close all; reset session authorization; reset role; unlisten *;
     select pg_advisory_unlock_all(); discard temp; discard sequences; """
+# In a failed transaction, COMMIT alone would roll back without an error. The SELECT fails there, and skips the rest.
+COMMIT = "select 1; commit; "
+ROLLED_BACK = "the transaction was rolled back after an earlier error"
 
 
 class Connection:
     """An autocommit connection that another thread can interrupt."""
 
-    def __init__(self, raw: Any, driver: Driver) -> None:
-        self.raw, self._driver = raw, driver
-        self.raw.autocommit = True
+    def __init__(self, raw: Any) -> None:
+        self.raw, self._driver = raw, driver_of(raw)
+        if not raw.autocommit:
+            raw.autocommit = True
         self.interrupted = self.closed = False
         self.deadline = math.inf  # of the running query
         self.released_at = math.inf
@@ -45,8 +49,15 @@ class Connection:
             self.deadline = math.inf
 
     def commit(self) -> None:
-        """Also undoes what a handler has done to the session. Deferred triggers may take any time."""
-        self.query("commit; " + RESET + self._driver.session_setup, [], math.inf)
+        """Deferred triggers may take any time. In autocommit mode, it also undoes what was done to the session."""
+        driver = self._driver
+        then = RESET + driver.session_setup if self.raw.autocommit else driver.after_commit
+        try:
+            self.query(COMMIT + then, [], math.inf)
+        except driver.errors as error:
+            if sqlstate(error) == "25P02":
+                raise RuntimeError(ROLLED_BACK) from error
+            raise
 
     def interrupt(self) -> None:
         with self._lock, suppress(OSError):  # already disconnected
@@ -81,15 +92,16 @@ class Database:
 
     @contextmanager
     def borrow(self, raw: Any) -> Iterator[Connection]:
-        """Enforces deadlines on an idle connection of the application, and leaves it open."""
+        """Enforces deadlines on a connection that is idle or in autocommit mode, and leaves it open."""
         connection = self._watched(raw)
         try:
             yield connection
         finally:
             connection.detach()
+            connection.raw = None  # a reference would keep its loan from ending
 
     def _watched(self, raw: Any) -> Connection:
-        connection = Connection(raw, self.driver)
+        connection = Connection(raw)
         with self._lock:
             if not self._open:
                 threading.Thread(target=self._watch, name="pgqueue-deadlines", daemon=True).start()

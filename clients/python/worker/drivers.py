@@ -8,15 +8,17 @@ from importlib.util import find_spec
 from typing import Any, Literal, TypeAlias
 
 from .arguments import invalid
+from .expiring import connection_factory
 
 DriverName = Literal["psycopg", "psycopg2"]
 Cursor: TypeAlias = Any  # of the worker's driver
 Notifications = Callable[[], list[tuple[str, str]]]  # returns the channels and payloads that have arrived
-IDLE, ABORTED = 0, 3  # values of connection.info.transaction_status
+IDLE, ACTIVE, IN_TRANSACTION, ABORTED = range(4)  # values of connection.info.transaction_status
 
 
 class Driver(ABC):
     session_setup = ""  # what the driver needs after RESET ALL
+    after_commit = ""  # what it needs after a COMMIT in SQL, unless it is in autocommit mode
 
     def __init__(self, name: str) -> None:
         self._module: Any = import_module(name)
@@ -38,6 +40,7 @@ class Driver(ABC):
 
 class Psycopg2(Driver):
     session_setup = "set datestyle = iso"
+    after_commit = "begin"  # it does not notice, and sends another
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
@@ -47,7 +50,7 @@ class Psycopg2(Driver):
         return dict(self._module.extensions.parse_dsn(url))
 
     def connect(self, params: dict[str, Any]) -> Any:
-        return self._module.connect("", **params)
+        return self._module.connect("", connection_factory=connection_factory(), **params)
 
     def query(self, raw: Any, sql: str, params: list[object]) -> list[Any]:
         with raw.cursor(cursor_factory=self._cursor) as cursor:
@@ -108,3 +111,7 @@ def load(name: str | None) -> Driver:
     if not (name := name or next(filter(find_spec, DRIVERS), None)):
         raise ImportError("pgqueue needs a driver to connect: install psycopg or psycopg2")
     return DRIVERS[name](name)
+
+
+def driver_of(raw: Any) -> Driver:
+    return load("psycopg" if hasattr(raw, "pgconn") else "psycopg2")

@@ -10,9 +10,10 @@ from typing import Any, Protocol, TypeVar
 from . import branch
 from .child import Status
 from .database import Connection, Database
-from .drivers import ABORTED, IDLE, Cursor
+from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
+from .loans import check_free, has_ended, lend
 from .outcome import UnstorableResult, outcome
 from .times import interval
 
@@ -72,18 +73,27 @@ class DatabaseStore:
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
         connection, backend = self._begin()
+        lent = connection
         try:
-            with self._interruptible(connection), connection.raw.cursor() as cursor:
-                yield cursor
-                if connection.raw.info.transaction_status == ABORTED:
-                    raise RuntimeError("the transaction was rolled back after an earlier error")
+            loan = lend(connection.raw)
+            try:
+                with self._db.borrow(loan.session) as lent, self._interruptible(lent), lent.raw.cursor() as cursor:
+                    yield cursor
+            except BaseException:
+                has_ended(loan)
+                raise
+            reusable = loan.end(self._db.timeout) and connection.raw.autocommit
+            with branch.nested(), self._interruptible(connection):  # a new branch, so that no call joins the commit
                 connection.commit()
         except BaseException:
             connection.close()  # rolls back
-            if connection.interrupted:
+            if connection.interrupted or lent.interrupted:
                 self._terminate(backend)
             raise
-        self._db.release(connection)
+        if reusable and not lent.interrupted:
+            self._db.release(connection)
+        else:
+            connection.close()
 
     def connection(self) -> Connection | None:
         here = branch.current()
@@ -104,6 +114,7 @@ class DatabaseStore:
         connection = None if function == "report_usage" else self.connection()
         try:
             if connection:
+                check_free(connection.raw, self._db.timeout)
                 return connection.query(sql, params, self._db.timeout)[0]
             return self._persist(lambda: self._db.query(sql, params))[0]
         except self._db.driver.errors as error:

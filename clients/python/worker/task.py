@@ -154,9 +154,19 @@ class Task(TaskFields):
         try:
             with self._store.transaction() as cursor:
                 yield cursor
+                unsure = self._completed and not self._store.in_transaction()  # the handler has ended it, either way
+            if unsure and self._is_running():
+                raise RuntimeError("the handler has rolled back the transaction that completes its task")
         except BaseException:
             self._completed = False
             raise
+
+    def _is_running(self) -> bool:
+        try:
+            self._call("guard", {})
+        except LeaseLost:
+            return False
+        return True
 
     def _call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
         self._check_thread()

@@ -19,7 +19,7 @@ from .aio import AsyncHandler
 from .arguments import invalid
 from .background import JOBS, Maintenance, listen
 from .child import Status
-from .cleanup import close_connections
+from .cleanup import close_connections, isolate_tasks
 from .config import Config
 from .database import Database
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
@@ -362,6 +362,7 @@ class Worker:
             for earlier in itertools.takewhile(lambda other: other is not task, self._running()):
                 if earlier.id == task.id and not earlier.returned:
                     task._follow(earlier)
+            isolate_tasks(self._db)
             with self._task_scope(task):
                 if recorded := task.run(handler, self._hooks):
                     self._report(task, *recorded)

@@ -1,4 +1,4 @@
-"""Gives each task live PostgreSQL sessions that have no state from earlier tasks.
+"""Gives each task live PostgreSQL sessions that have no state from earlier tasks, and that those cannot reach.
 
 Each task has a new thread, and so new Django connection objects. Only the driver's connection beneath one, here called
 its session, is reused: through Django's pool, or for CONN_MAX_AGE. Either way Django sets it up as if it were new, and
@@ -20,8 +20,10 @@ from typing import Any
 from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
-from ..database import RESET, Database
-from ..drivers import IDLE
+from ..database import Database
+from ..django_reuse import Reset, is_alive
+from ..expiring import connection_factory
+from ..loans import has_ended, lend
 
 log = logging.getLogger("pgqueue")
 
@@ -30,7 +32,6 @@ log = logging.getLogger("pgqueue")
 class Kept:
     session: Any
     target: dict[str, Any]  # the connection parameters, which a task can change
-    modes: list[object]
     isolation_level: object
     close_at: float
 
@@ -66,7 +67,6 @@ class Sessions:
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
                 connection.get_new_connection = partial(self._from_pool, connection.pool, connection.get_new_connection)
-                connection._close = partial(self._to_pool, connection, connection._close)
             else:
                 connection.get_new_connection = partial(self._take, connection, connection.get_new_connection)
 
@@ -74,6 +74,8 @@ class Sessions:
         """Closes this thread's connections, and keeps the sessions that can be reused."""
         for connection in connections.all(initialized_only=True):
             try:
+                if connection.in_atomic_block:
+                    log.warning("a task has ended inside atomic() on %r, which is rolled back", connection.alias)
                 self._keep(connection)
                 connection.close()
             except Exception:
@@ -88,16 +90,18 @@ class Sessions:
     def _take(self, connection: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
         target = params | {"password": None}  # it may be a new token each time
         kept = self._pop(connection.alias)
-        if kept and not (kept.target == target and self._is_alive(kept.session)):
+        if kept and not (kept.target == target and is_alive(self._db, kept.session)):
             kept.session.close()
             self._expire(connection.alias, math.inf)  # after a restart or failover they are all dead
             kept = None
         if kept is None:
-            session = connect(params)
+            if connection.Database.__name__ == "psycopg2":
+                params = params | {"connection_factory": connection_factory(params.get("connection_factory"))}
             close_at = math.inf if connection.close_at is None else connection.close_at
-            kept = Kept(session, target, modes(session), connection.isolation_level, close_at)
-        connection.isolation_level, connection.pgqueue_kept = kept.isolation_level, kept
-        return kept.session
+            kept = Kept(connect(params), target, connection.isolation_level, close_at)
+        loan = lend(kept.session)
+        connection.isolation_level, connection.pgqueue_kept = kept.isolation_level, (kept, loan)
+        return loan.session
 
     def _pop(self, alias: str) -> Kept | None:
         if os.getpid() != self._pid:  # a task has forked, and the sessions are its parent's
@@ -114,65 +118,30 @@ class Sessions:
             self._idle[alias] = [kept for kept in self._idle[alias] if kept.close_at > now]
 
     def _keep(self, connection: Any) -> None:
-        kept = vars(connection).pop("pgqueue_kept", None)
-        if kept is None or kept.session is not connection.connection or connection.in_atomic_block:
+        kept, loan = vars(connection).pop("pgqueue_kept", (None, None))
+        if kept is None or loan.session is not connection.connection or connection.in_atomic_block:
             return
-        if monotonic() < kept.close_at and self._reset(connection) and modes(kept.session) == kept.modes:
+        connection.connection = None
+        if has_ended(loan) and monotonic() < kept.close_at and Reset(self._db, connection)(kept.session):
             with self._lock:
                 if not self._closed:
-                    connection.connection = None
                     self._idle[connection.alias].append(kept)
+                    return
+        kept.session.close()
 
     def _from_pool(self, pool: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
         if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
             pool._check = partial(check_without_backoff, pool)
         for _ in range(pool.max_size):
-            if self._is_alive(session := connect(params)):
+            if is_alive(self._db, session := connect(params)):
                 return session
             session.close()
             pool.putconn(session)  # the pool replaces it
         return connect(params)
 
-    def _to_pool(self, connection: Any, put: Callable[[], None]) -> None:
-        if os.getpid() == self._pid and not self._reset(connection):
-            connection.connection.close()
-        put()
-
-    def _is_alive(self, session: Any) -> bool:
-        return self._run(session, "select true as alive", [])
-
-    def _reset(self, connection: Any) -> bool:
-        """It is one message, so that a transaction pooler sends it to one server connection."""
-        statements, params = [RESET + self._db.driver.session_setup], []
-        if getattr(connection.connection, "prepare_threshold", None) is None:  # or psycopg has statements of its own
-            statements.append("deallocate all")
-        role = connection.settings_dict["OPTIONS"].get("assume_role")
-        for setting, value in ("time zone", connection.timezone_name), ("role", role):  # a pool sets them only once
-            if value:
-                statements.append(f"set {setting} %s")
-                params.append(value)
-        return self._run(connection.connection, "; ".join(statements), params)
-
-    def _run(self, session: Any, sql: str, params: list[object]) -> bool:
-        """Returns whether the session is usable. The deadline covers a server that has gone silent."""
-        if session.closed or session.info.transaction_status != IDLE:
-            return False
-        try:
-            with self._db.borrow(session) as borrowed:
-                borrowed.query(sql, params, self._db.timeout)
-        except self._db.driver.errors as error:
-            log.info("replacing a database connection: %s", error)
-            return False
-        return True
-
 
 def is_reusable(connection: Any) -> bool:
     return connection.vendor == "postgresql" and bool(connection.pool or connection.settings_dict["CONN_MAX_AGE"] != 0)
-
-
-def modes(session: Any) -> list[object]:
-    """The transaction settings that the driver stores, which no SQL resets."""
-    return [getattr(session, name, None) for name in ("isolation_level", "read_only", "readonly", "deferrable")]
 
 
 def check_without_backoff(pool: Any, session: Any) -> None:

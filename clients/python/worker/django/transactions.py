@@ -12,10 +12,11 @@ from asgiref.sync import SyncToAsync, ThreadSensitiveContext
 from django.db import Error, connections, transaction
 
 from ..aio import InThread
-from ..database import Connection, Database
+from ..database import ROLLED_BACK, Connection, Database
 from ..drivers import ABORTED, Cursor
 from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
+from ..loans import check_free
 from ..loop import in_thread, result_of
 from ..store import SETUP, DatabaseStore, Recorded
 from ..times import interval
@@ -66,8 +67,13 @@ class AtomicStore(DatabaseStore):
         try:
             with self._interruptible(connection), transaction.atomic(db.alias):
                 [backend] = connection.query(SETUP, [interval(self._db.config.lease)], self._db.timeout)
-                yield
+                try:
+                    yield
+                finally:
+                    check_free(connection.raw, self._db.timeout)  # or even the rollback would hang
                 committing = True
+                with db.wrap_database_errors:
+                    connection.commit()  # atomic() would not notice a rollback
         except Error as error:
             if committing and error.__cause__ and is_transient(error.__cause__):
                 raise error.__cause__ from None  # it may have committed, which a step can tell from the driver's error
@@ -119,7 +125,7 @@ def is_broken(db: Any) -> bool:
 
 def check_intact(db: Any) -> None:
     if is_broken(db):  # atomic() would roll back without an error
-        raise RuntimeError("the transaction was rolled back after an earlier error")
+        raise RuntimeError(ROLLED_BACK)
 
 
 def take_callbacks(db: Any, start: int = 0) -> Callbacks:

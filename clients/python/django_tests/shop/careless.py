@@ -1,0 +1,129 @@
+"""Tasks that leave something behind, and tasks whose writes must survive that."""
+
+import asyncio
+import gc
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+
+from api import task
+from asgiref.sync import sync_to_async
+from django.db import IntegrityError, connection, connections, transaction
+from pgqueue.django import current_task
+
+from . import leftovers
+from .models import Order
+
+
+def series():
+    return Order.objects.extra(tables=["pg_class"]).iterator(chunk_size=1)
+
+
+def iterator(_):
+    return leftovers.suspended(series())
+
+
+@transaction.atomic
+def iterator_from_atomic(_):
+    return leftovers.suspended(series())
+
+
+def suspended_atomic(_):
+    def rows():
+        with transaction.atomic():
+            yield
+
+    return leftovers.suspended(rows())
+
+
+def query_in_finally(_):
+    def rows():
+        try:
+            yield
+        finally:
+            Order.objects.create(pk=-1)  # a duplicate
+
+    cycle = [leftovers.suspended(rows())]
+    cycle.append(cycle)  # so only the garbage collector closes it
+    return cycle.__len__
+
+
+def iterator_of_a_thread(_):
+    def read():
+        with closing(connections["default"]):
+            return iterator(None)
+
+    connection.close()  # or tasks that hold a connection of the pool could all wait for a second
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(read).result()
+
+
+KINDS = leftovers.of_driver(connection.Database.__name__) | {
+    kind.__name__: kind
+    for kind in (iterator, iterator_from_atomic, suspended_atomic, query_in_finally, iterator_of_a_thread)
+}
+
+
+@task
+def leave(kind, way):
+    leftovers.leave(KINDS[kind](connection.cursor()), way)
+
+
+@task
+async def leave_async(kind, way):
+    async def later():
+        await asyncio.sleep(0)
+        await sync_to_async(leftovers.disturb)()
+
+    use = await sync_to_async(lambda: KINDS[kind](connection.cursor()))()
+    background = asyncio.create_task(later())
+    leftovers.leave(lambda: (use(), background), way)
+
+
+@task
+def write(pk):
+    def create(_=None):
+        connection.cursor().execute("do $$ begin raise notice 'for any callback'; end $$")
+        Order.objects.create(pk=pk)
+        leftovers.disturb()
+
+    if pk % 2:
+        current_task().steps.transaction("create", create)
+    else:
+        transaction.atomic(create)()
+
+
+@task
+def collect_quickly():
+    sys.unraisablehook = lambda _: None  # leftovers fail as they are collected
+    gc.freeze()
+
+
+@task
+def ordinary(n):
+    cursor = connection.cursor()
+    cursor.execute("select pg_backend_pid(), %s::int[]", [[1, 2]])
+    pids.add(cursor.fetchone()[0])
+    list(Order.objects.iterator())
+    with suppress(IntegrityError), transaction.atomic():
+        Order.objects.create(pk=1)
+    current_task().steps.transaction("step", lambda db: db.execute("select"))
+    if n % 10 == 0:
+        cursor.execute("select 1 / 0")
+
+
+pids = set()
+
+
+@task
+def fail_before_commit():
+    """A query that fails after the last check, as one in another thread or a finalizer can."""
+
+    class Callbacks(list):
+        def __delitem__(self, index):
+            with suppress(Exception):
+                connection.connection.cursor().execute("select 1 / 0")
+
+    with current_task().transaction():
+        Order.objects.create()
+        connection.run_on_commit = Callbacks()

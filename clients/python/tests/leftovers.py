@@ -1,0 +1,117 @@
+"""What a handler can leave on a connection of either driver. The tests of the Django backend use it too."""
+
+import gc
+import os
+import random
+import threading
+from collections import deque
+from contextlib import suppress
+
+TASKS = 2000 if os.environ.get("PGQUEUE_TEST_LONG") == "1" else 150  # that write
+SEED = int(os.environ.get("PGQUEUE_TEST_SEED", 1))
+ROWS = "select generate_series(1, 100000)"
+kept = deque()  # a function that uses each leftover, and has the last reference to it
+
+
+class Failed(Exception):
+    pass
+
+
+def mix(kinds):
+    """Yields the number of each writing task, and between them each kind of leftover with the way it is left."""
+    draw = random.Random(SEED)
+    cases = [(kind, way) for kind in kinds for way in ("traceback", "global")]
+    tasks = [*range(TASKS), *cases * max(1, TASKS // 4 // len(cases))]
+    draw.shuffle(tasks)
+    return tasks
+
+
+def leave(use, way):
+    if way == "traceback":
+        raise Failed
+    kept.append(use)
+
+
+def disturb():
+    """Lets the leftovers of other tasks act. They must fail, or have no effect on the caller."""
+    with suppress(IndexError):
+        use = kept.popleft()
+        with suppress(Exception):
+            use()
+        del use
+    gc.collect()
+
+
+def suspended(generator):
+    next(generator)
+    return lambda: next(generator, None)
+
+
+def plain_cursor(cursor):
+    other = cursor.connection.cursor()
+    return lambda: other.execute("rollback")
+
+
+def connection_of_cursor(cursor):
+    return lambda: cursor.connection.cursor().execute("rollback")
+
+
+def connection(cursor):
+    raw = cursor.connection
+    return lambda: raw.cursor().execute("rollback")
+
+
+def named_cursor(cursor):
+    def rows(named):
+        with named:
+            named.execute(ROWS)
+            yield named.fetchone()
+
+    return suspended(rows(cursor.connection.cursor("rows", withhold=True)))
+
+
+def thread(cursor):
+    def repeat(other):
+        with suppress(Exception):
+            for _ in range(1000):
+                other.execute("select pg_sleep(0.002); set local transaction_read_only = on")
+                started.set()
+        started.set()
+
+    started = threading.Event()
+    threading.Thread(target=repeat, args=[cursor.connection.cursor()], daemon=True).start()
+    started.wait()
+    return started.wait
+
+
+def copy(cursor):
+    def rows(other):
+        with other.copy(f"copy ({ROWS}) to stdout") as running:
+            yield running.read()
+
+    return suspended(rows(cursor.connection.cursor()))
+
+
+def stream(cursor):
+    return suspended(cursor.connection.cursor().stream(ROWS))
+
+
+def pipeline(cursor):
+    def queue(raw):
+        with raw.pipeline():
+            yield
+            raw.execute("rollback")
+
+    return suspended(queue(cursor.connection))
+
+
+def callback(cursor):
+    raw = cursor.connection
+    raw.add_notice_handler(lambda _: raw.close())
+    raw.row_factory = None
+    return raw.close
+
+
+def of_driver(name):
+    kinds = [plain_cursor, connection_of_cursor, connection, named_cursor, thread]
+    return {kind.__name__: kind for kind in kinds + ([copy, stream, pipeline, callback] if name == "psycopg" else [])}
