@@ -21,7 +21,7 @@ def mix(kinds):
     """Yields the number of each writing task, and between them each kind of leftover with the way it is left."""
     draw = random.Random(SEED)
     cases = [(kind, way) for kind in kinds for way in ("traceback", "global")]
-    tasks = [*range(TASKS), *cases * max(1, TASKS // 4 // len(cases))]
+    tasks = [*range(TASKS), *cases * max(3, TASKS // 4 // len(cases))]
     draw.shuffle(tasks)
     return tasks
 

@@ -53,9 +53,14 @@ class ExpiringCursor:
             raise import_module("psycopg2").InterfaceError("the cursor is closed: its transaction or task has ended")
 
 
+def subclass(like: type, *bases: type) -> type:
+    """It has the name and module of like, by which libraries recognize the driver."""
+    return type(like.__name__, bases, {"__module__": like.__module__})
+
+
 @lru_cache(maxsize=64)  # some tracers make a class for each connection
 def cursor_class(factory: type) -> type:
-    return type(factory.__name__, (ExpiringCursor, factory), {})
+    return subclass(factory, ExpiringCursor, factory)
 
 
 @lru_cache(maxsize=64)
@@ -63,7 +68,7 @@ def connection_factory(factory: Any = None) -> Any:
     """Returns a connection_factory for psycopg2 that extends the given one, and whose cursors can expire."""
     extensions: Any = import_module("psycopg2.extensions")
 
-    class connection(extensions.connection):  # type: ignore[misc]
+    class Connection(extensions.connection):  # type: ignore[misc]
         def __init__(self, *args: object, **kwargs: object) -> None:
             self.pgqueue_cursors = Cursors()
             super().__init__(*args, **kwargs)
@@ -76,5 +81,5 @@ def connection_factory(factory: Any = None) -> Any:
             return cursor
 
     if factory in (None, extensions.connection):
-        return connection
-    return type(factory.__name__, (factory, connection), {}) if isinstance(factory, type) else factory
+        return subclass(extensions.connection, Connection)
+    return subclass(factory, factory, Connection) if isinstance(factory, type) else factory

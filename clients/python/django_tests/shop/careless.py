@@ -33,7 +33,8 @@ def suspended_atomic(_):
         with transaction.atomic():
             yield
 
-    return leftovers.suspended(rows())
+    next(generator := rows())
+    return generator.close
 
 
 def query_in_finally(_):
@@ -71,9 +72,13 @@ def leave(kind, way):
 
 @task
 async def leave_async(kind, way):
+    def spoil():
+        with closing(connections["default"]):
+            connection.cursor().execute("set default_transaction_read_only = on")
+
     async def later():
-        await asyncio.sleep(0)
-        await sync_to_async(leftovers.disturb)()
+        await asyncio.sleep(0)  # until the handler has ended
+        await sync_to_async(spoil)()
 
     use = await sync_to_async(lambda: KINDS[kind](connection.cursor()))()
     background = asyncio.create_task(later())
