@@ -47,6 +47,13 @@ die() {
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
+releases=tools/compat/releases.txt
+
+# has_code_of COMMIT: whether the working tree differs from the commit only in its pages and in the files that record a release.
+has_code_of() {
+	git -C "$root" diff --quiet "$1" -- . ":!$releases" ':!sql/released.txt' ':!sql/shapes.txt' ':!gen/generate/comparable.txt' ':!*.md'
+}
+
 # skip REASON: ends a stage that cannot run here. .ci/run reports it as skipped.
 skip_status=77
 skip() {

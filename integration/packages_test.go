@@ -53,6 +53,9 @@ func TestPackages(t *testing.T) {
 		"install python":    func(t *testing.T) { installPython(t, source) },
 		"install node":      func(t *testing.T) { installNode(t, source) },
 		"released programs": checkReleasedPrograms,
+		"version rules":     checkVersionRules,
+		"django types":      checkDjangoTypes,
+		"upgrade":           installOverRelease,
 		"install python as released": func(t *testing.T) {
 			installReleasedPython(t, source)
 		},
@@ -99,23 +102,26 @@ func writeText(t *testing.T, dir, name, text string) string {
 func commitCheckout(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	outputIn(t, dir, "git", "init", "--quiet")
-	outputIn(t, "..", "git", "--git-dir", filepath.Join(dir, ".git"), "--work-tree", ".", "add", "--all")
-	outputIn(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet", "-m", "Snapshot")
-	outputIn(t, dir, "git", "reset", "--quiet", "--hard")
+	commitFiles(t, dir, "..")
 	return dir
 }
 
-// projectVersion returns the version in the root package.json. If HEAD has a release tag, it also checks that the version matches the tag.
+// commitFiles commits the files of the directory from to the repository in dir, which it creates if necessary, and checks them out.
+func commitFiles(t *testing.T, dir, from string) {
+	t.Helper()
+	outputIn(t, ".", "git", "init", "--quiet", dir)
+	outputIn(t, from, "git", "--git-dir", filepath.Join(dir, ".git"), "--work-tree", ".", "add", "--all")
+	outputIn(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet",
+		"--allow-empty", "-m", "Snapshot")
+	outputIn(t, dir, "git", "reset", "--quiet", "--hard")
+}
+
+// projectVersion returns the version in the root package.json.
 func projectVersion(t *testing.T) string {
 	t.Helper()
 	var manifest struct{ Version string }
 	if err := json.Unmarshal([]byte(readText(t, "../package.json")), &manifest); err != nil {
 		t.Fatal(err)
-	}
-	tags := strings.Fields(outputIn(t, "..", "git", "tag", "--points-at", "HEAD", "v*"))
-	if len(tags) > 0 && !slices.Contains(tags, "v"+manifest.Version) {
-		t.Errorf("the packages have version %s, but the commit is tagged %v", manifest.Version, tags)
 	}
 	return manifest.Version
 }
