@@ -1,10 +1,13 @@
 """Running tasks, in the worker and in run_tasks."""
 
+import json
 import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from datetime import timedelta
+from http.client import HTTPConnection
 from io import StringIO
+from threading import Timer
 from unittest.mock import patch
 
 import pgqueue
@@ -131,6 +134,11 @@ class Inline(Running, TestCase):
         statuses = [[r.status for r in run_tasks(deferred=deferred)] for deferred in (False, True, False, True)]
         self.assertEqual(statuses, [[], ["READY"], [], [SUCCESSFUL]])
 
+    def test_needs_no_deprecated_function(self) -> None:
+        with patch("django.db.transaction.savepoint", side_effect=DeprecationWarning):  # as of Django 6.1
+            self.finish(result := tasks.create.enqueue(1))
+        self.assertEqual(result.status, SUCCESSFUL)
+
     def test_worker_refuses_a_transaction(self) -> None:
         self.assertRaisesMessage(CommandError, "run_tasks", drain)
 
@@ -180,6 +188,25 @@ class Worker(Running, TransactionTestCase):
             tasks.create.enqueue(pk)
         drain("--max-tasks=3", "--concurrency=2")
         self.assertEqual((Order.objects.count(), sql("select sum(attempt) from pgqueue.task")), (3, 3))
+
+    @tag("once")
+    def test_max_tasks_drains_beside_a_long_task(self) -> None:
+        long = tasks.read_line.using(priority=1).enqueue()
+        for pk in range(3):
+            tasks.create.enqueue(pk)
+        arguments = "pgqueue_worker", "--max-tasks=2", "--shutdown=0.1", "--health=127.0.0.1:0"
+        worker = start(self, "-m", "manage_merged", *arguments)
+        (deadline := Timer(60, worker.kill)).start()
+        self.addCleanup(deadline.cancel)
+        port = int(worker.stdout.readline().rpartition(":")[2])
+        self.assertIn(f"{long.id} (shop.tasks.read_line)", next(line for line in worker.stdout if "stay idle" in line))
+        with closing(HTTPConnection("127.0.0.1", port)) as probe:
+            probe.request("GET", "/")
+            response = probe.getresponse()
+            self.assertEqual((response.status, json.load(response)["draining"]), (200, True))
+        self.assertNotIn("stay idle", worker.communicate("done\n", timeout=60)[0])
+        long.refresh()
+        self.assertEqual((worker.returncode, long.return_value, Order.objects.count()), (0, "done", 1))
 
     @options(QUEUE_ORDER="rotate")
     def test_rotation(self) -> None:

@@ -74,13 +74,18 @@ class Worker:
         self._stuck: dict[Task, Lease] = {}
         self._shuffle = False  # whether a claim tries the queues in a random order
         self._tasks_left = math.inf  # the worker stops once it has run this many more
+        self._report_wait_at = math.inf  # when to warn that the last of them keep the other slots idle
         self._vitals = Vitals(config)
         self._active = False
 
     def health(self) -> Health:
         """Reports the worker's state without calling the database. Any thread may call it."""
         stuck = sum(task in self._stuck and not task.returned for task in self._running())
-        return self._vitals.health(self._active, self._shutdown_at < math.inf, stuck)
+        return self._vitals.health(self._active, self._draining(), stuck)
+
+    def _draining(self) -> bool:
+        """Whether the worker claims no more tasks. Only a shutdown sets a deadline for those that are running."""
+        return self._shutdown_at < math.inf or not self._tasks_left
 
     def serve_health(self, host: str, port: int) -> socketserver.TCPServer:
         """Serves health() as JSON on every path, with status 200 or 503, from a daemon thread."""
@@ -173,6 +178,7 @@ class Worker:
             for job in JOBS:
                 spawn(self._maintenance.run, job)
             while self._shutdown_at == math.inf and self._supervise():
+                self._report_wait()
                 sleep(0.05)
             if running := sum(not task.returned for task in self._running()):
                 left = max(0, self._shutdown_at - monotonic())
@@ -187,6 +193,15 @@ class Worker:
             self._close()
         if self._stuck:
             raise RuntimeError(f"stuck handlers: tasks {', '.join(task.id for task in self._stuck)}")
+
+    def _report_wait(self) -> None:
+        if monotonic() >= self._report_wait_at and 0 < len(tasks := self._running()) < self._config.concurrency:
+            self._report_wait_at = math.inf
+            log.warning(
+                "draining: the worker has reached its limit of tasks, and %d slot(s) stay idle until these end: %s",
+                self._config.concurrency - len(tasks),
+                ", ".join(f"{task.id} ({task.name})" for task in tasks),
+            )
 
     def _close(self) -> None:
         self._active = False
@@ -280,7 +295,7 @@ class Worker:
         if not self._tasks_left and not self._running():
             self.stop()
         lease = next(filter(Lease.current, self._leases), None)
-        stopping = self._shutdown_at < math.inf or not self._tasks_left
+        stopping = self._draining()
         if lease is None and not stopping:
             self._open_lease()
             self._wake.set()
@@ -339,6 +354,9 @@ class Worker:
                     raise
                 self._tasks[task] = lease
                 self._tasks_left -= 1
+        if not self._tasks_left:
+            log.info("draining: the worker has reached its limit of tasks")
+            self._report_wait_at = monotonic() + self._config.shutdown
         self._set_timer(sent, last.next_poll)
         self._claim_at = min(self._timer, monotonic() + self._config.poll)
         if self._config.exit_when_empty and not running and not rows:

@@ -81,7 +81,7 @@ class InlineRunner(Runner):
     @contextmanager
     def _savepoint(self) -> Iterator[None]:
         database, connection = self._backend.config.database, self._backend.connection
-        savepoint, start = transaction.savepoint(database), len(connection.run_on_commit)
+        savepoint, start = connection.savepoint(), len(connection.run_on_commit)
         try:
             yield
         finally:
