@@ -1,17 +1,19 @@
 """Enqueues tasks and reads their results, on Django's connection."""
 
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 from uuid import UUID
 
-from django.core.checks import CheckMessage
+from django.core.checks import CheckMessage, register
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
 
 from .advice import advising
-from .checks import check_backend
+from .checks import check_backend, check_leniently
 from .compat import (
+    API_MODULE,
     BaseBackend,
     InvalidTask,
     Task,
@@ -124,6 +126,14 @@ def enqueue_many(task: Task, calls: Iterable[Arguments]) -> list[TaskResult]:
 
 def backends() -> list[PgqueueBackend]:
     return [backend for backend in task_backends.all() if isinstance(backend, PgqueueBackend)]
+
+
+def check_backends(**kwargs: object) -> list[CheckMessage]:
+    """django-tasks checks the backends only if it is in INSTALLED_APPS, which a project does not need to run tasks."""
+    return [] if f"{API_MODULE}.checks" in sys.modules else list(check_leniently(backends))
+
+
+register(check_backends)  # not in ready(), because it also reports that this app is not installed
 
 
 def get_backend(alias: str | None) -> PgqueueBackend:

@@ -25,6 +25,7 @@ else:
     raise ImportError("pgqueue.django needs Django 6, or Django 5.2 and the package django-tasks")
 
 __all__ = [
+    "API_MODULE",
     "API_MODULES",
     "BaseBackend",
     "InvalidTask",
@@ -43,6 +44,7 @@ __all__ = [
 ]
 
 API_MODULES = "django.tasks", "django_tasks"
+API_MODULE: str = Task.__module__.removesuffix(".base")  # the one in use
 InvalidTask = getattr(exceptions, "InvalidTask", None) or exceptions.InvalidTaskError
 TaskException = exceptions.TaskException
 TaskResultDoesNotExist = exceptions.TaskResultDoesNotExist
