@@ -1,8 +1,11 @@
 """Schedules, limits and keys in the settings."""
 
-from datetime import timedelta
+from datetime import time, timedelta
+from zoneinfo import ZoneInfo, available_timezones
 
+from django.apps import apps
 from django.core.management import CommandError, call_command
+from django.db.models.signals import post_migrate
 from django.test import TestCase
 from pgqueue import InvalidKeyError
 from pgqueue.django.testing import pending_tasks, run_tasks
@@ -37,6 +40,18 @@ class Schedules(TestCase):
         migrate(SCHEDULES={"a": DAILY, "b": DAILY | {"TIME_ZONE": "Asia/Tokyo"}})
         times = sql("select array_agg(to_char(next_at at time zone 'UTC', 'HH24:MI')) from pgqueue.list_schedules()")
         self.assertEqual(times, ["01:30", "22:00"])
+
+    def test_every_time_zone_of_a_project(self) -> None:
+        """Each name without a region, such as CET, in winter and in summer."""
+        names = {name for name in available_timezones() if "/" not in name} - {"Factory", "localtime"}
+        self.assertIn("CET", names)
+        app = apps.get_app_config("pgqueue")
+        for name in names:
+            with self.subTest(name), self.settings(TIME_ZONE=name), options(SCHEDULES={"a": DAILY}):
+                post_migrate.send(app, app_config=app, using="default")
+                for day in "2030-01-15Z", "2030-07-15Z":
+                    tick = sql("select pgqueue.next_tick(cron, zone, %s) from pgqueue.list_schedules()", day)
+                    self.assertEqual(tick.astimezone(ZoneInfo(name)).time(), time(7))
 
     def test_rollout(self) -> None:
         self.assertEqual(migrate(SCHEDULES={"a": DAILY, "b": DAILY}, LIMITS={"k": {"CAPACITY": 2}}, RELEASE=2), "a b")

@@ -1,26 +1,21 @@
 """Stores the schedules and limits of a backend's settings."""
 
-import logging
 from typing import Any
 
-from django.conf import settings
 from django.db import transaction
 
-from ..declarations import Schedule, declare_schedules
+from ..declarations import Schedule, declare_schedules, ignored, logged
 from ..errors import InvalidArgumentError
-from ..session import fetch
+from ..session import blocking, fetch
 from ..times import interval
 from .keys import signature
 from .lookup import find_task
 from .options import Options
 from .request import Call
-
-log = logging.getLogger("pgqueue")
+from .zones import project_zone
 
 LIMIT = """select null::text as result
     from pgqueue.declare_scope(%s::text, %s::integer, %s::integer, %s::interval, %s::text, %s::bigint)"""
-IGNORED_LIMITS = """select jsonb_agg(w)::text as result from pgqueue.declaration_warnings(
-    kind => 'scope', names => %s::text[], release => %s::bigint, namespace => %s::text) w"""
 
 
 def to_schedule(options: Options, name: str, entry: dict[str, Any]) -> Schedule:
@@ -33,10 +28,24 @@ def to_schedule(options: Options, name: str, entry: dict[str, Any]) -> Schedule:
         name,
         Call(options, task, args, kwargs).request,
         cron=cron,
-        zone=entry.get("time_zone") or (settings.TIME_ZONE if follows_clock else None),
+        zone=entry.get("time_zone") or (project_zone() if follows_clock else None),
         every=entry.get("every"),
         catch_up=entry.get("catch_up"),
     )
+
+
+def owned_schedules(options: Options) -> tuple[str, list[Schedule]]:
+    entries = (options.schedules or {}).items()
+    return f"django:{options.alias}", [to_schedule(options, name, entry) for name, entry in entries]
+
+
+def limit_values(limit: dict[str, Any]) -> tuple[int | None, int | None, str | None]:
+    return limit.get("capacity"), limit.get("rate"), interval(limit["per"]) if limit.get("per") else None
+
+
+def why_ignored(connection: Any, options: Options, kind: str, names: list[str]) -> list[str]:
+    """Returns a warning for each of these declarations that the database does not accept from this RELEASE."""
+    return blocking(ignored)(connection, kind, names, options.release, options.namespace)
 
 
 def declare(connection: Any, options: Options) -> None:
@@ -46,25 +55,16 @@ def declare(connection: Any, options: Options) -> None:
         if outermost:  # replicas may migrate at the same time
             cursor.execute("set transaction isolation level read committed")
         if options.schedules is not None:
-            schedules = [to_schedule(options, name, entry) for name, entry in options.schedules.items()]
-            owner = f"django:{options.alias}"
+            owner, schedules = owned_schedules(options)
             declare_schedules(connection, owner, schedules, release=options.release, namespace=options.namespace)
         declare_limits(connection, options)
 
 
 def declare_limits(connection: Any, options: Options) -> None:
     for key, limit in sorted(options.limits.items()):
-        per = interval(limit["per"]) if limit.get("per") else None
         try:
-            fetch(
-                connection,
-                LIMIT,
-                (key, limit.get("capacity"), limit.get("rate"), per, options.namespace, options.release),
-            )
+            fetch(connection, LIMIT, (key, *limit_values(limit), options.namespace, options.release))
         except InvalidArgumentError as error:
             raise InvalidArgumentError(f"LIMITS[{key!r}]: {error}") from error
-    if options.limits and options.release:
-        for warning in (
-            fetch(connection, IGNORED_LIMITS, (list(options.limits), options.release, options.namespace)) or ()
-        ):
-            log.warning("%s", warning)
+    if options.limits:
+        logged(why_ignored(connection, options, "scope", list(options.limits)))

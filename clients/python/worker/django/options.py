@@ -156,6 +156,7 @@ class Options:
         self.task_policies: dict[str, dict[str, Any]] = found.get("task_options") or {}
         self.schedules: dict[str, dict[str, Any]] | None = found.get("schedules")
         self.limits: dict[str, dict[str, Any]] = found.get("limits") or {}
+        self.has_declarations = self.schedules is not None or bool(self.limits)
         self.release: int | None = found.get("release")
         self.rotate = found.get("queue_order") == "rotate"
         self._policy = {name: value for name, value in found.items() if name.upper() in POLICY}

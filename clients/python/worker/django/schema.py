@@ -18,6 +18,7 @@ from .backend import backends
 from .compat import InvalidTask
 from .connections import separate_connection
 from .declarations import declare
+from .differences import check_declarations
 
 LABEL = "pgqueue"
 
@@ -65,7 +66,7 @@ def apply_declarations(using: str, **kwargs: object) -> None:
     """Stores SCHEDULES and LIMITS after a migration, and again after a flush has deleted them."""
     for backend in backends():
         options = backend.config
-        if options.database != using or (options.schedules is None and not options.limits):
+        if options.database != using or not options.has_declarations:
             continue
         failure = f"pgqueue: the schedules and limits of TASKS[{backend.alias!r}] were not applied"
         if problem := missing_migration(using):  # only another app was migrated, or a router forbids this one
@@ -93,11 +94,16 @@ def check_schemas(databases: Sequence[str] | None = None, **kwargs: object) -> I
         wanted = list(filter(has_queue, databases or ()))
     except ImproperlyConfigured:  # the backend's check reports it
         return
+    migrating = sys.argv[1:2] == ["migrate"]
     for database in wanted:
-        if sys.argv[1:2] == ["migrate"] and router.allow_migrate(database, LABEL):
+        if migrating and router.allow_migrate(database, LABEL):
             continue
         if problem := missing_migration(database):
             yield checks.Warning(problem, id="pgqueue.W001")
+        elif not migrating:
+            for backend in backends():
+                if backend.config.database == database:
+                    yield from check_declarations(backend.config)
 
 
 def missing_migration(database: str) -> str | None:

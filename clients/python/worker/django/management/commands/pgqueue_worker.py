@@ -21,6 +21,8 @@ from ... import reloader
 from ...advice import lacks_grant
 from ...backend import PgqueueBackend, backends, get_backend
 from ...connections import libpq_parameters
+from ...differences import check_declarations
+from ...mail import mail_final_failures
 from ...results import read_attempts
 from ...schema import missing_migration
 from ...worker import DjangoWorker
@@ -40,7 +42,10 @@ class Command(BaseCommand):
         add("--shutdown", type=float, metavar="SECONDS", help="How long to wait for running tasks. Default: 20.")
         add("--health", type=address, metavar="HOST:PORT", help="Serve a health check over HTTP.")
         add(
-            "--max-tasks", type=positive, metavar="N", help="Exit after this many runs, for a supervisor to restart it."
+            "--max-tasks",
+            type=positive,
+            metavar="N",
+            help="Start this many runs, and exit when they have ended, for a supervisor to restart it.",
         )
         add("--reload", action="store_true", help="Restart when a file of the project changes. For development.")
 
@@ -83,7 +88,11 @@ class Command(BaseCommand):
                 raise CommandError(error) from error
             if options["verbosity"]:
                 self._introduce(backend, config)
+            for message in check_declarations(backend.config):
+                if not message.is_silenced():
+                    self.stderr.write(str(message))
             if self._called_from_command_line:
+                mail_final_failures()
                 connections.close_all()
                 worker.main()
             backend.connection.close()
