@@ -42,7 +42,8 @@ func (s djangoShell) want(t *testing.T, script, text string) string {
 	return string(out)
 }
 
-// TestPackagesDjango runs clients/python/django_tests (A23), and then the tests that depend most on the connection with other settings.
+// TestPackagesDjango runs clients/python/django_tests (A23, L42, L43), and then the tests that depend most on the connection with other
+// settings.
 func TestPackagesDjango(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
