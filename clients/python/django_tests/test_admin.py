@@ -1,58 +1,22 @@
 """The admin, and the commands that do the same."""
 
-from io import StringIO
-from typing import Any
 from unittest.mock import patch
 from uuid import uuid4
 
 import pgqueue
+from admin_support import LISTS, MARKUP, QUEUES, TASKS, AdminCase, failed, manage, status
 from django.conf import settings
-from django.contrib.auth.models import Permission, User
-from django.core.management import CommandError, call_command
+from django.core.management import CommandError
 from django.db import connection
 from django.test import TestCase, override_settings
 from django.utils.html import escape
 from pgqueue.django import enqueue_many
 from pgqueue.django.testing import run_tasks
 from shop import tasks
-from support import claim, options, sql
-
-LISTS = TASKS, QUEUES, WORKERS, SCHEDULES = [
-    f"/admin/pgqueue/{model}/" for model in ("queuedtask", "queuesummary", "queueworker", "queueschedule")
-]
-MARKUP = "<img src=x>{0}%s"
+from support import claim, sql
 
 
-def failed(text: str = "sold out") -> str:
-    with options(MAX_ATTEMPTS=1):
-        tasks.complain.enqueue(text)
-        return run_tasks()[0].id
-
-
-def status(task_id: str, namespace: str = "default") -> str:
-    return sql("select status::text from pgqueue.get_task(%s, %s)", task_id, namespace)
-
-
-class Admin(TestCase):
-    def setUp(self) -> None:
-        self.user = User.objects.create(username="ada", is_staff=True)
-        self.permit("")
-        self.client.force_login(self.user)
-
-    def permit(self, pattern: str) -> None:
-        self.user.user_permissions.set(
-            Permission.objects.filter(content_type__app_label="pgqueue", codename__regex=pattern)
-        )
-
-    def listed(self, **query: str) -> list[str]:
-        return [entry.pk for entry in self.client.get(TASKS, query).context["cl"].result_list]
-
-    def detail(self, task_id: str) -> Any:
-        return self.client.get(f"{TASKS}{task_id}/change/")
-
-    def act(self, action: str, *ids: str, url: str = TASKS, **fields: object) -> Any:
-        return self.client.post(url, {"action": action, "_selected_action": ids, **fields}, follow=True)
-
+class Admin(AdminCase):
     def test_filters(self) -> None:
         broken, mail, plain = failed(), tasks.reindex.enqueue().id, tasks.echo.enqueue().id
         self.assertCountEqual(self.listed(), [plain, mail, broken])
@@ -163,18 +127,14 @@ class Admin(TestCase):
 
 
 class Commands(TestCase):
-    def manage(self, *args: str) -> str:
-        call_command(*args, stdout=(out := StringIO()), stderr=StringIO())
-        return out.getvalue()
-
     def test_list_retry_and_cancel(self) -> None:
         broken, waiting = failed("\x1b[2J"), tasks.echo.enqueue().id
-        self.assertRegex(self.manage("pgqueue_tasks"), rf"{broken}  FAILED  1/1 +default  shop.tasks.complain +\\x1b")
-        self.assertEqual(self.manage("pgqueue_tasks", "--status=failed", "--ids"), broken + "\n")
-        self.assertEqual(self.manage("pgqueue_tasks", "--limit=1", "--ids"), waiting + "\n")
-        self.assertIn("raise OutOfStock(text)", self.manage("pgqueue_tasks", broken))
-        self.assertRaisesMessage(CommandError, "not a task ID", self.manage, "pgqueue_cancel", waiting, "typo")
-        self.assertRaisesMessage(CommandError, "1 task(s) could not", self.manage, "pgqueue_retry", broken, waiting)
-        self.manage("pgqueue_cancel", waiting, "--reason=mistake")
+        self.assertRegex(manage("pgqueue_tasks"), rf"{broken}  FAILED  1/1 +default  shop.tasks.complain +\\x1b")
+        self.assertEqual(manage("pgqueue_tasks", "--status=failed", "--ids"), broken + "\n")
+        self.assertEqual(manage("pgqueue_tasks", "--limit=1", "--ids"), waiting + "\n")
+        self.assertIn("raise OutOfStock(text)", manage("pgqueue_tasks", broken))
+        self.assertRaisesMessage(CommandError, "not a task ID", manage, "pgqueue_cancel", waiting, "typo")
+        self.assertRaisesMessage(CommandError, "1 task(s) could not", manage, "pgqueue_retry", broken, waiting)
+        manage("pgqueue_cancel", waiting, "--reason=mistake")
         self.assertEqual((status(broken), status(waiting)), ("READY", "DISCARDED"))
         self.assertEqual(sql("select reason from pgqueue.list_task_actions(%s)", waiting), "mistake")

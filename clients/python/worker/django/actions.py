@@ -1,21 +1,46 @@
-"""What people do to tasks. An action returns a remark, which may be empty, or raises Refused."""
+"""What people do to tasks, with the order, warnings and refusals of the CLI's commands in internal/ops."""
 
-from collections.abc import Callable, Iterable, Iterator
+from bisect import bisect_right, insort
+from collections import Counter, defaultdict
+from collections.abc import Collection, Container, Iterable, Iterator
+from functools import cached_property
+from hashlib import sha256
 from typing import NamedTuple
 from uuid import uuid4
 
 from ..arguments import as_text
 from ..session import fetch
-from .access import Refused, access, select
+from .access import Refused, Row, access, select
 from .backend import PgqueueBackend
-
-Action = Callable[[PgqueueBackend, str, list[str]], str]  # gets one task's ID, and those of all selected tasks
+from .graph import UNSUCCESSFUL, Graph
+from .inspection import Inspector
 
 # The timeout keeps a request from waiting for a running task's transaction.
 CONTEXT = """select to_json(set_config('lock_timeout', '2s', true))::text as result
     from pgqueue.set_audit_context(%s::text, nullif(%s::text, ''), %s::uuid)"""
-RETRY = "select * from pgqueue.retry(%s::uuid, keep_order_with => %s::text[]::uuid[], namespace => %s::text)"
+GIVEN = "with g (ids, namespace) as (select %s::text[]::uuid[], %s::text) "
+STATES = f"""{GIVEN} select w.*, f.failure_task_status, f.failure_task_started, f.failed_task_id, f.outdated
+    from (select w.* from g, pgqueue.list_wait_states(g.ids, g.namespace) w) w
+    left join (select f.* from g, pgqueue.list_failure_links(g.ids, g.namespace) f) f using (task_id)"""
+DEPENDENTS = """select * from pgqueue.list_waits(%s::text[]::uuid[], dependents => true, transitive => true,
+    namespace => %s::text)"""
+MEMBERS = "select * from pgqueue.list_waits(%s::text[]::uuid[], namespace => %s::text) where kind = 'member'"
+SUCCESSORS = f"""{GIVEN} select t.id,
+    (select e.superseded_by from pgqueue.explain_task(t.id, t.namespace) e limit 1) as superseded_by,
+    array(select c.copy_id from pgqueue.list_copies(t.id, t.namespace) c where c.copy_id <> t.id) as copies,
+    (select h.task_id from pgqueue.pending_holder(t.name, t.active_key, t.namespace) h
+        where t.active_key is not null) as key_holder
+    from g, unnest(g.ids) i, lateral (select * from pgqueue.get_task(i, g.namespace) limit 1) t"""
+HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
+RETRY = """select * from pgqueue.retry(%s::uuid, keep_order_with => nullif(%s::text[]::uuid[], '{}'),
+    namespace => %s::text)"""
+RUN_NOW = f"""{GIVEN} select r.*, exists(select from pgqueue.list_past_expiry(g.ids, g.namespace)) as past_expiry
+    from g, pgqueue.run_now(g.ids, namespace => g.namespace) r"""
+
 MAX_ACTOR_BYTES = 200
+MAX_IDS = 10_000  # in one call
+MAX_PEERS = 100  # Only the nearest one that is still in the sequence matters.
+SHOWN_NAMES = 3
 
 
 class Outcome(NamedTuple):
@@ -24,47 +49,277 @@ class Outcome(NamedTuple):
     remark: str
 
 
-def perform(
-    backend: PgqueueBackend, action: Action, task_ids: Iterable[str], actor: str, reason: str
-) -> Iterator[Outcome]:
-    """Changes each task in its own transaction, oldest first. They share one entry in the audit log."""
-    selected, bulk_id = sorted(set(task_ids)), str(uuid4())
-    actor = actor.encode()[:MAX_ACTOR_BYTES].decode(errors="ignore")
-    for task_id in selected:
-        try:
-            with access(backend, "grant_admin"):
-                fetch(backend.connection, CONTEXT, (actor, as_text("the reason", reason), bulk_id))
-                outcome = Outcome(task_id, True, action(backend, task_id, selected))
-        except Refused as refusal:
-            outcome = Outcome(task_id, False, str(refusal))
-        yield outcome
+class Action:
+    """One action on a fixed set of tasks. Only perform() changes anything, and the rest predicts what it will do."""
+
+    done: str  # the past participle, for messages
+
+    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
+        self._backend = backend
+        self.ids = sorted(set(task_ids))
+        self._tasks = self._states(self.ids)
+
+    @cached_property
+    def refusals(self) -> dict[str, str]:
+        """Why the action cannot apply to a task, by ID."""
+        found = {i: self._refusal(self._tasks[i]) if i in self._tasks else "It does not exist." for i in self.ids}
+        return {task_id: reason for task_id, reason in found.items() if reason}
+
+    @cached_property
+    def accepted(self) -> list[str]:
+        return [task_id for task_id in self.ids if task_id not in self.refusals]
+
+    @cached_property
+    def warnings(self) -> dict[str, list[str]]:
+        """The risks for each accepted task, by ID."""
+        return {task_id: list(self._warnings(self._tasks[task_id])) for task_id in self.accepted}
+
+    def consequences(self) -> list[str]:
+        """What happens besides the change to the accepted tasks."""
+        return [f"{text}: {tally(names)}." for text, names in self._consequences().items() if names]
+
+    def fingerprints(self) -> list[str]:
+        """Identifies each accepted task with its present arguments and warnings."""
+        return [self._fingerprint(row) for row in self._read(HASHES, self.accepted)]
+
+    def perform(self, actor: str, reason: str, confirmed: Container[str] | None = None) -> Iterator[Outcome]:
+        """Changes each task in its own transaction, in a safe order. They share one entry in the audit log.
+
+        With the fingerprints of a preview in confirmed, it refuses the tasks that have changed since.
+        """
+        actor, bulk_id = actor.encode()[:MAX_ACTOR_BYTES].decode(errors="ignore"), str(uuid4())
+        warnings = self.warnings  # as they are before the first change
+        for task_id in self._order() + [i for i in self.ids if i not in self._tasks]:
+            try:
+                with access(self._backend, "grant_admin"):
+                    fetch(self._backend.connection, CONTEXT, (actor, as_text("the reason", reason), bulk_id))
+                    if confirmed is not None and task_id in warnings:
+                        self._check_unchanged(task_id, confirmed)
+                    outcome = Outcome(task_id, True, self._change(task_id))
+            except Refused as refusal:
+                outcome = Outcome(task_id, False, str(refusal))
+            yield outcome
+
+    def _refusal(self, task: Row) -> str | None:
+        raise NotImplementedError
+
+    def _warnings(self, task: Row) -> Iterator[str]:
+        raise NotImplementedError
+
+    def _change(self, task_id: str) -> str:
+        """Returns a remark, which may be empty, or raises Refused. The prediction in refusals may be outdated."""
+        raise NotImplementedError
+
+    def _consequences(self) -> dict[str, list[str]]:
+        """Returns the names of the affected tasks under each heading."""
+        return {}
+
+    def _order(self) -> list[str]:
+        return [task_id for task_id in self.ids if task_id in self._tasks]
+
+    def _check_unchanged(self, task_id: str, confirmed: Container[str]) -> None:
+        if any(self._fingerprint(row) not in confirmed for row in select(self._backend, HASHES, [task_id])):
+            raise Refused("Its arguments or warnings have changed since the confirmation page was shown.")
+
+    def _fingerprint(self, payload: Row) -> str:
+        facts = payload["task_id"], payload["hash"], self.warnings[payload["task_id"]]
+        return sha256(repr(facts).encode()).hexdigest()[:16]
+
+    @cached_property
+    def _graph(self) -> Graph:
+        waits = self._read(DEPENDENTS, self.ids)
+        return Graph(self._tasks | self._states({wait["task_id"] for wait in waits} - self._tasks.keys()), waits)
+
+    def _names(self, task_ids: Iterable[str]) -> list[str]:
+        return [self._graph.tasks[task_id]["name"] for task_id in task_ids]
+
+    def _states(self, task_ids: Collection[str]) -> dict[str, Row]:
+        return {row["task_id"]: row for row in self._read(STATES, task_ids)}
+
+    def _read(self, query: str, task_ids: Collection[str]) -> list[Row]:
+        ids, rows = list(task_ids), []
+        for start in range(0, len(ids), MAX_IDS):
+            with access(self._backend, "grant_admin"):
+                rows += select(self._backend, query, ids[start : start + MAX_IDS])
+        return rows
 
 
-def retry(backend: PgqueueBackend, task_id: str, selected: list[str]) -> str:
-    [row] = select(backend, RETRY, task_id, selected)
-    if not row["holds_key"] and row["key_holder_id"]:
-        return f"The pending task {row['key_holder_id']} has the same unique key, and both will run."
-    return ""
+class Retry(Action):
+    done = "retried"
+
+    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
+        super().__init__(backend, task_ids)
+        self._revived: set[str] = set()  # by the retries so far, directly or with a member
+        self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # selected tasks that are in a sequence
+
+    def _refusal(self, task: Row) -> str | None:
+        if task["status"] not in UNSUCCESSFUL:
+            return f"It is {task['status']}."
+        if task["outdated"]:
+            return "It is a failure task that was withdrawn or replaced."
+        if task["failure_task_status"] == "RUNNING":
+            return "Its failure task is running."
+        if task["failure_task_started"]:
+            return "Its failure task has started, and may have undone its work."
+        if task["past_expiry"]:
+            return "Its expiry has passed."
+        return None
+
+    @cached_property
+    def _successors(self) -> dict[str, Row]:
+        return {row["id"]: row for row in self._read(SUCCESSORS, self.accepted)}
+
+    def _warnings(self, task: Row) -> Iterator[str]:
+        if found := self._successors.get(task["task_id"]):
+            if newer := found["superseded_by"]:
+                yield f"The newer task {newer} has replaced it. A retry runs the old arguments."
+            if copies := [copy for copy in found["copies"] if copy != newer]:
+                yield f"It was copied to {', '.join(copies)}, so its work may be done twice."
+            if found["key_holder"]:
+                yield same_key(found["key_holder"])
+        if task["failure_task_status"] == "READY":
+            yield "A retry discards its failure task, which has not started."
+
+    def _consequences(self) -> dict[str, list[str]]:
+        others = self._graph.revived_with(self.accepted)
+        revived = others.union(self.accepted)
+        waits = self._read(MEMBERS, [i for i in revived if needs_success(self._graph.tasks[i])])
+        members = self._states({wait["awaited_id"] for wait in waits} - revived)
+        failed = {task_id for task_id, task in members.items() if task["status"] in UNSUCCESSFUL}
+        return {
+            "Discarded dependent tasks will run again": self._names(others),
+            "Tasks will stay blocked, or be discarded again, unless you also retry the members of their group": (
+                self._names({wait["task_id"] for wait in waits if wait["awaited_id"] in failed})
+            ),
+        }
+
+    def _order(self) -> list[str]:
+        """A task that has left its sequence is appended, so in this order hardly any has to be moved."""
+        self._place(task_id for task_id, task in self._tasks.items() if task["in_sequence"])
+        return self._graph.in_sequence_order(super()._order())
+
+    def _change(self, task_id: str) -> str:
+        if task_id in self._revived:
+            now = select(self._backend, STATES, [task_id])
+            if not now or now[0]["status"] != "DISCARDED":  # it may even have run and failed already
+                return ""
+        returning = {task_id}
+        if task_id not in self.refusals:
+            returning |= self._graph.revived_with([task_id], self._revived)
+        selected = returning & self._tasks.keys()
+        peers = selected.union(*map(self._later_peers, selected)) - {task_id}
+        [row] = select(self._backend, RETRY, task_id, sorted(peers))
+        self._revived |= returning
+        self._place(i for i in selected if not self._tasks[i]["in_sequence"])
+        return same_key(row["key_holder_id"]) if not row["holds_key"] and row["key_holder_id"] else ""
+
+    def _place(self, task_ids: Iterable[str]) -> None:
+        for key, ids in self._graph.sequences(task_ids).items():
+            for position in sorted(map(self._graph.position, ids)):
+                insort(self._placed[key], position)
+
+    def _later_peers(self, task_id: str) -> list[str]:
+        """Returns the nearest selected tasks that this one must move ahead of when it returns to its sequence."""
+        placed = self._placed[self._tasks[task_id]["sequence_key"]]
+        start = bisect_right(placed, self._graph.position(task_id))
+        return [peer for _, peer in placed[start : start + MAX_PEERS]]
 
 
-def cancel(backend: PgqueueBackend, task_id: str, selected: list[str]) -> str:
+class Cancel(Action):
     """Also gives up a task that has failed, which lets its sequence continue."""
-    found = select(backend, "select status from pgqueue.get_task(%s::uuid, %s::text)", task_id)
-    if found and found[0]["status"] == "SUCCESSFUL":
-        raise Refused("A task that has succeeded cannot be cancelled.")
-    if found and found[0]["status"] in ("FAILED", "LOST", "DISCARDED"):
-        select(backend, "select from pgqueue.discard(%s::uuid, %s::text)", task_id)
-        return ""
-    [row] = select(backend, "select pgqueue.cancel(%s::uuid, %s::text) as status", task_id)
-    return "It is running, and is told to stop at its worker's next heartbeat." if row["status"] == "RUNNING" else ""
+
+    done = "cancelled"
+
+    def _refusal(self, task: Row) -> str | None:
+        ended = task["status"] == "SUCCESSFUL" or (task["status"] == "DISCARDED" and not task["in_sequence"])
+        return f"It is {task['status']}." if ended else None
+
+    def _warnings(self, task: Row) -> Iterator[str]:
+        if task["failed_task_id"] and not task["outdated"]:
+            yield f"It handles the failure of {task['failed_task_id']}. Its work, such as a refund, will remain undone."
+
+    def _consequences(self) -> dict[str, list[str]]:
+        graph, tasks = self._graph, self._graph.tasks
+        others = graph.discarded_with(self.accepted)
+        ended = others.union(self.accepted)
+        halting = {i for i in others if tasks[i]["in_sequence"] and not tasks[i]["continue_sequence"]}
+        released = graph.held_by(ended, "member", "latest") | (graph.next_in_turn(ended - halting) - ended)
+        return {
+            "Other tasks will stop waiting for these, and may start": self._names(released),
+            "Dependent tasks will be discarded": self._names(others),
+            "Of those, these will halt their sequences": self._names(halting),
+            "Parents will see a discarded child": self._names(graph.held_by(ended, "child")),
+            "Failure tasks will be enqueued": [tasks[i]["on_discard"] for i in ended if tasks[i]["on_discard"]],
+        }
+
+    def _order(self) -> list[str]:
+        """No selected task may start because an earlier one has freed its turn, a resource key or a worker."""
+
+        def stage(task_id: str) -> int:
+            task = self._tasks[task_id]
+            return 2 if task["status"] == "RUNNING" else 0 if task["waits_for"] else 1
+
+        return self._graph.waiters_first(sorted(super()._order(), key=stage))
+
+    def _change(self, task_id: str) -> str:
+        found = select(self._backend, "select status from pgqueue.get_task(%s::uuid, %s::text)", task_id)
+        if found and found[0]["status"] == "SUCCESSFUL":
+            raise Refused("A task that has succeeded cannot be cancelled.")
+        if found and found[0]["status"] in UNSUCCESSFUL:
+            select(self._backend, "select from pgqueue.discard(%s::uuid, %s::text)", task_id)
+            return ""
+        [row] = select(self._backend, "select pgqueue.cancel(%s::uuid, %s::text) as status", task_id)
+        running = row["status"] == "RUNNING"
+        return "It is running, and is told to stop at its worker's next heartbeat." if running else ""
 
 
-def run_now(backend: PgqueueBackend, task_id: str, selected: list[str]) -> str:
-    [row] = select(backend, "select * from pgqueue.run_now(array[%s::uuid], namespace => %s::text)", task_id)
-    if row["status"] != "READY":
-        raise Refused(f"Only a READY task can run now, and this one is {row['status'] or 'unknown'}.")
-    if row["run_after"] is None:
-        raise Refused("It has expired, or another transaction is using it.")
-    if row["waits_for"]:
-        return f"It still waits for: {row['waits_for']}."
-    return "Its queue is paused." if row["paused"] else ""
+class RunNow(Action):
+    done = "made due"
+
+    @cached_property
+    def _summaries(self) -> dict[str, Row]:
+        """Their waits_for also names the step in which a task is suspended."""
+        return {row["id"]: row for row in Inspector(self._backend).summaries(self.ids)}
+
+    def _refusal(self, task: Row) -> str | None:
+        if task["status"] != "READY":
+            return f"Only a READY task can run now, and this one is {task['status'] or 'unknown'}."
+        if task["past_expiry"]:
+            return "Its expiry has passed."
+        return step_refusal(self._summaries.get(task["task_id"], {}).get("waits_for")) if task["suspended"] else None
+
+    def _warnings(self, task: Row) -> Iterator[str]:
+        if task["waits_for"]:
+            yield f"It will still wait for: {', '.join(task['waits_for'])}."
+
+    def _change(self, task_id: str) -> str:
+        [row] = select(self._backend, RUN_NOW, [task_id])
+        if refusal := self._refusal(row | {"suspended": False}) or step_refusal(row["waits_for"]):
+            raise Refused(refusal)
+        if row["run_after"] is None:
+            raise Refused("Another transaction is using the task. Try again.")
+        remarks = {f"It still waits for: {row['waits_for']}.": row["waits_for"], "Its queue is paused.": row["paused"]}
+        return " ".join(text for text, applies in remarks.items() if applies)
+
+
+def step_refusal(waits_for: str | None) -> str | None:
+    """The due time of such a task is the timeout of its wait, which pgqueue.run_now leaves alone."""
+    if waits_for and waits_for.startswith(("signal ", "children ")):
+        return f"It waits for the {waits_for}, and Run now does not end that wait."
+    return None
+
+
+def same_key(holder: str) -> str:
+    return f"The pending task {holder} has the same unique key, and both will run."
+
+
+def needs_success(task: Row) -> bool:
+    return any(wait.startswith("member ") or wait == f"group {task['task_id']} success" for wait in task["waits_for"])
+
+
+def tally(names: list[str]) -> str:
+    counts = sorted(Counter(names).items(), key=lambda item: (-item[1], item[0]))
+    parts = [f"{name} ({count:,})" for name, count in counts[:SHOWN_NAMES]]
+    if others := sum(count for _, count in counts[SHOWN_NAMES:]):
+        parts.append(f"others ({others:,})")
+    return ", ".join(parts)

@@ -10,13 +10,33 @@ COUNT_LIMIT = 5000  # of pending tasks, which queue_stats must read
 
 FIND = """select * from pgqueue.find_tasks(statuses => %s::text[], task_name => %s::text, queue => %s::text,
     before => %s::uuid, max_tasks => %s::integer, time_limit => %s::interval, namespace => %s::text)"""
+# The planner expects 1,000 rows from each call. Without "limit 1", it would spend up to 200 ms on JIT compilation.
+SUMMARIES = """with g (ids, namespace) as (select %s::text[]::uuid[], %s::text)
+    select s.*, s.run_after > clock_timestamp() as deferred, w.started, a.error_type, d.*,
+        a.outcome = 'DISCARDED' and a.finished_at = s.finished_at as gave_up
+    from g cross join pgqueue.list_tasks(g.ids, g.namespace) with ordinality s
+    left join (select w.* from g, pgqueue.list_wait_states(g.ids, g.namespace) w) w on w.task_id = s.id
+    left join lateral (
+        select a.error_type, a.outcome, a.finished_at from pgqueue.list_attempts(s.id, g.namespace) a
+        where s.last_error is not null order by a.lease_number desc limit 1) a on true
+    left join lateral (
+        select (select e.superseded_by from pgqueue.explain_task(s.id, g.namespace) e limit 1) as superseded_by,
+            (select x.expired from pgqueue.get_expiry(s.id, g.namespace) x limit 1) as expired,
+            (select f.outdated from pgqueue.list_failure_links(array[s.id], g.namespace) f limit 1) as withdrawn
+        where s.status = 'DISCARDED' offset 0) d on true
+    order by s.ordinality"""
 TASK = """select t.id, t.name, t.queue, t.status, t.priority, t.attempt, t.max_attempts, t.run_after, t.created_at,
-    t.started_at, t.finished_at, t.cancel_requested_at, t.worker, t.active_key, t.resource_keys, e.waits_for,
-    e.superseded_by, e.fairness_key, t.run_after > clock_timestamp() as deferred, jsonb_pretty(t.payload) as payload,
+    t.started_at, t.finished_at, t.cancel_requested_at, t.worker, t.active_key, t.resource_keys,
+    e.waits_for as all_waits, e.superseded_by, e.fairness_key, jsonb_pretty(t.payload) as payload,
     jsonb_pretty(t.result) as result, jsonb_pretty(t.progress) as progress,
+    (select x.expires_at from pgqueue.get_expiry(t.id, t.namespace) x limit 1) as expires_at,
+    array(select c from pgqueue.list_copies(t.id, t.namespace) c) as copies,
     array(select a from pgqueue.list_attempts(t.id, t.namespace) a) as attempts,
     array(select a from pgqueue.list_task_actions(t.id, namespace => t.namespace) a) as actions
-    from pgqueue.get_task(%s::uuid, %s::text) t, pgqueue.explain_task(t.id, t.namespace) e"""
+    from (select * from pgqueue.get_task(%s::uuid, %s::text) limit 1) t,
+        lateral (select * from pgqueue.explain_task(t.id, t.namespace) limit 1) e"""
+SCHEDULES = """select s.*, s.task ->> 'task_name' as task_name, extract(epoch from s.every)::float as seconds
+    from pgqueue.list_schedules(%s::text) s"""
 STARTABLE = "select pgqueue.count_startable(array[%s::text], max_tasks => %s::integer, namespace => %s::text) as tasks"
 
 WAITS = {  # by the first word of waits_for
@@ -53,16 +73,17 @@ class Inspector:
         return page["task_ids"], page["next_id"]
 
     def summaries(self, task_ids: list[str]) -> list[Row]:
-        return self._select("select * from pgqueue.list_tasks(%s::text[]::uuid[], %s::text)", task_ids)
+        return self._select(SUMMARIES, task_ids)
 
     def task(self, task_id: str) -> Row | None:
-        for task in self._select(TASK, task_id):
+        for summary, task in zip(self.summaries([task_id]), self._select(TASK, task_id), strict=False):
+            task = summary | task
             return task | {"waits": self._waits(task) if task["status"] == "READY" else []}
         return None
 
     def _waits(self, task: Row) -> list[str]:
         reasons = []
-        for wait in task["waits_for"] or ():
+        for wait in task["all_waits"] or ():
             kind, _, subject = wait.partition(" ")
             reasons.append(WAITS[kind].format(subject) if kind in WAITS else f"It waits for: {wait}.")
         if task["deferred"] and not reasons:
@@ -104,7 +125,7 @@ class Inspector:
         return self._select("select * from pgqueue.list_workers(%s::text)")
 
     def schedules(self) -> list[Row]:
-        return self._select("select s.*, s.task ->> 'task_name' as task_name from pgqueue.list_schedules(%s::text) s")
+        return self._select(SCHEDULES)
 
 
 def serves(worker: Row, task: Row) -> bool:

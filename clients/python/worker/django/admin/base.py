@@ -12,7 +12,8 @@ from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.utils.dateparse import parse_datetime
-from django.utils.html import format_html
+from django.utils.html import escape, format_html
+from django.utils.safestring import mark_safe
 from django.utils.timezone import localtime
 
 from ..access import Refused, Row
@@ -25,6 +26,8 @@ class Page:
     rows: list[Row]
     note: str = ""
     link: tuple[str, dict[str, str]] | None = None  # its text and parameters
+    total: int | None = None  # the matches on all pages, if there may be others than these rows
+    partial: bool = False  # whether total is only a lower bound
 
 
 def distinct_backends() -> dict[str, PgqueueBackend]:
@@ -86,8 +89,10 @@ class EntryList(ChangeList):
             entry = self.model(pk=row[self.model_admin.key])
             entry.row = row | {"backend": backend.alias}
             self.result_list.append(entry)
-        self.result_count = self.full_result_count = len(self.result_list)
-        self.paginator = Paginator(self.result_list, self.result_count or 1)
+        self.total = max(self.page.total or 0, len(self.result_list))
+        # If result_count exceeds the page, Django offers to select that many.
+        self.result_count = self.full_result_count = len(self.result_list) if self.page.partial else self.total
+        self.paginator = Paginator(self.result_list, len(self.result_list) or 1)
         self.can_show_all = self.multi_page = self.show_full_result_count = False
         self.show_admin_actions = bool(self.result_list)
 
@@ -128,7 +133,13 @@ class EntryAdmin(admin.ModelAdmin):
         return str(reverse(f"admin:pgqueue_queuedtask_{view}", args=args, current_app=self.admin_site.name))
 
     def task_link(self, task_id: str | None, text: str | None = None) -> Any:
-        return task_id and format_html('<a href="{}">{}</a>', self.task_url("change", task_id), text or task_id)
+        url = task_id and self.task_url("change", task_id)
+        return task_id and format_html('<a href="{}">{}</a>', url, dotted(text or task_id))
+
+
+def dotted(path: str) -> Any:
+    """Lets a line break after each dot."""
+    return mark_safe(escape(path).replace(".", ".<wbr>"))
 
 
 def column(name: str, title: str, show: Callable[[Any], object] = lambda value: value) -> Any:

@@ -9,8 +9,9 @@ from django.utils.html import format_html, format_html_join
 
 from ..backend import PgqueueBackend
 from ..inspection import COUNT_LIMIT, Inspector
+from ..labels import period
 from ..models import Entry
-from .base import EntryAdmin, Page, column, moment
+from .base import EntryAdmin, Page, column, dotted, moment
 
 
 class QueueAdmin(EntryAdmin):
@@ -59,7 +60,7 @@ class ScheduleAdmin(EntryAdmin):
     key = "name"
     list_display = (
         column("name", "name"),
-        column("task_name", "task"),
+        column("task_name", "task", dotted),
         "when",
         column("next_at", "next tick", moment),
         column("last_at", "last tick", moment),
@@ -73,7 +74,7 @@ class ScheduleAdmin(EntryAdmin):
 
     def when(self, entry: Entry) -> str:
         row = entry.row
-        return f"{row['cron']} ({row['zone'] or 'UTC'})" if row["cron"] else f"every {row['every']}"
+        return f"{row['cron']} ({row['zone'] or 'UTC'})" if row["cron"] else f"every {period(row['seconds'])}"
 
     def last_task(self, entry: Entry) -> Any:
         coalesced = entry.row["last_disposition"] != "CREATED"

@@ -10,16 +10,25 @@ from django.contrib.admin.helpers import ACTION_CHECKBOX_NAME
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.defaultfilters import pluralize
+from django.utils.html import format_html, format_html_join
 from django.utils.text import Truncator
 
+from ...envelope import is_envelope
+from ...values import loads
+from .. import labels
 from ..access import Refused, Row, parse_id
-from ..actions import Action, Outcome, cancel, perform, retry, run_now
+from ..actions import Action, Cancel, Outcome, Retry, RunNow
 from ..backend import PgqueueBackend, task_paths
+from ..graph import UNSUCCESSFUL
 from ..inspection import STATUSES, Inspector
 from ..models import Entry
-from .base import BackendFilter, EntryAdmin, Filter, Page, backend_of, column, distinct_backends, moment
+from .base import BackendFilter, EntryAdmin, Filter, Page, backend_of, distinct_backends, dotted, moment
 
 SEARCH_SECONDS = 5  # for a page after the first, which gets only the database's short default
+MAX_MATCHES = 1000  # that the list counts, and that one action can select
+COUNT_SECONDS = 0.1
+SHOWN_CHARACTERS = 100  # of arguments and errors in a list
+VALUES = {"payload": "Arguments", "result": "Result", "progress": "Progress"}
 
 
 @dataclass(frozen=True)
@@ -27,10 +36,8 @@ class Offer:
     """An action, as the admin presents it."""
 
     name: str  # also of its permission
-    action: Action
+    action: type[Action]
     label: str
-    done: str
-    statuses: tuple[str, ...]
     effect: str
 
     def as_admin_action(self) -> Any:
@@ -42,28 +49,12 @@ class Offer:
 
 
 OFFERS = (
-    Offer(
-        "retry",
-        retry,
-        "Retry",
-        "retried",
-        ("FAILED", "LOST", "DISCARDED"),
-        "Each task gets at least one more attempt, with the same arguments.",
-    ),
-    Offer(
-        "run",
-        run_now,
-        "Run now",
-        "made due",
-        ("READY",),
-        "Each task's delay or backoff ends. Limits and pauses still apply.",
-    ),
+    Offer("retry", Retry, "Retry", "Each task gets at least one more attempt, with the same arguments."),
+    Offer("run", RunNow, "Run now", "Each task's delay or backoff ends. Limits and pauses still apply."),
     Offer(
         "cancel",
-        cancel,
+        Cancel,
         "Cancel",
-        "cancelled",
-        ("READY", "RUNNING", "FAILED", "LOST"),
         "Waiting and failed tasks are discarded, and running ones are told to stop. "
         "A synchronous task that keeps running makes its worker shut down, which can interrupt other tasks.",
     ),
@@ -94,29 +85,41 @@ class NameFilter(Filter):
 
     def choices(self, changelist: Any) -> Any:
         names = {*task_paths, *(row["name"] for row in changelist.page.rows), self.value()}
-        self.lookup_choices = [(name, name) for name in sorted(filter(None, names))]
+        self.lookup_choices = [(name, dotted(name)) for name in sorted(filter(None, names))]
         return super().choices(changelist)
 
 
 class TaskAdmin(EntryAdmin):
     key = "id"
-    list_display = (
-        column("name", "task"),
-        column("status", "status", str.capitalize),
-        column("queue", "queue"),
-        "attempts",
-        column("created_at", "enqueued", moment),
-        column("last_error", "last error", lambda text: Truncator(text).chars(80)),
-    )
-    list_display_links = ()  # the first column
+    list_display = "task", "status", "enqueued", "last_error"
     list_filter = (BackendFilter, StatusFilter, QueueFilter, NameFilter)
     list_per_page = 50
     search_fields = ("id",)
     search_help_text = "A task's ID, or its whole path."
     actions = tuple(offer.as_admin_action() for offer in OFFERS)
 
-    def attempts(self, entry: Entry) -> str:
-        return f"{entry.row['attempt']} of {entry.row['max_attempts']}"
+    def task(self, entry: Entry) -> Any:
+        return self._identity(entry.row)
+
+    def _identity(self, task: Row) -> Any:
+        link, arguments = self.task_link(task["id"], task["name"]), shorten(labels.arguments(task))
+        return format_html('{} <code>{}</code> <small class="pgqueue-id">{}</small>', link, arguments, task["id"])
+
+    def status(self, entry: Entry) -> Any:
+        task, state = entry.row, labels.state(entry.row)
+        if state == "Blocked":
+            detail = f"by {task['waits_for']}"
+        elif task["status"] == "READY" and task["deferred"]:
+            detail = f"due {moment(task['run_after'])}"
+        else:
+            detail = labels.discard_reason(task) or ""
+        return stack(state, detail, f"attempt {task['attempt']} of {task['max_attempts']}" if task["attempt"] else "")
+
+    def enqueued(self, entry: Entry) -> Any:
+        return stack(moment(entry.row["created_at"]), f"in {entry.row['queue']}")
+
+    def last_error(self, entry: Entry) -> str | None:
+        return shorten(labels.last_error(entry.row)) or None
 
     def has_retry_permission(self, request: HttpRequest) -> bool:
         return bool(request.user.has_perm("pgqueue.retry_queuedtask"))
@@ -128,23 +131,16 @@ class TaskAdmin(EntryAdmin):
         return bool(request.user.has_perm("pgqueue.cancel_queuedtask"))
 
     def page(self, request: HttpRequest, backend: PgqueueBackend) -> Page:
-        inspector, get = Inspector(backend), request.GET.get
-        search, before = get("q", "").strip(), parse_id(get("before", ""))
-        if task_id := parse_id(search):
-            return Page(inspector.summaries([task_id]))
-        ids, rest = inspector.find(
-            [get("status")] if get("status") else None,
-            name=search or get("name") or None,
-            queue=get("queue") or None,
-            before=before,
-            limit=self.list_per_page,
-            seconds=SEARCH_SECONDS if before else None,
-        )
-        page = Page(inspector.summaries(ids))
+        before = parse_id(request.GET.get("before", ""))
+        ids, rest = search(request, self.list_per_page, SEARCH_SECONDS if before else None, before)
+        page = Page(Inspector(backend).summaries(ids), partial=bool(rest))
         if rest and len(ids) < self.list_per_page:
             page.note, page.link = "Older tasks have not been searched yet.", ("Keep searching", {"before": rest})
         elif rest:
             page.link = "Older tasks", {"before": rest}
+        if before or (rest and not page.note):
+            matches, uncounted = search(request, MAX_MATCHES, COUNT_SECONDS)
+            page.total, page.partial = len(matches), bool(uncounted)
         return page
 
     def change_view(
@@ -153,7 +149,8 @@ class TaskAdmin(EntryAdmin):
         if not self.has_view_permission(request):
             raise PermissionDenied
         try:
-            alias, task = locate(object_id)
+            backend, task = locate(object_id)
+            refusals = {offer.name: offer.action(backend, [task["id"]]).refusals.get(task["id"]) for offer in OFFERS}
         except (ImproperlyConfigured, Refused) as problem:
             return self.render(request, "page", title="Task", problem=problem)
         permitted = [offer for offer in OFFERS if getattr(self, f"has_{offer.name}_permission")(request)]
@@ -162,58 +159,82 @@ class TaskAdmin(EntryAdmin):
             "task",
             title=task["name"],
             task=task,
-            facts=[(label, value) for label, value in self._facts(task).items() if value is not None],
-            values=[("Arguments", task["payload"]), ("Result", task["result"]), ("Progress", task["progress"])],
+            facts=[(label, value) for label, value in self._facts(task, refusals["retry"]).items() if value],
+            values=[(label, readable(task[name])) for name, label in VALUES.items() if task[name] is not None],
             attempts=[row | {"at": moment(row["finished_at"])} for row in reversed(task["attempts"])],
             audit=[row | {"at": moment(row["acted_at"])} for row in task["actions"]],
-            offers=[offer for offer in permitted if task["status"] in offer.statuses],
-            action_url=f"{self.task_url('changelist')}?{urlencode({'backend': alias})}",
+            offers=[offer for offer in permitted if not refusals[offer.name]],
+            action_url=f"{self.task_url('changelist')}?{urlencode({'backend': backend.alias})}",
             **(extra_context or {}),
         )
 
-    def _facts(self, task: Row) -> dict[str, object]:
+    def _facts(self, task: Row, retry_refusal: str | None) -> dict[str, object]:
+        def links(column: str) -> Any:
+            ids = [copy[column] for copy in task["copies"] if copy[column] != task["id"]]
+            return format_html_join(", ", "{}", ([self.task_link(task_id)] for task_id in ids))
+
         return {
             "ID": task["id"],
-            "Status": task["status"].capitalize(),
-            "Why it waits": " ".join(task["waits"]) or None,
+            "Status": ": ".join(filter(None, (labels.state(task), labels.discard_reason(task)))),
+            "Why it waits": " ".join(task["waits"]),
+            "Why it cannot be retried": retry_refusal if task["status"] in UNSUCCESSFUL else None,
             "Replaced by": self.task_link(task["superseded_by"]),
+            "Copied to": links("copy_id"),
+            "Copy of": links("original_id"),
             "Queue": f"{task['queue']}, with priority {task['priority']}",
             "Attempts": f"{task['attempt']} of {task['max_attempts']}",
             "Enqueued": moment(task["created_at"]),
             "Due": moment(task["run_after"]) if task["status"] == "READY" else None,
+            "Expiry": moment(task["expires_at"]),
             "Started": moment(task["started_at"]),
             "Cancellation requested": moment(task["cancel_requested_at"]),
             "Finished": moment(task["finished_at"]),
             "Worker": task["worker"],
             "Unique key": task["active_key"],
-            "Resource keys": ", ".join(task["resource_keys"] or ()) or None,
+            "Resource keys": ", ".join(task["resource_keys"] or ()),
             "Fairness key": task["fairness_key"],
         }
 
     def act(self, request: HttpRequest, offer: Offer) -> HttpResponse:
-        backend = backend_of(request)
-        ids = list(filter(None, map(parse_id, request.POST.getlist(ACTION_CHECKBOX_NAME))))
+        action = offer.action(backend_of(request), ids := selection(request))
         back = self.task_url("change", ids[0]) if ids and "from_task" in request.POST else request.get_full_path()
         if "confirmed" not in request.POST:
-            if not (tasks := Inspector(backend).summaries(ids)):
-                raise Refused("The selected tasks no longer exist.")
-            title = f"{offer.label}: {len(tasks)} task{pluralize(tasks)}"
-            return self.render(
-                request,
-                "confirm",
-                title=title,
-                offer=offer,
-                tasks=tasks,
-                back=back,
-                from_task="from_task" in request.POST,
-            )
+            return self._confirm(request, offer, action, back)
         user, reason = str(request.user.get_username()), request.POST.get("reason", "")
-        self._report(request, offer, list(perform(backend, offer.action, ids, user, reason)))
+        confirmed = set(request.POST["fingerprints"].split()) if "fingerprints" in request.POST else None
+        self._report(request, action, list(action.perform(user, reason, confirmed)))
         return HttpResponseRedirect(back)
 
-    def _report(self, request: HttpRequest, offer: Offer, outcomes: list[Outcome]) -> None:
+    def _confirm(self, request: HttpRequest, offer: Offer, action: Action, back: str) -> HttpResponse:
+        fingerprints = action.fingerprints()  # first, so that they are not newer than the arguments on the page
+        if not (tasks := Inspector(backend_of(request)).summaries(action.ids)):
+            raise Refused("The selected tasks no longer exist.")
+        rows = [
+            {
+                "task": self._identity(task),
+                "state": stack(labels.state(task), labels.discard_reason(task)),
+                "refusal": action.refusals.get(task["id"]),
+                "warnings": action.warnings.get(task["id"]),
+            }
+            for task in tasks
+        ]
+        return self.render(
+            request,
+            "confirm",
+            title=f"{offer.label}: {len(action.accepted)} task{pluralize(action.accepted)}",
+            offer=offer,
+            action=action,
+            rows=sorted(rows, key=lambda row: (not row["warnings"], not row["refusal"])),
+            warned=sum(map(bool, action.warnings.values())),
+            fingerprints=fingerprints,
+            consequences=action.consequences(),
+            back=back,
+            from_task="from_task" in request.POST,
+        )
+
+    def _report(self, request: HttpRequest, action: Action, outcomes: list[Outcome]) -> None:
         if done := sum(outcome.done for outcome in outcomes):
-            self.message_user(request, f"{done} task{pluralize(done)} {offer.done}.", messages.SUCCESS)
+            self.message_user(request, f"{done} task{pluralize(done)} {action.done}.", messages.SUCCESS)
         remarks = defaultdict(list)
         for outcome in outcomes:
             if outcome.remark:
@@ -223,14 +244,55 @@ class TaskAdmin(EntryAdmin):
             self.message_user(request, f"{subject}: {remark}", level)
 
 
-def locate(text: str) -> tuple[str, Row]:
-    """Returns the task with this ID and its backend's alias. One backend's missing grant hides no other's tasks."""
+def search(
+    request: HttpRequest, limit: int, seconds: float | None, before: str | None = None
+) -> tuple[list[str], str | None]:
+    """Applies the list's filters; see Inspector.find."""
+    text, get = request.GET.get("q", "").strip(), request.GET.get
+    if task_id := parse_id(text):
+        return [task_id], None
+    return Inspector(backend_of(request)).find(
+        [get("status")] if get("status") else None,
+        name=text or get("name") or None,
+        queue=get("queue") or None,
+        before=before,
+        limit=limit,
+        seconds=seconds,
+    )
+
+
+def selection(request: HttpRequest) -> list[str]:
+    """The confirmation has all IDs in one field, because Django limits the number of fields."""
+    if request.POST.get("select_across") != "1":
+        return list(filter(None, map(parse_id, " ".join(request.POST.getlist(ACTION_CHECKBOX_NAME)).split())))
+    ids, rest = search(request, MAX_MATCHES, SEARCH_SECONDS)
+    if rest:
+        raise Refused("Too many tasks match by now to select them all. Narrow the filter, or use a command.")
+    return ids
+
+
+def stack(text: str | None, *details: str | None) -> Any:
+    return format_html("{}{}", text, format_html_join("", " <small>{}</small>", ([d] for d in details if d)))
+
+
+def shorten(text: str) -> str:
+    return str(Truncator(text).chars(SHOWN_CHARACTERS))
+
+
+def readable(document: str) -> str:
+    if '"$pgqueue"' in document and is_envelope(value := loads(document)):
+        return f"(encoded with key {value['key']})"
+    return document
+
+
+def locate(text: str) -> tuple[PgqueueBackend, Row]:
+    """Returns the task with this ID and its backend. One backend's missing grant hides no other's tasks."""
     problem = Refused(f"There is no task {text}. It may have been pruned.")
     if task_id := parse_id(text):
-        for alias, backend in distinct_backends().items():
+        for backend in distinct_backends().values():
             try:
                 if task := Inspector(backend).task(task_id):
-                    return alias, task
+                    return backend, task
             except Refused as refusal:
                 problem = refusal
     raise problem

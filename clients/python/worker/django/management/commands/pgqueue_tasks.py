@@ -5,6 +5,7 @@ from typing import Any
 
 from django.core.management import CommandError
 
+from ... import labels
 from ...access import Row
 from ...backend import get_backend
 from ...inspection import STATUSES, Inspector
@@ -25,16 +26,17 @@ class Command(QueueCommand):
         add("--name", metavar="PATH", help="Only the tasks with this path.")
         add("--limit", type=positive, default=50, metavar="N", help="Default: 50.")
         add("--ids", action="store_true", help="Print only IDs, for pgqueue_retry and pgqueue_cancel.")
+        add("--wide", action="store_true", help="Add arguments, error classes, and why tasks wait or were discarded.")
 
     def handle(self, **options: Any) -> None:
         inspector = Inspector(get_backend(options["backend"]))
         if options["id"]:
             if (task := inspector.task(options["id"])) is None:
                 raise CommandError(f"There is no task {options['id']}.")
-            lines = describe(task)
+            lines = describe(task, options["wide"])
         else:
             ids = self._find(inspector, options)
-            lines = ids if options["ids"] else table(inspector.summaries(ids))
+            lines = ids if options["ids"] else table(inspector.summaries(ids), options["wide"])
         for line in lines:
             self.stdout.write(printable(line))
 
@@ -53,17 +55,26 @@ class Command(QueueCommand):
         return ids
 
 
-def table(tasks: list[Row]) -> list[str]:
+def table(tasks: list[Row], wide: bool) -> list[str]:
     rows = [["ID", "STATUS", "ATTEMPTS", "QUEUE", "TASK", "LAST ERROR"]]
     for task in tasks:
-        attempts, error = f"{task['attempt']}/{task['max_attempts']}", " ".join((task["last_error"] or "").split())
-        rows.append([task["id"], task["status"], attempts, task["queue"], task["name"], error])
+        status, name, error = task["status"], task["name"], task["last_error"] or ""
+        if wide:
+            status, name, error = state(task), f"{name}({labels.arguments(task)})", labels.last_error(task)
+        attempts = f"{task['attempt']}/{task['max_attempts']}"
+        rows.append([task["id"], status, attempts, task["queue"], name, " ".join(error.split())])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
 
 
-def describe(task: Row) -> list[str]:
-    lines = [f"{name}: {task[name]}" for name in FIELDS if task[name] is not None]
+def state(task: Row) -> str:
+    reason = labels.discard_reason(task)
+    return labels.state(task).upper() + (f" ({reason})" if reason else "")
+
+
+def describe(task: Row, wide: bool) -> list[str]:
+    values = task | {"status": state(task)} if wide else task
+    lines = [f"{name}: {values[name]}" for name in FIELDS if values[name] is not None]
     lines += task["waits"]
     for attempt in task["attempts"]:
         lines.append(f"\nAttempt {attempt['attempt']}: {attempt['outcome']} at {attempt['finished_at']}")
