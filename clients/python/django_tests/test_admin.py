@@ -108,7 +108,10 @@ class Admin(AdminCase):
         sql(f"""reset role; select pgqueue.grant_reader('{role}', 'default'); set local role "{role}" """)
         for page in *map(self.client.get, LISTS), self.detail(task_id):
             self.assertNotContains(page, "errornote")
-        self.assertContains(self.act("retry", task_id, confirmed=1), "pgqueue.grant_admin")
+        self.assertContains(self.confirm(self.act("retry", task_id)), "pgqueue.grant_admin")
+        sql(f"""reset role; select pgqueue.grant_admin('{role}', 'default'); set local role "{role}" """)
+        for action in "retry", "run", "cancel":
+            self.assertContains(self.confirm(self.act(action, task_id)), 'class="success"')
 
     def test_another_namespace(self) -> None:
         second = settings.TASKS["second"] | {"OPTIONS": {"NAMESPACE": "second"}}

@@ -9,6 +9,7 @@ from admin_support import TASKS, AdminCase, batch, end, enqueue, expire, item, m
 from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TestCase
+from shop import tasks
 from support import sql
 
 SUCCEED = "complete(id, lease_number)"
@@ -64,7 +65,10 @@ class Previews(AdminCase):
         old, new = replaced()
         original, discarded, plain = end(enqueue()), end(enqueue()), end(enqueue())
         keyed = end(enqueue(active_key="k"))
+        derived = tasks.once.enqueue().id
+        manage("pgqueue_cancel", derived)
         warnings = {
+            derived: f"The pending task {tasks.once.enqueue().id} has the same unique key",
             old: f"The newer task {new} has replaced it",
             original: f"It was copied to {copy(original)}",
             discarded: f"The newer task {copy(discarded, discard=True)} has replaced it",
@@ -74,8 +78,8 @@ class Previews(AdminCase):
             self.assert_announced("retry", [task_id], warning)
         self.assertNotIn("arning", text(self.act("retry", plain)))
         page = self.act("retry", plain, *warnings)
-        self.assertIn("Read the warnings about 4 tasks", text(page))
-        self.assertIn("5 tasks retried", text(self.confirm(page)))
+        self.assertIn("Read the warnings about 5 tasks", text(page))
+        self.assertIn("6 tasks retried", text(self.confirm(page)))
 
     def test_the_command_warns_first_and_keeps_its_output(self) -> None:
         old, _ = replaced()
@@ -159,7 +163,7 @@ class Previews(AdminCase):
         self.assert_announced("cancel", self.listed(name="part"), "will see a discarded child: parent (1)")
 
     def test_select_all(self) -> None:
-        ids, spared = [enqueue() for _ in range(52)], enqueue("other")
+        ids, spared = batch(*[item()] * 52), enqueue("other")
         url = f"{TASKS}?name=job"
         self.assertIn("Select all 52 tasks", text(self.client.get(url)))
         with self.settings(DATA_UPLOAD_MAX_NUMBER_FIELDS=10):
@@ -190,6 +194,20 @@ class Order(TestCase):
         self.assertEqual(
             [row.partition(".")[0] for row in output.splitlines()], [f"{i}: cancelled" for i in sorted(ids)]
         )
+
+    def test_retry_starts_no_task_before_its_turn(self) -> None:
+        ids, firsts = batch(*[item(sequence_key="a")] * 3), set()
+        ids[0] = copy(ids[0], discard=True)  # the first task now has the newest ID
+        manage("pgqueue_cancel", *ids)
+
+        def watch(execute: Any, statement: str, *rest: Any) -> Any:
+            if "pgqueue.retry" in statement:
+                firsts.update(line("a")[:1])
+            return execute(statement, *rest)
+
+        with connection.execute_wrapper(watch):
+            manage("pgqueue_retry", *ids)
+        self.assertEqual((firsts, line("a")), ({ids[0]}, ids))
 
     def test_an_error_hides_no_committed_change(self) -> None:
         first, second = sorted(enqueue(sequence_key="a") for _ in range(2))
@@ -240,7 +258,7 @@ class Order(TestCase):
     def test_retry_reads_as_much_per_task_at_any_size(self) -> None:
         def reads(size: int) -> float:
             """All tasks but the last have left their sequence, and must move ahead of that one, which halts it."""
-            ids = [enqueue(f"job{size}", sequence_key=f"s{size}") for _ in range(size)]
+            ids = batch(*[item(f"job{size}", sequence_key=f"s{size}")] * size)
             manage("pgqueue_cancel", *ids[:-1])
             end(ids[-1])
             scans = "select sum(idx_scan)::integer from pg_stat_xact_all_tables where schemaname = 'pgqueue'"

@@ -93,7 +93,7 @@ class TaskList(AdminCase):
         self.assertIn(" 50 of 60 tasks. Older tasks", text(first := self.client.get(TASKS)))
         self.assertIn(" 10 of 60 tasks", text(self.client.get(TASKS + first.context["cl"].link_url)))
         self.assertRegex(text(self.client.get(TASKS, {"q": ids[0]})), " 1 task( |$)")
-        with patch("pgqueue.django.admin.tasks.MAX_MATCHES", 55):
+        with patch("pgqueue.django.admin.search.MAX_MATCHES", 55):
             self.assertIn(" 50 of at least 55 tasks", page := text(self.client.get(TASKS)))
             self.assertNotIn("Select all 5", page)
             self.assertIn("Too many tasks match", text(self.act("cancel", ids[0], index=0, select_across=1)))

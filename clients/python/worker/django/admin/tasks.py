@@ -6,7 +6,6 @@ from typing import Any
 from urllib.parse import urlencode
 
 from django.contrib import admin, messages
-from django.contrib.admin.helpers import ACTION_CHECKBOX_NAME
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.defaultfilters import pluralize
@@ -18,15 +17,13 @@ from ...values import loads
 from .. import labels
 from ..access import Refused, Row, parse_id
 from ..actions import Action, Cancel, Outcome, Retry, RunNow
-from ..backend import PgqueueBackend, task_paths
+from ..backend import PgqueueBackend
 from ..graph import UNSUCCESSFUL
-from ..inspection import STATUSES, Inspector
+from ..inspection import Inspector
 from ..models import Entry
-from .base import BackendFilter, EntryAdmin, Filter, Page, backend_of, distinct_backends, dotted, moment
+from .base import BackendFilter, EntryAdmin, Page, backend_of, distinct_backends, moment
+from .search import NameFilter, QueueFilter, StatusFilter, find_page, selection
 
-SEARCH_SECONDS = 5  # for a page after the first, which gets only the database's short default
-MAX_MATCHES = 1000  # that the list counts, and that one action can select
-COUNT_SECONDS = 0.1
 SHOWN_CHARACTERS = 100  # of arguments and errors in a list
 VALUES = {"payload": "Arguments", "result": "Result", "progress": "Progress"}
 
@@ -59,34 +56,6 @@ OFFERS = (
         "A synchronous task that keeps running makes its worker shut down, which can interrupt other tasks.",
     ),
 )
-
-
-class StatusFilter(Filter):
-    title = parameter_name = "status"
-
-    def lookups(self, request: HttpRequest, model_admin: Any) -> list[tuple[str, str]]:
-        return [(status, status.capitalize()) for status in STATUSES]
-
-
-class QueueFilter(Filter):
-    title = parameter_name = "queue"
-
-    def lookups(self, request: HttpRequest, model_admin: Any) -> list[tuple[str, str]]:
-        return [(name, name) for name in Inspector(backend_of(request)).queue_names()]
-
-
-class NameFilter(Filter):
-    """Offers the tasks that this process has defined or the page shows. Finding all names would read all tasks."""
-
-    title, parameter_name = "task", "name"
-
-    def lookups(self, request: HttpRequest, model_admin: Any) -> list[tuple[str, str]]:
-        return []
-
-    def choices(self, changelist: Any) -> Any:
-        names = {*task_paths, *(row["name"] for row in changelist.page.rows), self.value()}
-        self.lookup_choices = [(name, dotted(name)) for name in sorted(filter(None, names))]
-        return super().choices(changelist)
 
 
 class TaskAdmin(EntryAdmin):
@@ -131,17 +100,7 @@ class TaskAdmin(EntryAdmin):
         return bool(request.user.has_perm("pgqueue.cancel_queuedtask"))
 
     def page(self, request: HttpRequest, backend: PgqueueBackend) -> Page:
-        before = parse_id(request.GET.get("before", ""))
-        ids, rest = search(request, self.list_per_page, SEARCH_SECONDS if before else None, before)
-        page = Page(Inspector(backend).summaries(ids), partial=bool(rest))
-        if rest and len(ids) < self.list_per_page:
-            page.note, page.link = "Older tasks have not been searched yet.", ("Keep searching", {"before": rest})
-        elif rest:
-            page.link = "Older tasks", {"before": rest}
-        if before or (rest and not page.note):
-            matches, uncounted = search(request, MAX_MATCHES, COUNT_SECONDS)
-            page.total, page.partial = len(matches), bool(uncounted)
-        return page
+        return find_page(request, self.list_per_page)
 
     def change_view(
         self, request: HttpRequest, object_id: str, form_url: str = "", extra_context: Any = None
@@ -242,33 +201,6 @@ class TaskAdmin(EntryAdmin):
         for (remark, level), ids in remarks.items():
             subject = f"Task {ids[0]}" if len(ids) == 1 else f"{len(ids)} tasks"
             self.message_user(request, f"{subject}: {remark}", level)
-
-
-def search(
-    request: HttpRequest, limit: int, seconds: float | None, before: str | None = None
-) -> tuple[list[str], str | None]:
-    """Applies the list's filters; see Inspector.find."""
-    text, get = request.GET.get("q", "").strip(), request.GET.get
-    if task_id := parse_id(text):
-        return [task_id], None
-    return Inspector(backend_of(request)).find(
-        [get("status")] if get("status") else None,
-        name=text or get("name") or None,
-        queue=get("queue") or None,
-        before=before,
-        limit=limit,
-        seconds=seconds,
-    )
-
-
-def selection(request: HttpRequest) -> list[str]:
-    """The confirmation has all IDs in one field, because Django limits the number of fields."""
-    if request.POST.get("select_across") != "1":
-        return list(filter(None, map(parse_id, " ".join(request.POST.getlist(ACTION_CHECKBOX_NAME)).split())))
-    ids, rest = search(request, MAX_MATCHES, SEARCH_SECONDS)
-    if rest:
-        raise Refused("Too many tasks match by now to select them all. Narrow the filter, or use a command.")
-    return ids
 
 
 def stack(text: str | None, *details: str | None) -> Any:
