@@ -94,6 +94,8 @@ export class Steps {
   transaction(name, work, options) {
     return this.#step('STEP', name, work, options, async (fail) => {
       let phase = 'begin';
+      /** @type {{result: unknown} | undefined} */
+      let earlier;
       try {
         return await this.#host.transaction(async (client) => {
           phase = 'work';
@@ -101,11 +103,15 @@ export class Steps {
           phase = 'save';
           this.checkHalted();
           const row = await this.#save(name, result);
-          if (!row.created) await client.query('rollback and chain');
+          if (!row.created) {
+            earlier = row;
+            throw new Error('the step is already saved'); // rolls back
+          }
           phase = 'commit';
           return row.result;
         });
       } catch (error) {
+        if (earlier) return earlier.result;
         // A commit can be rejected because of the function's writes, as by a deferred constraint.
         throw phase === 'work' || (phase === 'commit' && !isTransient(error)) ? fail(error) : this.#haltUnsaved(name, error);
       }

@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { asJson } from './arguments.js';
 import { literal, query } from './database.js';
 import { isTransient, translate } from './errors.js';
+import { Loan } from './loan.js';
 import { about, warnOnce } from './log.js';
 import { interval, now, pause } from './time.js';
 
@@ -15,8 +16,34 @@ import { interval, now, pause } from './time.js';
 const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
-/** @type {AsyncLocalStorage<{store: DatabaseStore, client?: pg.Client}>} the transaction that encloses the current code, while it is open */
+// Plain SQL cannot raise an error, but it can read a setting that does not exist.
+const ROLLED_BACK = 'pgqueue.rolled_back';
+const FAIL = `select current_setting('${ROLLED_BACK}')`;
+const IN_FAILED_TRANSACTION = '25P02';
+
+/**
+ * @typedef {object} Transaction
+ * @property {pg.Client} client
+ * @property {Loan} loan
+ * @property {string} check fails if the transaction has failed or was rolled back. It precedes the worker's statements in the same message,
+ *   because after a handler's ROLLBACK each of them would commit by itself, and COMMIT would report success.
+ * @property {number} [completedAt] the loan's count of rollbacks when the handler called complete
+ */
+
+/** @type {AsyncLocalStorage<{store: DatabaseStore, open?: Transaction}>} the transaction that encloses the current code, while it is open */
 const enclosing = new AsyncLocalStorage();
+
+/** @type {WeakMap<pg.Client, Transaction>} by the client that the handler has got */
+const transactions = new WeakMap();
+
+/** Explains the errors of a transaction's check. @param {any} cause @returns {never} */
+function rethrow(cause) {
+  if (cause?.code === IN_FAILED_TRANSACTION) {
+    throw Object.assign(new Error('the transaction was rolled back after an earlier error', { cause }), { code: cause.code });
+  }
+  if (cause?.message?.includes(ROLLED_BACK)) throw new Error('the handler has rolled back its transaction, which it must leave open');
+  throw cause;
+}
 
 export class DatabaseStore {
   #db;
@@ -38,12 +65,12 @@ export class DatabaseStore {
   }
 
   inTransaction() {
-    return Boolean(this.#client());
+    return Boolean(this.#enclosing());
   }
 
-  #client() {
+  #enclosing() {
     const scope = enclosing.getStore();
-    return scope?.store === this ? scope.client : undefined;
+    return scope?.store === this ? scope.open : undefined;
   }
 
   /**
@@ -51,17 +78,19 @@ export class DatabaseStore {
    * @param {string} name @param {Args} args @returns {Promise<any>}
    */
   async call(name, args, columns = 'r') {
-    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#client()))[0];
+    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#enclosing()))[0];
   }
 
   /** @param {pg.Client} client @param {string} name @param {Args} args */
   async callOn(client, name, args) {
-    await client.query(this.#db.statement(name, { ...this.#key, ...args }));
+    const open = transactions.get(client);
+    if (open && name === 'complete') open.completedAt = open.loan.rollbacks;
+    await client.query((open?.check ?? '') + this.#db.statement(name, { ...this.#key, ...args })).catch(rethrow);
   }
 
   /** @param {string} wait @returns {Promise<import('./children.js').Row[]>} */
   children(wait) {
-    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#client());
+    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#enclosing());
   }
 
   /**
@@ -79,11 +108,11 @@ export class DatabaseStore {
     await this.#rows(this.#db.statement('report_usage', { ...this.#key, usage: asJson('usage', own) }));
   }
 
-  /** @param {string} sql @param {pg.Client} [client] */
-  async #rows(sql, client) {
+  /** @param {string} sql @param {Transaction} [open] */
+  async #rows(sql, open) {
     this.#calls++;
     try {
-      return await (client ? query(client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
+      return await (open ? query(open.client, open.check + sql, this.#db.timeout).catch(rethrow) : this.#persist(() => this.#db.query(sql)));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -124,29 +153,44 @@ export class DatabaseStore {
       this.#db.finishBeforeClose(terminated);
     };
     signal.addEventListener('abort', abort);
-    /** @type {{store: DatabaseStore, client?: pg.Client}} */
-    const scope = { store: this, client };
+    const loan = new Loan(client, (error) => this.#warn('a query was not run', error));
+    /** @type {Transaction} */
+    const open = { client, loan, check: `${FAIL} where pg_xact_status(${literal(backend.xid)}) = 'aborted'; ` };
+    transactions.set(loan.client, open);
+    /** @type {{store: DatabaseStore, open?: Transaction}} */
+    const scope = { store: this, open };
+    const revoke = () => {
+      delete scope.open;
+      return loan.end();
+    };
     let reusable = false;
     try {
       signal.throwIfAborted();
-      const result = await enclosing.run(scope, work, client);
-      const [{ command }] = [await client.query(COMMIT_AND_RESET)].flat();
-      if (command !== 'COMMIT') throw new Error('the transaction was rolled back after an earlier error');
-      reusable = !backend.customized;
+      const result = await enclosing.run(scope, work, loan.client);
+      await loan.settle(this.#db.config.lease);
+      const clean = revoke();
+      await client.query(open.check + this.#checkCompletion(open) + COMMIT_AND_RESET).catch(rethrow);
+      reusable = clean && !backend.customized;
       return result;
     } finally {
-      delete scope.client;
+      revoke();
       signal.removeEventListener('abort', abort);
       if (reusable) pool.release(client);
       else void pool.discard(client); // rolls back, unless it has committed
     }
   }
 
+  /** A rollback to a savepoint may have undone complete. @param {Transaction} open */
+  #checkCompletion({ loan, completedAt = Infinity }) {
+    if (loan.rollbacks <= completedAt) return '';
+    return `${FAIL} from (${this.#db.statement('get_result', { task_id: this.#task.id }, 'status')}) t where status = 'RUNNING'; `;
+  }
+
   async #begin() {
     // The timeout releases guard's lock if this host disappears.
     const sql = `begin isolation level read committed;
       select pg_backend_pid() as pid, extract(epoch from now())::text as started, ${this.#db.pool.customized} as customized,
-        set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
+        pg_current_xact_id()::text as xid, set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
       return await this.#persist(() => this.#db.acquire(sql, { signal })); // after a restart, every pooled connection can be stale
