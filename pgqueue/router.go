@@ -42,10 +42,10 @@ func (c *Client) txError(ctx context.Context, err error) error {
 // to another worker.
 func (c *Client) trackTx(ctx context.Context, db DB) error {
 	tx, ok := db.(pgx.Tx)
-	if !ok || tx.Conn() == nil {
+	if !ok || conn.Of(tx) == nil {
 		return nil
 	}
-	return c.db.Track(ctx, tx.Conn())
+	return c.db.Track(ctx, conn.Of(tx))
 }
 
 // RouterConfig configures a [Router]. The zero value suits a Citus cluster whose nodes are reachable at the addresses registered on the

@@ -1,0 +1,170 @@
+package conn
+
+// This file keeps what a handler leaves of a transaction away from the next user of the connection. A pgx.Tx rejects calls after its end,
+// and the pool closes a connection that has unread results, so lentTx watches for the rest.
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+var errStillInUse = errors.New("pgqueue: another goroutine is still using the transaction")
+
+var rollbackCommand = regexp.MustCompile(`(?i)(^|;)\s*(rollback|abort)\s*(;|$)`)
+
+// loan is the state that a transaction shares with its nested transactions.
+type loan struct {
+	conn    *pgx.Conn
+	calls   atomic.Int32 // in progress
+	tainted atomic.Bool  // the session has changed, or the handler may still reach the connection
+	ended   atomic.Bool
+
+	// left means that a statement has ended the transaction, and committed that the statement was a successful COMMIT.
+	left, committed bool
+}
+
+// transactCleanly runs f in a transaction, and then closes the connection unless another task can safely use it.
+func transactCleanly(ctx context.Context, pooled *pgxpool.Conn, options pgx.TxOptions, f func(pgx.Tx) error) error {
+	l := &loan{conn: pooled.Conn()}
+	tx, err := l.conn.BeginTx(ctx, options)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		inUse := l.calls.Load() > 0
+		if !inUse {
+			_ = tx.Rollback(ctx) // It fails after the commit. After any other failure, pgx closes the connection.
+		}
+		l.ended.Store(true)
+		if inUse || l.calls.Load() > 0 {
+			aborter(pooled.Hijack().PgConn())() // Close can make the goroutine that is in the call panic.
+		} else if l.tainted.Load() {
+			_ = l.conn.Close(ctx) // The socket is closed even after an error, which must not make a committed step fail.
+		}
+	}()
+	if err := f(lentTx{tx, l}); err != nil {
+		return err
+	}
+	if l.calls.Load() > 0 {
+		return errStillInUse
+	}
+	return tx.Commit(ctx)
+}
+
+// call notes the start of a call that runs sql, and returns the function that notes its end.
+func (l *loan) call(sql string) (end func()) {
+	if l.calls.Add(1) > 1 || changesSession(sql) {
+		l.tainted.Store(true)
+	}
+	return func() { l.calls.Add(-1) }
+}
+
+// expose hands out the connection itself, which can be neither watched nor revoked.
+func (l *loan) expose() *pgx.Conn {
+	l.tainted.Store(true)
+	if l.ended.Load() {
+		return closedConn(l.conn.Config())
+	}
+	return l.conn
+}
+
+func (l *loan) outsideTransaction() bool { return l.conn.PgConn().TxStatus() == 'I' }
+
+// RolledBack reports whether tx is a transaction of [DB.Transact] that has ended, and is not known to have committed. Further statements
+// would each commit by themselves, and the final COMMIT would succeed.
+func RolledBack(tx gen.DB) bool {
+	t, ok := tx.(lentTx)
+	return ok && !t.committed && (t.left || t.outsideTransaction())
+}
+
+// Of returns the connection of tx, which the caller must not keep. Unlike tx.Conn, it does not make [DB.Transact] close the connection.
+func Of(tx pgx.Tx) *pgx.Conn {
+	if t, ok := tx.(lentTx); ok && !t.ended.Load() {
+		return t.conn
+	}
+	return tx.Conn()
+}
+
+// lentTx is the transaction that a handler gets.
+type lentTx struct {
+	pgx.Tx
+	*loan
+}
+
+func (t lentTx) Conn() *pgx.Conn { return t.expose() }
+
+func (t lentTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	defer t.call("")()
+	nested, err := t.Tx.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return lentTx{nested, t.loan}, nil
+}
+
+func (t lentTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	defer t.call(sql)()
+	tag, err := t.Tx.Exec(ctx, sql, args...)
+	if !errors.Is(err, pgx.ErrTxClosed) && !t.left && t.outsideTransaction() {
+		t.left, t.committed = true, err == nil && tag.String() != "ROLLBACK" && !rollbackCommand.MatchString(sql)
+	}
+	return tag, err
+}
+
+func (t lentTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	defer t.call(sql)()
+	rows, err := t.Tx.Query(ctx, sql, args...)
+	return lentRows{rows, t.loan}, err
+}
+
+func (t lentTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	defer t.call(sql)()
+	return t.Tx.QueryRow(ctx, sql, args...)
+}
+
+func (t lentTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
+	defer t.call(sql)()
+	return t.Tx.Prepare(ctx, name, sql)
+}
+
+func (t lentTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error) {
+	defer t.call("")()
+	return t.Tx.CopyFrom(ctx, table, columns, source)
+}
+
+func (t lentTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	defer t.call("")()
+	for _, query := range batch.QueuedQueries {
+		if changesSession(query.SQL) {
+			t.tainted.Store(true)
+		}
+	}
+	return lentResults{t.Tx.SendBatch(ctx, batch), t.loan}
+}
+
+type lentResults struct {
+	pgx.BatchResults
+
+	loan *loan
+}
+
+func (r lentResults) Query() (pgx.Rows, error) {
+	rows, err := r.BatchResults.Query()
+	return lentRows{rows, r.loan}, err
+}
+
+type lentRows struct {
+	pgx.Rows
+
+	loan *loan
+}
+
+func (r lentRows) Conn() *pgx.Conn { return r.loan.expose() }
