@@ -46,6 +46,7 @@ func TestExampleConformance(t *testing.T) {
 		{"values", (*conformanceEnv).values, nil},
 		{"children", (*conformanceEnv).children, []string{"CONCURRENCY=1", "POLL_SECONDS=1"}}, // pgqueue.retry sends no notification
 		{"clean session", (*conformanceEnv).cleanSession, nil},
+		{"rolled back", (*conformanceEnv).rolledBack, nil},
 		{"idle connections", (*conformanceEnv).idleConnections, []string{shortLease, "CONCURRENCY=12"}},
 		{"careless handlers", (*conformanceEnv).carelessHandlers, []string{"SHUTDOWN_SECONDS=1"}},
 		{"health", (*conformanceEnv).health, []string{shortLease, "POLL_SECONDS=1"}},
@@ -58,7 +59,7 @@ func TestExampleConformance(t *testing.T) {
 		{"older task", (*conformanceEnv).olderTask, nil},
 		{"private CA", (*conformanceEnv).privateCA, nil},
 	}
-	djangoSample := []string{"outcomes", "full pool", "stop while starting", "failure log", "older task"}
+	djangoSample := []string{"outcomes", "full pool", "stop while starting", "failure log", "older task", "rolled back"}
 	for name, worker := range conformanceWorkers {
 		for _, scenario := range scenarios {
 			if !scenarioApplies(name, scenario.name) {
@@ -99,11 +100,12 @@ func scenarioApplies(worker, scenario string) bool {
 		return !among("clean session", "idle connections", "stop embedded", "careless handlers")
 	case "psycopg2":
 		return among("outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session",
-			"health", "restart")
+			"health", "restart", "rolled back")
 	case "node url":
-		return among("timeout", "reconnect", "silent server", "clean session", "idle connections", "restart", "private CA")
+		return among("timeout", "reconnect", "silent server", "clean session", "idle connections", "restart", "private CA",
+			"rolled back")
 	case "django pool":
-		return among("restart")
+		return among("restart", "rolled back")
 	}
 	return true
 }

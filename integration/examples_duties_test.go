@@ -65,6 +65,26 @@ func (c *conformanceEnv) cleanSession(t *testing.T) {
 	c.await(t, c.p, "release the advisory lock", "(select) t where pg_try_advisory_xact_lock(63)")
 }
 
+// rolledBack, E2: a handler ignores a failed statement and returns normally, so its transaction cannot commit. The attempt fails.
+func (c *conformanceEnv) rolledBack(t *testing.T) {
+	c.launch(t)
+	for _, payload := range []string{"transaction", "complete", "step"} {
+		t.Run(payload, func(t *testing.T) {
+			c.add(t, "swallow", payload, "max_attempts => 1")
+			c.reaches(t, payload, "FAILED 1 %")
+			c.wantSteps(t, payload)
+		})
+	}
+	if n := c.rows(t, "public.effect"); n != 0 {
+		t.Errorf("%d writes were committed", n)
+	}
+	c.add(t, "swallow", "nothing", "max_attempts => 1") // shows that the others did not fail for another reason
+	c.reaches(t, "nothing", "SUCCESSFUL 1%")
+	if n := c.rows(t, "public.effect"); n != 1 {
+		t.Errorf("the next task has committed %d writes, want 1", n)
+	}
+}
+
 // idleConnections, L41: the connections that a burst of transactions has opened are closed again.
 func (c *conformanceEnv) idleConnections(t *testing.T) {
 	// Let all transactions commit, because a worker may close the connection of a failed one anyway.

@@ -224,5 +224,24 @@ def record(payload: str) -> None:
 
 
 @task
+def swallow(payload: str) -> None:
+    run = current_task()
+
+    def work(cursor: Any) -> None:
+        cursor.execute("insert into effect (payload) values (%s)", [payload])
+        if payload == "complete":
+            run.complete(cursor)
+        if payload != "nothing":
+            with suppress(Exception):
+                cursor.execute("select 1 / 0")
+
+    if payload == "step":
+        run.steps.transaction("swallow", work)
+    else:
+        with run.transaction() as cursor:
+            work(cursor)
+
+
+@task
 def bug(payload: str) -> object:
     return {}["email"]

@@ -150,6 +150,15 @@ const record = (task) => task.transaction(async (client) => {
   await task.complete(client);
 });
 
+function swallow(task) {
+  const work = async (client) => {
+    await client.query('insert into effect (payload) values ($1)', [task.payload]);
+    if (task.payload === 'complete') await task.complete(client);
+    if (task.payload !== 'nothing') await client.query('select 1 / 0').catch(ignore);
+  };
+  return task.payload === 'step' ? task.steps.transaction('swallow', work) : task.transaction(work);
+}
+
 const bug = ({ payload }) => payload.user.email;
 
 const careless = {
@@ -191,7 +200,7 @@ const worker = new Worker({ ...settings, ...pool ? { pool } : { url }, strictKey
       default: throw new Error("boom '\\\0");
     }
   },
-  wait, write, order, pay, misuse, branches, parent, passon, session, hog, own, record, bug,
+  wait, write, order, pay, misuse, branches, parent, passon, session, hog, own, record, bug, swallow,
   careless: (task) => careless[task.payload](task),
   fields: (task) => ({
     id: task.id, name: task.name, queue: task.queue, payload: task.payload, metadata: task.metadata, resource_keys: task.resourceKeys,

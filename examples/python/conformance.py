@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
+from typing import Any
 
 from worker import Config, Discard, Request, RetryAfter, SignalTimeout, Snooze, Task, Worker
 
@@ -248,6 +249,22 @@ def record(task: Task) -> None:
         task.complete(cursor)
 
 
+def swallow(task: Task) -> None:
+    def work(cursor: Any) -> None:
+        cursor.execute("insert into effect (payload) values (%s)", [task.payload])
+        if task.payload == "complete":
+            task.complete(cursor)
+        if task.payload != "nothing":
+            with suppress(Exception):
+                cursor.execute("select 1 / 0")
+
+    if task.payload == "step":
+        task.steps.transaction("swallow", work)
+    else:
+        with task.transaction() as cursor:
+            work(cursor)
+
+
 def bug(task: Task) -> str:
     user: dict[str, str] = {}
     return user["email"]
@@ -266,7 +283,7 @@ def stop(*_: object) -> None:
 logging.basicConfig(level=logging.INFO)
 logging.root.handlers[0].setFormatter(JSONFormatter())
 named = end, wait, write, hang, fields, count, order, pay, misuse, careless, passon, session, parent, own, record, bug
-handlers = {f.__name__: f for f in named}
+handlers = {f.__name__: f for f in (*named, swallow)}
 worker = Worker(Config.from_env(["default"]), {"echo": lambda task: task.payload, "hog": wait, **handlers})
 embedded = os.environ.get("EMBEDDED")
 signal.signal(signal.SIGTERM, stop)

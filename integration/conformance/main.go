@@ -87,7 +87,7 @@ func run() error {
 	for name, handler := range map[string]func(context.Context, *task) error{
 		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang, "fields": fields, "count": count,
 		"order": order, "pay": pay, "misuse": misuse, "branches": branches, "parent": parent, "session": session,
-		"hog": hog(pool), "own": own, "record": record(pool), "bug": bug,
+		"hog": hog(pool), "own": own, "record": record(pool), "bug": bug, "swallow": swallow(pool),
 	} {
 		pgqueue.Handle(worker, pgqueue.Define(name, pgqueue.TaskOptions[string]{}), handler)
 	}

@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -41,4 +43,34 @@ func session(ctx context.Context, t *task) error {
 		return err
 	}
 	return t.SetResult(found)
+}
+
+// swallow inserts its payload into the table effect, ignores a statement that fails, and returns normally. With the payload "step", it does
+// so in a transactional step. With "complete", it uses its task's transaction, and completes the task before the statement. With
+// "transaction", it does not; a Go handler commits that transaction itself, so it returns the error of the commit. With "nothing",
+// no statement fails.
+func swallow(pool *pgxpool.Pool) func(context.Context, *task) error {
+	return func(ctx context.Context, t *task) error {
+		work := func(ctx context.Context, tx pgx.Tx) (_ any, err error) {
+			if _, err = tx.Exec(ctx, "insert into effect (payload) values ($1)", t.Args); err == nil && t.Args == "complete" {
+				err = t.CompleteTx(ctx, tx)
+			}
+			if t.Args != "nothing" {
+				_, _ = tx.Exec(ctx, "select 1 / 0")
+			}
+			return nil, err
+		}
+		if t.Args == "step" {
+			_, err := pgqueue.StepTx(ctx, t, "swallow", work)
+			return err
+		}
+		err := pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+			_, err := work(ctx, tx)
+			return err
+		})
+		if t.Args == "complete" && errors.Is(err, pgx.ErrTxCommitRollback) {
+			return nil
+		}
+		return err
+	}
 }
