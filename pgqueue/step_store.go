@@ -124,7 +124,7 @@ func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f fun
 	return conn.TransactSQL(ctx, db, sql.LevelDefault, func(tx gen.DB) error {
 		var xid string
 		if first != "" {
-			row := tx.(conn.SQL).Conn.(*sql.Tx).QueryRowContext(ctx, first+", pg_catalog.pg_current_xact_id()::text") //sql:connection
+			row := tx.(conn.SQL).Conn.(*sql.Tx).QueryRowContext(ctx, first+", pg_catalog.pg_current_xact_id()::text")
 			if err := row.Scan(new(bool), &xid); err != nil {
 				return err
 			}

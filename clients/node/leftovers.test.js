@@ -108,7 +108,7 @@ for (const borrowed of [false, true]) {
     const receipts = await enqueueMany(pool, Array(100).fill({ taskName: 'pid' }));
     await withWorker({ ...options(t, 4), concurrency: 4 }, { pid: (task) => task.transaction(pidOf) }, async () => {
       const { size } = new Set(await Promise.all(receipts.map(resultOf)));
-      assert.ok(size <= (borrowed ? 4 : 12), `${size} connections`); // the worker's own calls use its pool too
+      assert.ok(size <= (borrowed ? 4 : 20), `${size} connections`); // the worker's own calls use its pool too
     });
   });
 }

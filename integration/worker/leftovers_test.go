@@ -64,7 +64,7 @@ func (r stepRunner) start(t *testing.T, f stepHandler) pgqueue.TaskID {
 func (r stepRunner) run(t *testing.T, want pgqueue.TaskStatus, f stepHandler) {
 	t.Helper()
 	task := r.AwaitTask(t, r.start(t, f), "ended", func(task *pgqueue.TaskInfo) bool { return task.FinishedAt != nil })
-	steps, err := r.Client.Steps(t.Context(), task.ID)
+	steps, err := r.Steps(t.Context(), task.ID)
 	NoError(t, err)
 	if task.Status != want || want != pgqueue.Successful && len(steps) > 0 {
 		t.Errorf("the task is %s with %d steps, want %s", task.Status, len(steps), want)
@@ -125,7 +125,7 @@ func TestL41_LeftoversOfStepTx(t *testing.T) {
 		}, pgqueue.Successful, false, "conn closed"},
 		{"Conn of Rows", func(tx pgx.Tx) (late, error) {
 			rows, err := tx.Query(ctx, manyRows)
-			defer rows.Close()
+			rows.Close()
 			return fail(rows.Conn()), err
 		}, pgqueue.Successful, false, "conn closed"},
 		{"Conn of a batch's Rows", func(tx pgx.Tx) (late, error) {
