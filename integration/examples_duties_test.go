@@ -65,7 +65,7 @@ func (c *conformanceEnv) cleanSession(t *testing.T) {
 	c.await(t, c.p, "release the advisory lock", "(select) t where pg_try_advisory_xact_lock(63)")
 }
 
-// rolledBack, E2: a handler ignores a failed statement and returns normally, so its transaction cannot commit. The attempt fails.
+// rolledBack, L43: a handler ignores a failed statement and returns normally, so its transaction cannot commit. The attempt fails.
 func (c *conformanceEnv) rolledBack(t *testing.T) {
 	c.launch(t)
 	for _, payload := range []string{"transaction", "complete", "step"} {

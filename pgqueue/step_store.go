@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,9 +17,6 @@ import (
 
 // maxStepTries is the maximum number of times that StepTx runs its transaction if it keeps getting serialization failures.
 const maxStepTries = 10
-
-// rolledBackSetting does not exist. Reading it is a way to raise an error in plain SQL.
-const rolledBackSetting = "pgqueue.rolled_back"
 
 var errAlreadySaved = errors.New("the step is already saved")
 
@@ -69,20 +65,13 @@ func (s stepStore) SaveTx(ctx context.Context, name string, db *sql.DB, f func(g
 	first := s.run.lease.lockQuery()
 	for try := 1; ; try++ {
 		var saved gen.SavedStep
-		err := s.transact(ctx, db, first, func(tx gen.DB, xid string) error {
+		err := s.transact(ctx, db, first, func(tx gen.DB) error {
 			result, err := f(tx)
 			if err != nil {
 				return err
 			}
-			if conn.RolledBack(tx) {
-				return pgx.ErrTxClosed
-			}
-			saved, err = s.save(ctx, s.run.worker.beforeCommit(s.run.lease.bind(unlessRolledBack(tx, xid))), name, result)
-			if err == nil && !saved.Created {
+			if saved, err = s.save(ctx, s.run.worker.beforeCommit(s.run.lease.bind(tx)), name, result); err == nil && !saved.Created {
 				return errAlreadySaved
-			}
-			if server := serverError(err); server != nil && strings.Contains(server.Message, rolledBackSetting) {
-				return sql.ErrTxDone
 			}
 			return wrap(err)
 		})
@@ -101,35 +90,22 @@ func (s stepStore) SaveTx(ctx context.Context, name string, db *sql.DB, f func(g
 	}
 }
 
-// unlessRolledBack wraps tx so that a call fails if the transaction xid has been rolled back, instead of committing by itself. An empty xid
-// turns the check off.
-func unlessRolledBack(tx gen.DB, xid string) gen.DB {
-	if xid == "" {
-		return tx
-	}
-	return filtered{tx, "case pg_catalog.pg_xact_status($%d::text::xid8) when 'aborted' then pg_catalog.current_setting('" +
-		rolledBackSetting + "') end is null", xid}
-}
-
 // transact runs the query first, unless it is empty, and then f, in a transaction of db. If db is nil, it uses the client's pool.
-// database/sql does not show whether a transaction is still open, so with db and first, f also gets the transaction's ID.
-func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f func(tx gen.DB, xid string) error) error {
+func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f func(gen.DB) error) error {
 	if db == nil {
 		var options pgx.TxOptions
 		if first != "" {
 			options.BeginQuery = "begin; " + first //sql:connection
 		}
-		return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error { return f(tx, "") })
+		return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error { return f(tx) })
 	}
 	return conn.TransactSQL(ctx, db, sql.LevelDefault, func(tx gen.DB) error {
-		var xid string
 		if first != "" {
-			row := tx.(conn.SQL).Conn.(*sql.Tx).QueryRowContext(ctx, first+", pg_catalog.pg_current_xact_id()::text")
-			if err := row.Scan(new(bool), &xid); err != nil {
+			if _, err := tx.Exec(ctx, first); err != nil {
 				return err
 			}
 		}
-		return f(tx, xid)
+		return f(tx)
 	})
 }
 

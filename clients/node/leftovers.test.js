@@ -1,4 +1,4 @@
-// Tests what a handler can leave of its transaction (L41), and transactions that roll back although the handler returns normally (E2).
+// Tests what a handler can leave of its transaction (L42), and transactions that roll back although the handler returns normally (L43).
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
@@ -162,15 +162,10 @@ test('a late query does not end the process, unlike other unhandled rejections',
 });
 
 test('a transaction that rolls back is no success', (t) => withTasks({}, async (run) => {
-  const [FAILED, ROLLED_BACK] = [/rolled back after an earlier error/, /has rolled back its transaction/];
-  for (const [name, spoil, message] of [
-    ['swallowed error', (db) => db.query(FAILING).catch(ignore), FAILED],
-    ['error that was not awaited', (db) => void db.query(FAILING).catch(ignore), FAILED],
-    ['error just before the commit', (db) => void db.query('select').then(() => db.query(FAILING)).catch(ignore), FAILED],
-    ['rollback', (db) => db.query('rollback'), ROLLED_BACK],
-    ['rollback that was not awaited', (db) => void db.query('rollback'), ROLLED_BACK],
-    ['rollback and chain', (db) => db.query('rollback and chain'), ROLLED_BACK],
-    ['commit that rolls back', (db) => db.query(FAILING).catch(() => db.query('commit')), ROLLED_BACK],
+  for (const [name, spoil] of [
+    ['swallowed error', (db) => db.query(FAILING).catch(ignore)],
+    ['error that was not awaited', (db) => void db.query(FAILING).catch(ignore)],
+    ['error just before the commit', (db) => void db.query('select').then(() => db.query(FAILING)).catch(ignore)],
   ]) {
     const spoiled = (db) => write(db).then(() => spoil(db)).then(ignore);
     await t.test(name, async () => {
@@ -179,7 +174,7 @@ test('a transaction that rolls back is no success', (t) => withTasks({}, async (
         (task) => task.transaction((db) => spoiled(db).then(() => task.complete(db))),
         (task) => task.transaction((db) => task.complete(db).then(() => spoiled(db))),
         (task) => task.steps.transaction('step', spoiled),
-      ]) await assert.rejects(run(handler), { status: 'FAILED', message });
+      ]) await assert.rejects(run(handler), { status: 'FAILED', message: /rolled back after an earlier error|transaction is aborted/ });
       assert.deepEqual(await rows('select from pgqueue.task t, pgqueue.list_steps(t.id)'), []);
     });
   }
@@ -188,8 +183,15 @@ test('a transaction that rolls back is no success', (t) => withTasks({}, async (
     await task.complete(db, 'done');
     await db.query(after);
   }));
-  await assert.rejects(around('savepoint a', 'rollback to a'), { status: 'FAILED', message: ROLLED_BACK });
+  for (const undo of ['rollback to a', 'rollback', 'rollback and chain']) {
+    await assert.rejects(around('savepoint a', undo), { status: 'FAILED', message: /rolled back the completion/ });
+  }
   assert.equal(await around('select', 'savepoint a; rollback to a'), 'done');
+}));
+
+test('a step may give its writes up after an error', () => withTasks({}, async (run) => {
+  const giveUp = (db) => db.query(FAILING).catch(() => db.query('rollback')).then(() => 'duplicate');
+  assert.equal(await run((task) => task.steps.transaction('step', giveUp)), 'duplicate');
 }));
 
 test('a step that is already saved rolls back its writes', () => withTasks({}, async (run) => {

@@ -83,8 +83,8 @@ func inStepSQL(db *sql.DB, f func(ctx context.Context, tx *sql.Tx) error) stepHa
 	}
 }
 
-// L41: a step keeps something of its transaction, and uses it during the step of the next task, in a pool of one connection.
-func TestL41_LeftoversOfStepTx(t *testing.T) {
+// L42: a step keeps something of its transaction, and uses it during the step of the next task, in a pool of one connection.
+func TestL42_LeftoversOfStepTx(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	r := newStepRunner(t, NewClientEnv(t, pgtest.Private()), 1)
@@ -187,8 +187,8 @@ func TestL41_LeftoversOfStepTx(t *testing.T) {
 	}
 }
 
-// L41: database/sql ends a transaction's statements and rows with it.
-func TestL41_LeftoversOfStepSQL(t *testing.T) {
+// L42: database/sql ends a transaction's statements and rows with it.
+func TestL42_LeftoversOfStepSQL(t *testing.T) {
 	t.Parallel()
 	forSQLDrivers(t, func(t *testing.T, h *ClientEnv, db *sql.DB) {
 		db.SetMaxOpenConns(1)
@@ -216,8 +216,8 @@ func TestL41_LeftoversOfStepSQL(t *testing.T) {
 	})
 }
 
-// L41: ordinary steps reuse their connections, also if they call Guard.
-func TestL41_OrdinaryStepsShareConnections(t *testing.T) {
+// L42: ordinary steps reuse their connections, also if they call Guard.
+func TestL42_OrdinaryStepsShareConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	r := newStepRunner(t, NewClientEnv(t, pgtest.Private()), 4)
@@ -244,19 +244,14 @@ func TestL41_OrdinaryStepsShareConnections(t *testing.T) {
 	}
 }
 
-// E2: a step whose transaction has failed or was rolled back is not saved, although its function returns nil.
-func TestE2_RolledBackStepIsNotSaved(t *testing.T) {
+// L43: a step whose transaction has failed is not saved, although its function returns nil.
+func TestL43_RolledBackStepIsNotSaved(t *testing.T) {
 	t.Parallel()
 	forSQLDrivers(t, func(t *testing.T, h *ClientEnv, db *sql.DB) {
 		r := newStepRunner(t, h, 1)
 		for script, want := range map[string]pgqueue.TaskStatus{
-			failingStatement:               pgqueue.Failed,
-			"rollback":                     pgqueue.Discarded,
-			"rollback | begin":             pgqueue.Discarded,
-			"rollback; select":             pgqueue.Discarded,
-			failingStatement + " | commit": pgqueue.Discarded,
+			failingStatement: pgqueue.Failed,
 			"savepoint a | " + failingStatement + " | rollback to a": pgqueue.Successful,
-			"reset all": pgqueue.Successful,
 		} {
 			t.Run(script, func(t *testing.T) {
 				ignoringErrors := func(ctx context.Context, tx pgqueue.DB) error {
@@ -271,8 +266,9 @@ func TestE2_RolledBackStepIsNotSaved(t *testing.T) {
 				r.run(t, want, inStepSQL(db, func(ctx context.Context, tx *sql.Tx) error { return ignoringErrors(ctx, pgqueue.SQLTx(tx)) }))
 			})
 		}
-		r.run(t, pgqueue.Discarded, inStepTx(func(ctx context.Context, tx pgx.Tx) error { return ErrorOf(tx.Conn().Exec(ctx, "rollback")) }))
-		r.run(t, pgqueue.Successful, inStepTx(func(ctx context.Context, tx pgx.Tx) error { return ErrorOf(tx.Exec(ctx, "begin; select; commit")) }))
+		r.run(t, pgqueue.Successful, inStepTx(func(ctx context.Context, tx pgx.Tx) error { // It gives its writes up.
+			return ErrorOf(tx.Exec(ctx, "rollback"))
+		}))
 	})
 }
 
@@ -288,8 +284,8 @@ func (f failBeforeCommit) TraceQueryStart(ctx context.Context, conn *pgx.Conn, d
 
 func (failBeforeCommit) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// E2: a COMMIT with the command tag ROLLBACK fails the attempt.
-func TestE2_CommitThatRollsBack(t *testing.T) {
+// L43: a COMMIT with the command tag ROLLBACK fails the attempt.
+func TestL43_CommitThatRollsBack(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h, tracer := NewClientEnv(t), failBeforeCommit{new(atomic.Bool)}

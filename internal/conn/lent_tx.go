@@ -6,19 +6,14 @@ package conn
 import (
 	"context"
 	"errors"
-	"regexp"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/pgqueue/pgqueue/gen"
 )
 
 var errStillInUse = errors.New("pgqueue: another goroutine is still using the transaction")
-
-var rollbackCommand = regexp.MustCompile(`(?i)(^|;)\s*(rollback|abort)\s*(;|$)`)
 
 // loan is the state that a transaction shares with its nested transactions.
 type loan struct {
@@ -26,9 +21,6 @@ type loan struct {
 	calls   atomic.Int32 // in progress
 	tainted atomic.Bool  // the session has changed, or the handler may still reach the connection
 	ended   atomic.Bool
-
-	// left means that a statement has ended the transaction, and committed that the statement was a successful COMMIT.
-	left, committed bool
 }
 
 // transactCleanly runs f in a transaction, and then closes the connection unless another task can safely use it.
@@ -76,15 +68,6 @@ func (l *loan) expose() *pgx.Conn {
 	return l.conn
 }
 
-func (l *loan) outsideTransaction() bool { return l.conn.PgConn().TxStatus() == 'I' }
-
-// RolledBack reports whether tx is a transaction of [DB.Transact] that has ended, and is not known to have committed. Further statements
-// would each commit by themselves, and the final COMMIT would succeed.
-func RolledBack(tx gen.DB) bool {
-	t, ok := tx.(lentTx)
-	return ok && !t.committed && (t.left || t.outsideTransaction())
-}
-
 // Of returns the connection of tx, which the caller must not keep. Unlike tx.Conn, it does not make [DB.Transact] close the connection.
 func Of(tx pgx.Tx) *pgx.Conn {
 	if t, ok := tx.(lentTx); ok && !t.ended.Load() {
@@ -112,11 +95,7 @@ func (t lentTx) Begin(ctx context.Context) (pgx.Tx, error) {
 
 func (t lentTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	defer t.call(sql)()
-	tag, err := t.Tx.Exec(ctx, sql, args...)
-	if !errors.Is(err, pgx.ErrTxClosed) && !t.left && t.outsideTransaction() {
-		t.left, t.committed = true, err == nil && tag.String() != "ROLLBACK" && !rollbackCommand.MatchString(sql)
-	}
-	return tag, err
+	return t.Tx.Exec(ctx, sql, args...)
 }
 
 func (t lentTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {

@@ -18,15 +18,12 @@ const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset 
 
 // Plain SQL cannot raise an error, but it can read a setting that does not exist.
 const ROLLED_BACK = 'pgqueue.rolled_back';
-const FAIL = `select current_setting('${ROLLED_BACK}')`;
 const IN_FAILED_TRANSACTION = '25P02';
 
 /**
  * @typedef {object} Transaction
  * @property {pg.Client} client
  * @property {Loan} loan
- * @property {string} check fails if the transaction has failed or was rolled back. It precedes the worker's statements in the same message,
- *   because after a handler's ROLLBACK each of them would commit by itself, and COMMIT would report success.
  * @property {number} [completedAt] the loan's count of rollbacks when the handler called complete
  */
 
@@ -36,12 +33,10 @@ const enclosing = new AsyncLocalStorage();
 /** @type {WeakMap<pg.Client, Transaction>} by the client that the handler has got */
 const transactions = new WeakMap();
 
-/** Explains the errors of a transaction's check. @param {any} cause @returns {never} */
+/** Explains the errors of the check before a commit. @param {any} cause @returns {never} */
 function rethrow(cause) {
-  if (cause?.code === IN_FAILED_TRANSACTION) {
-    throw Object.assign(new Error('the transaction was rolled back after an earlier error', { cause }), { code: cause.code });
-  }
-  if (cause?.message?.includes(ROLLED_BACK)) throw new Error('the handler has rolled back its transaction, which it must leave open');
+  if (cause?.code === IN_FAILED_TRANSACTION) throw new Error('the transaction was rolled back after an earlier error');
+  if (cause?.message?.includes(ROLLED_BACK)) throw new Error('the handler has rolled back the completion of its task');
   throw cause;
 }
 
@@ -85,7 +80,7 @@ export class DatabaseStore {
   async callOn(client, name, args) {
     const open = transactions.get(client);
     if (open && name === 'complete') open.completedAt = open.loan.rollbacks;
-    await client.query((open?.check ?? '') + this.#db.statement(name, { ...this.#key, ...args })).catch(rethrow);
+    await client.query(this.#db.statement(name, { ...this.#key, ...args }));
   }
 
   /** @param {string} wait @returns {Promise<import('./children.js').Row[]>} */
@@ -112,7 +107,7 @@ export class DatabaseStore {
   async #rows(sql, open) {
     this.#calls++;
     try {
-      return await (open ? query(open.client, open.check + sql, this.#db.timeout).catch(rethrow) : this.#persist(() => this.#db.query(sql)));
+      return await (open ? query(open.client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -155,7 +150,7 @@ export class DatabaseStore {
     signal.addEventListener('abort', abort);
     const loan = new Loan(client, (error) => this.#warn('a query was not run', error));
     /** @type {Transaction} */
-    const open = { client, loan, check: `${FAIL} where pg_xact_status(${literal(backend.xid)}) = 'aborted'; ` };
+    const open = { client, loan };
     transactions.set(loan.client, open);
     /** @type {{store: DatabaseStore, open?: Transaction}} */
     const scope = { store: this, open };
@@ -169,7 +164,7 @@ export class DatabaseStore {
       const result = await enclosing.run(scope, work, loan.client);
       await loan.settle(this.#db.config.lease);
       const clean = revoke();
-      await client.query(open.check + this.#checkCompletion(open) + COMMIT_AND_RESET).catch(rethrow);
+      await client.query(`${this.#check(open)}; ${COMMIT_AND_RESET}`).catch(rethrow);
       reusable = clean && !backend.customized;
       return result;
     } finally {
@@ -180,17 +175,21 @@ export class DatabaseStore {
     }
   }
 
-  /** A rollback to a savepoint may have undone complete. @param {Transaction} open */
-  #checkCompletion({ loan, completedAt = Infinity }) {
-    if (loan.rollbacks <= completedAt) return '';
-    return `${FAIL} from (${this.#db.statement('get_result', { task_id: this.#task.id }, 'status')}) t where status = 'RUNNING'; `;
+  /**
+   * Returns a statement that fails if COMMIT would roll back, which it does without an error, or if a rollback has undone complete.
+   * @param {Transaction} open
+   */
+  #check({ loan, completedAt = Infinity }) {
+    if (loan.rollbacks <= completedAt) return 'select'; // without a column, which a handler's type parser would get
+    const task = this.#db.statement('get_result', { task_id: this.#task.id }, 'status');
+    return `select current_setting('${ROLLED_BACK}') from (${task}) t where status = 'RUNNING'`;
   }
 
   async #begin() {
     // The timeout releases guard's lock if this host disappears.
     const sql = `begin isolation level read committed;
       select pg_backend_pid() as pid, extract(epoch from now())::text as started, ${this.#db.pool.customized} as customized,
-        pg_current_xact_id()::text as xid, set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
+        set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
       return await this.#persist(() => this.#db.acquire(sql, { signal })); // after a restart, every pooled connection can be stale
