@@ -6,14 +6,16 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/pgqueue/pgqueue/internal/lent"
 )
 
 // onePacked is like one, but fetches the row as a single binary value. That saves the server a function scan and the description of each
 // column, which are 5% of an enqueue. Decoding needs the connection's codecs, which determine the time zone of the result, so a DB that
 // has no pgx connection gets columns. The function must not return NULL.
 func onePacked[T any](ctx context.Context, db DB, columns, function string, a *args, targets func(*T) []any) (T, error) {
-	native, ok := db.(interface{ Conn() *pgx.Conn })
-	if !ok || native.Conn() == nil {
+	conn := lent.Peek(db)
+	if conn == nil {
 		return one(ctx, db, columns, function, a, targets)
 	}
 	// As in query, rows.Err reports the error.
@@ -21,7 +23,7 @@ func onePacked[T any](ctx context.Context, db DB, columns, function string, a *a
 	return pgx.CollectExactlyOneRow(rows, func(row pgx.CollectableRow) (result T, err error) {
 		var packed []byte
 		if err = row.Scan(&packed); err == nil {
-			err = unpack(native.Conn().TypeMap(), packed, targets(&result))
+			err = unpack(conn.TypeMap(), packed, targets(&result))
 		}
 		return result, err
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/internal/conn"
+	"github.com/pgqueue/pgqueue/internal/lent"
 )
 
 // ConfigureFailover makes your own queries on a pool switch to a new primary quickly after a failover. A Client or Worker already does so
@@ -41,11 +42,12 @@ func (c *Client) txError(ctx context.Context, err error) error {
 // transaction must not continue on the old primary: Guard has locked the task only on that server, so the new primary could give the task
 // to another worker.
 func (c *Client) trackTx(ctx context.Context, db DB) error {
-	tx, ok := db.(pgx.Tx)
-	if !ok || conn.Of(tx) == nil {
-		return nil
+	if _, ok := db.(pgx.Tx); ok {
+		if native := lent.Peek(db); native != nil {
+			return c.db.Track(ctx, native)
+		}
 	}
-	return c.db.Track(ctx, conn.Of(tx))
+	return nil
 }
 
 // RouterConfig configures a [Router]. The zero value suits a Citus cluster whose nodes are reachable at the addresses registered on the

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -216,7 +217,7 @@ func TestL42_LeftoversOfStepSQL(t *testing.T) {
 	})
 }
 
-// L42: ordinary steps reuse their connections, also if they call Guard.
+// L42: ordinary steps reuse their connections, also if they enqueue and call Guard, and through the application's own wrapper.
 func TestL42_OrdinaryStepsShareConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -232,7 +233,9 @@ func TestL42_OrdinaryStepsShareConnections(t *testing.T) {
 				mu.Lock()
 				sessions[pid] = true
 				mu.Unlock()
-				return errors.Join(err, task.Guard(ctx, tx))
+				wrapped := struct{ pgx.Tx }{tx}
+				_, enqueued := gen.Enqueue(ctx, wrapped, gen.EnqueueParams{TaskName: "next"})
+				return errors.Join(err, enqueued, task.Guard(ctx, tx), task.Guard(ctx, wrapped))
 			})(ctx, task)
 		}))
 	}

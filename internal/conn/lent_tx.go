@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/internal/lent"
 )
 
 var errStillInUse = errors.New("pgqueue: another goroutine is still using the transaction")
@@ -19,7 +21,8 @@ var errStillInUse = errors.New("pgqueue: another goroutine is still using the tr
 type loan struct {
 	conn    *pgx.Conn
 	calls   atomic.Int32 // in progress
-	tainted atomic.Bool  // the session has changed, or the handler may still reach the connection
+	exposed atomic.Int32 // how often the handler has obtained conn
+	tainted atomic.Bool  // the session has changed, or calls have overlapped
 	ended   atomic.Bool
 }
 
@@ -30,6 +33,7 @@ func transactCleanly(ctx context.Context, pooled *pgxpool.Conn, options pgx.TxOp
 	if err != nil {
 		return err
 	}
+	defer lent.Watch(l.conn, &l.exposed)()
 	defer func() {
 		inUse := l.calls.Load() > 0
 		if !inUse {
@@ -38,7 +42,7 @@ func transactCleanly(ctx context.Context, pooled *pgxpool.Conn, options pgx.TxOp
 		l.ended.Store(true)
 		if inUse || l.calls.Load() > 0 {
 			aborter(pooled.Hijack().PgConn())() // Close can make the goroutine that is in the call panic.
-		} else if l.tainted.Load() {
+		} else if l.tainted.Load() || l.exposed.Load() != 0 {
 			_ = l.conn.Close(ctx) // The socket is closed even after an error, which must not make a committed step fail.
 		}
 	}()
@@ -61,19 +65,11 @@ func (l *loan) call(sql string) (end func()) {
 
 // expose hands out the connection itself, which can be neither watched nor revoked.
 func (l *loan) expose() *pgx.Conn {
-	l.tainted.Store(true)
+	l.exposed.Add(1)
 	if l.ended.Load() {
 		return closedConn(l.conn.Config())
 	}
 	return l.conn
-}
-
-// Of returns the connection of tx, which the caller must not keep. Unlike tx.Conn, it does not make [DB.Transact] close the connection.
-func Of(tx pgx.Tx) *pgx.Conn {
-	if t, ok := tx.(lentTx); ok && !t.ended.Load() {
-		return t.conn
-	}
-	return tx.Conn()
 }
 
 // lentTx is the transaction that a handler gets.
