@@ -189,6 +189,15 @@ test('a transaction that rolls back is no success', (t) => withTasks({}, async (
   assert.equal(await around('select', 'savepoint a; rollback to a'), 'done');
 }));
 
+test('a handler can spy on its client, and change its role after complete', (t) => withTasks({}, async (run) => {
+  assert.equal(await run((task) => task.transaction(async (db) => {
+    const spy = t.mock.method(db, 'query');
+    await task.complete(db, 'done');
+    await db.query('set local role pg_monitor; savepoint a; rollback to a');
+    assert.equal(spy.mock.callCount(), 2);
+  })), 'done');
+}));
+
 test('a step may give its writes up after an error', () => withTasks({}, async (run) => {
   const giveUp = (db) => db.query(FAILING).catch(() => db.query('rollback')).then(() => 'duplicate');
   assert.equal(await run((task) => task.steps.transaction('step', giveUp)), 'duplicate');

@@ -1,5 +1,5 @@
 // What a handler gets in place of a transaction's client. It stops working with the transaction, because another task gets the connection.
-import { setImmediate } from 'node:timers/promises';
+import { once } from 'node:events';
 import pg from 'pg';
 import { ignoreErrorEvents, rejectLateCall } from './late-call.js';
 import { now, within } from './time.js';
@@ -7,8 +7,19 @@ import { now, within } from './time.js';
 // The reset after a commit keeps prepared statements, because pg remembers its own.
 const CHANGES_PREPARED = /(?:^|;)\s*(?:prepare|deallocate)\s/i;
 
+/** @type {unknown[]} the members of a client that are objects, but give no access to its connection */
+const SETTINGS = ['connectionParameters', 'ssl'];
+
 /** @param {pg.Client} client */
 const listenersOf = (client) => client.eventNames().flatMap((name) => client.rawListeners(name));
+
+/** Lets pending promises run. Unlike setImmediate, it also works in a test with fake timers. */
+async function nextTurn() {
+  const { port1, port2 } = new MessageChannel();
+  port2.postMessage(null);
+  await once(port1, 'message');
+  port1.close();
+}
 
 function closedClient() {
   const client = new pg.Client();
@@ -40,8 +51,9 @@ export class Loan {
     this.#report = report;
     this.#listeners = listenersOf(client);
     client.on('drain', this.#onDrain).on('end', this.#onEnd);
+    const query = { value: this.#member('query'), writable: true, configurable: true }; // a spy would otherwise take the prototype's
     /** @type {pg.Client} has the class of the lent client, and keeps what is assigned to it to itself */
-    this.client = new Proxy(Object.create(Object.getPrototypeOf(client)), {
+    this.client = new Proxy(Object.create(Object.getPrototypeOf(client), { query }), {
       get: (own, key) => (Object.hasOwn(own, key) ? own[key] : this.#member(key)),
       has: (own, key) => key in own || key in client,
     });
@@ -62,7 +74,7 @@ export class Loan {
   async settle(limit) {
     const giveUpAt = now() + limit;
     const traffic = () => this.#lent.connection.stream.bytesRead + this.#lent.connection.stream.bytesWritten;
-    await setImmediate();
+    await nextTurn();
     while (this.#lent.readyForQuery === false && !this.#disconnected && (this.#submittables.length || now() < giveUpAt)) {
       const before = traffic();
       const woken = await within(limit, new Promise((resolve) => { this.#wake = () => resolve(undefined); }));
@@ -70,7 +82,7 @@ export class Loan {
         this.#submittables.forEach(ignoreErrorEvents); // closing the connection fails them
         throw new Error('the handler has left a cursor or stream open in its transaction: read it to the end or close it');
       }
-      await setImmediate();
+      await nextTurn();
     }
   }
 
@@ -90,7 +102,7 @@ export class Loan {
   #member(key) {
     const value = this.#lent[key];
     if (typeof value === 'function' && key !== 'constructor') return (/** @type {any[]} */ ...args) => this.#call(key, args);
-    if (typeof value !== 'object' || value === null) return value;
+    if (typeof value !== 'object' || value === null || SETTINGS.includes(key)) return value;
     this.#tainted = true;
     return this.#target()[key];
   }

@@ -16,10 +16,6 @@ import { interval, now, pause } from './time.js';
 const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
-// Plain SQL cannot raise an error, but it can read a setting that does not exist.
-const ROLLED_BACK = 'pgqueue.rolled_back';
-const IN_FAILED_TRANSACTION = '25P02';
-
 /**
  * @typedef {object} Transaction
  * @property {pg.Client} client
@@ -32,13 +28,6 @@ const enclosing = new AsyncLocalStorage();
 
 /** @type {WeakMap<pg.Client, Transaction>} by the client that the handler has got */
 const transactions = new WeakMap();
-
-/** Explains the errors of the check before a commit. @param {any} cause @returns {never} */
-function rethrow(cause) {
-  if (cause?.code === IN_FAILED_TRANSACTION) throw new Error('the transaction was rolled back after an earlier error');
-  if (cause?.message?.includes(ROLLED_BACK)) throw new Error('the handler has rolled back the completion of its task');
-  throw cause;
-}
 
 export class DatabaseStore {
   #db;
@@ -159,30 +148,29 @@ export class DatabaseStore {
       return loan.end();
     };
     let reusable = false;
+    let result;
     try {
       signal.throwIfAborted();
-      const result = await enclosing.run(scope, work, loan.client);
+      result = await enclosing.run(scope, work, loan.client);
       await loan.settle(this.#db.config.lease);
       const clean = revoke();
-      await client.query(`${this.#check(open)}; ${COMMIT_AND_RESET}`).catch(rethrow);
+      const [{ command }] = [await client.query(COMMIT_AND_RESET)].flat();
+      if (command !== 'COMMIT') throw new Error('the transaction was rolled back after an earlier error');
       reusable = clean && !backend.customized;
-      return result;
     } finally {
       revoke();
       signal.removeEventListener('abort', abort);
       if (reusable) pool.release(client);
       else void pool.discard(client); // rolls back, unless it has committed
     }
+    if (loan.rollbacks > (open.completedAt ?? Infinity)) await this.#checkCompleted();
+    return result;
   }
 
-  /**
-   * Returns a statement that fails if COMMIT would roll back, which it does without an error, or if a rollback has undone complete.
-   * @param {Transaction} open
-   */
-  #check({ loan, completedAt = Infinity }) {
-    if (loan.rollbacks <= completedAt) return 'select'; // without a column, which a handler's type parser would get
-    const task = this.#db.statement('get_result', { task_id: this.#task.id }, 'status');
-    return `select current_setting('${ROLLED_BACK}') from (${task}) t where status = 'RUNNING'`;
+  /** The handler may have rolled back to a savepoint before complete, or the whole transaction. */
+  async #checkCompleted() {
+    const [task] = await this.#rows(this.#db.statement('get_result', { task_id: this.#task.id }, 'status'));
+    if (task?.status === 'RUNNING') throw new Error('the handler has rolled back the completion of its task');
   }
 
   async #begin() {
