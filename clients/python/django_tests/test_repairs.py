@@ -99,12 +99,25 @@ class Previews(AdminCase):
         broken, kept = end(enqueue()), end(enqueue())
         page = self.act("retry", broken, kept)
         copy(broken)
-        self.assertIn(f"Task {broken}: Its arguments or warnings have changed", text(self.confirm(page)))
+        self.assertIn(f"Task {broken}: Its arguments have changed, or it has a new warning", text(self.confirm(page)))
         waiting = enqueue("price", payload=10, active_key="k", on_duplicate="LATEST")
         page = self.act("cancel", waiting)
         enqueue("price", payload=12, active_key="k", on_duplicate="LATEST")
         self.confirm(page)
         self.assertEqual(list(map(status, (broken, kept, waiting))), ["FAILED", "READY", "READY"])
+
+    def test_a_warning_that_goes_or_names_another_task_is_no_change(self) -> None:
+        broken, holder = end(enqueue(active_key="k")), enqueue(active_key="k")
+        page = self.act("retry", broken)
+        self.assertIn(holder, text(page))
+        end(holder, SUCCEED)
+        enqueue(active_key="k")
+        self.assertIn("1 task retried", text(self.confirm(page)))
+
+        first, second = batch(item("a", sequence_key="s"), item("b", sequence_key="s", delay="1 hour"))
+        page = self.act("run", second)
+        end(first, SUCCEED)
+        self.assertIn("1 task made due", text(self.confirm(page)))
 
     def test_expired(self) -> None:
         late, fine = expire(end(enqueue())), end(enqueue())
@@ -237,6 +250,13 @@ class Order(TestCase):
                 manage("pgqueue_retry", *selected)
                 self.assertEqual((line("a"), line("b")), expected)
                 transaction.set_rollback(True)
+
+    def test_retry_keeps_the_order_of_tasks_that_move_ahead_of_a_dependent_one(self) -> None:
+        ids = batch(item(sequence_key="a"), item(sequence_key="a"), item(sequence_key="a", after=[2]))
+        for task_id in ids[:2]:
+            sql("select pgqueue.cancel(%s)::text", task_id)
+        manage("pgqueue_retry", *ids[:2])
+        self.assertEqual(line("a"), ids)
 
     def damaged_sequences(self, rand: random.Random) -> list[str]:
         """Returns tasks that have left their sequences, halt them, or were discarded because of a member."""

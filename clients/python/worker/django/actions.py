@@ -1,5 +1,6 @@
 """What people do to tasks, with the order, warnings and refusals of the CLI's commands in internal/ops."""
 
+import re
 from bisect import bisect_right, insort
 from collections import Counter, defaultdict
 from collections.abc import Collection, Container, Iterable, Iterator
@@ -24,7 +25,8 @@ STATES = f"""{GIVEN} select w.*, f.failure_task_status, f.failure_task_started, 
     left join (select f.* from g, pgqueue.list_failure_links(g.ids, g.namespace) f) f using (task_id)"""
 DEPENDENTS = """select * from pgqueue.list_waits(%s::text[]::uuid[], dependents => true, transitive => true,
     namespace => %s::text)"""
-MEMBERS = "select * from pgqueue.list_waits(%s::text[]::uuid[], namespace => %s::text) where kind = 'member'"
+MEMBERS = """select * from pgqueue.list_waits(%s::text[]::uuid[], max_neighbors => %s::integer, namespace => %s::text)
+    where kind = 'member'"""
 SUCCESSORS = f"""{GIVEN} select t.id,
     (select e.superseded_by from pgqueue.explain_task(t.id, t.namespace) e limit 1) as superseded_by,
     array(select c.copy_id from pgqueue.list_copies(t.id, t.namespace) c where c.copy_id <> t.id) as copies,
@@ -41,6 +43,7 @@ MAX_ACTOR_BYTES = 200
 MAX_IDS = 10_000  # in one call
 MAX_PEERS = 100  # Only the nearest one that is still in the sequence matters.
 SHOWN_NAMES = 3
+TASK_IDS = re.compile(r"[0-9a-f-]{36}(, )?")
 
 
 class Outcome(NamedTuple):
@@ -53,6 +56,7 @@ class Action:
     """One action on a fixed set of tasks. Only perform() changes anything, and the rest predicts what it will do."""
 
     done: str  # the past participle, for messages
+    has_risks = True  # so that a warning must have been seen
 
     def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
         self._backend = backend
@@ -79,8 +83,8 @@ class Action:
         return [f"{text}: {tally(names)}." for text, names in self._consequences().items() if names]
 
     def fingerprints(self) -> list[str]:
-        """Identifies each accepted task with its present arguments and warnings."""
-        return [self._fingerprint(row) for row in self._read(HASHES, self.accepted)]
+        """Identifies the present arguments of each accepted task, and each kind of risk that it has."""
+        return [mark for row in self._read(HASHES, self.accepted) for mark in self._fingerprints(row)]
 
     def perform(self, actor: str, reason: str, confirmed: Container[str] | None = None) -> Iterator[Outcome]:
         """Changes each task in its own transaction, in a safe order. They share one entry in the audit log.
@@ -118,12 +122,14 @@ class Action:
         return [task_id for task_id in self.ids if task_id in self._tasks]
 
     def _check_unchanged(self, task_id: str, confirmed: Container[str]) -> None:
-        if any(self._fingerprint(row) not in confirmed for row in select(self._backend, HASHES, [task_id])):
-            raise Refused("Its arguments or warnings have changed since the confirmation page was shown.")
+        rows = select(self._backend, HASHES, [task_id])
+        if any(mark not in confirmed for row in rows for mark in self._fingerprints(row)):
+            raise Refused("Its arguments have changed, or it has a new warning, since the confirmation page was shown.")
 
-    def _fingerprint(self, payload: Row) -> str:
-        facts = payload["task_id"], payload["hash"], self.warnings[payload["task_id"]]
-        return sha256(repr(facts).encode()).hexdigest()[:16]
+    def _fingerprints(self, payload: Row) -> list[str]:
+        risks = self.warnings[payload["task_id"]] if self.has_risks else []
+        facts = payload["hash"], *(TASK_IDS.sub("", risk) for risk in risks)
+        return [sha256(repr((payload["task_id"], fact)).encode()).hexdigest()[:16] for fact in facts]
 
     @cached_property
     def _graph(self) -> Graph:
@@ -136,11 +142,11 @@ class Action:
     def _states(self, task_ids: Collection[str]) -> dict[str, Row]:
         return {row["task_id"]: row for row in self._read(STATES, task_ids)}
 
-    def _read(self, query: str, task_ids: Collection[str]) -> list[Row]:
+    def _read(self, query: str, task_ids: Collection[str], *params: object) -> list[Row]:
         ids, rows = list(task_ids), []
         for start in range(0, len(ids), MAX_IDS):
             with access(self._backend, "grant_admin"):
-                rows += select(self._backend, query, ids[start : start + MAX_IDS])
+                rows += select(self._backend, query, ids[start : start + MAX_IDS], *params)
         return rows
 
 
@@ -150,7 +156,7 @@ class Retry(Action):
     def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
         super().__init__(backend, task_ids)
         self._revived: set[str] = set()  # by the retries so far, directly or with a member
-        self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # selected tasks that are in a sequence
+        self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # by sequence, the tasks to pass
 
     def _refusal(self, task: Row) -> str | None:
         if task["status"] not in UNSUCCESSFUL:
@@ -183,7 +189,8 @@ class Retry(Action):
     def _consequences(self) -> dict[str, list[str]]:
         others = self._graph.revived_with(self.accepted)
         revived = others.union(self.accepted)
-        waits = self._read(MEMBERS, [i for i in revived if needs_success(self._graph.tasks[i])])
+        groups = [i for i in revived if needs_success(self._graph.tasks[i])]
+        waits = self._read(MEMBERS, groups, len(revived) + 1)  # enough to find one that is not revived
         members = self._states({wait["awaited_id"] for wait in waits} - revived)
         failed = {task_id for task_id, task in members.items() if task["status"] in UNSUCCESSFUL}
         return {
@@ -196,6 +203,9 @@ class Retry(Action):
     def _order(self) -> list[str]:
         """A task that has left its sequence is appended, so in this order hardly any has to be moved."""
         self._place(task_id for task_id, task in self._tasks.items() if task["in_sequence"])
+        # The database moves a task ahead of one that waits for it, so the selected tasks before it must go there too.
+        for key, task_id, waiter in self._graph.overtaken_by(self.accepted):
+            insort(self._placed[key], (self._graph.position(task_id)[0], waiter))
         return self._graph.in_sequence_order(super()._order())
 
     def _change(self, task_id: str) -> str:
@@ -219,7 +229,7 @@ class Retry(Action):
                 insort(self._placed[key], position)
 
     def _later_peers(self, task_id: str) -> list[str]:
-        """Returns the nearest selected tasks that this one must move ahead of when it returns to its sequence."""
+        """Returns the nearest tasks that this one must move ahead of when it returns to its sequence."""
         placed = self._placed[self._tasks[task_id]["sequence_key"]]
         start = bisect_right(placed, self._graph.position(task_id))
         return [peer for _, peer in placed[start : start + MAX_PEERS]]
@@ -275,6 +285,7 @@ class Cancel(Action):
 
 class RunNow(Action):
     done = "made due"
+    has_risks = False
 
     @cached_property
     def _summaries(self) -> dict[str, Row]:

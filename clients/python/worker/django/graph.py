@@ -40,6 +40,20 @@ class Graph:
         lines = {key: iter(sorted(ids, key=self.position)) for key, ids in self.sequences(task_ids).items()}
         return [next(lines[key]) if (key := self.tasks[i]["sequence_key"]) in lines else i for i in task_ids]
 
+    def overtaken_by(self, task_ids: Iterable[str]) -> Iterator[tuple[str, str, str]]:
+        """Yields each task that is in a sequence and waits for these, after the key and the last of them in it."""
+        for key, ids in self.sequences(task_ids).items():
+            seen = set(ids)
+            for task_id in sorted(ids, key=self.position, reverse=True):
+                pending = [task_id]
+                while pending:
+                    waiters = {i for i, _ in self.waiters(pending.pop(), "member", "child", "latest")} - seen
+                    seen |= waiters
+                    pending += waiters
+                    for waiter in waiters:
+                        if self.tasks[waiter]["in_sequence"] and self.tasks[waiter]["sequence_key"] == key:
+                            yield key, task_id, waiter
+
     def waiters_first(self, task_ids: list[str]) -> list[str]:
         """Reorders tasks so that each comes after those that wait for it, directly or through others."""
         behind: dict[str, list[str]] = {}
