@@ -2,6 +2,8 @@
 
 import gc
 import random
+import sys
+from typing import Any
 from unittest.mock import patch
 
 from django.db import connection
@@ -51,9 +53,43 @@ class SessionsAndLeftovers(TransactionTestCase):
         self.assertEqual(sql("select count(*) from pgqueue.task where status = 'SUCCESSFUL'"), 90)
         self.assertLessEqual(len(careless.pids), 4)
 
-    def test_a_commit_that_rolls_back_fails_the_attempt(self) -> None:
-        result = careless.fail_before_commit.enqueue()
-        drain()
-        result.refresh()
-        self.assertEqual((result.status, Order.objects.count()), ("FAILED", 0))
-        self.assertIn("rolled back", result.errors[0].traceback)
+    def outcomes(self, *results: Any) -> list[str]:
+        """Returns the last line of each task's error."""
+        self.addCleanup(leftovers.kept.clear)
+        self.enterContext(patch.object(sys, "unraisablehook", lambda _: None))  # of the generators that fail
+        drain("--concurrency=1")
+        for result in results:
+            result.refresh()
+            self.assertEqual(result.status == "FAILED", bool(result.errors))
+        return [result.errors[0].traceback.splitlines()[-1] if result.errors else "" for result in results]
+
+    def orders(self) -> list[int]:
+        return sorted(Order.objects.values_list("pk", flat=True))
+
+    def test_a_rollback_is_no_success(self) -> None:
+        late, undone = self.outcomes(careless.fail_before_commit.enqueue(), careless.undo_completion.enqueue())
+        self.assertIn("rolled back after an earlier error", late)
+        self.assertIn("rolled back the completion", undone)
+        self.assertEqual(self.orders(), [])
+
+    def test_writes_after_the_tasks_own_suspended_atomic(self) -> None:
+        task = careless.write_after_a_suspended_atomic
+        collected, kept = self.outcomes(task.enqueue(True), task.enqueue(False))
+        self.assertEqual((collected, len(self.orders())), ("", 1))
+        self.assertIn("an atomic() that it never left", kept)
+
+    def test_collected_generators_query_outside_the_transaction_that_they_interrupt(self) -> None:
+        careless.abandon_generator.enqueue(1, "cycle")
+        self.outcomes(careless.finalize_and_write.enqueue(2, fail=True))
+        self.assertEqual(self.orders(), [1])
+
+    def test_a_dropped_generator_that_fails_in_a_transaction_fails_the_attempt(self) -> None:
+        careless.abandon_generator.enqueue(1, "global")
+        [error] = self.outcomes(careless.finalize_and_write.enqueue(1))
+        self.assertIn("generator that was being closed", error)
+
+    def test_a_pool_that_a_task_replaces_is_protected_too(self) -> None:
+        if not connection.pool:
+            self.skipTest("it needs Django's pool")
+        self.assertEqual(self.outcomes(careless.replace_pool.enqueue()), [""])
+        self.assertRaisesRegex(connection.Database.OperationalError, "closed", leftovers.kept.pop())

@@ -126,10 +126,11 @@ class Leftovers(Writes):
             with task.transaction() as cursor:
                 options = {"cursor_factory": psycopg2.extras.RealDictCursor} if self.driver == "psycopg2" else {}
                 other = cursor.connection.cursor(**options)
-                other.execute("select %s::int[]", [[1, 2]])
+                params = [["a"], psycopg2.extras.Json({}) if self.driver == "psycopg2" else "{}"]
+                other.execute("select %s::text[], %s::jsonb", params)
                 pgqueue.enqueue(cursor, "next", queue="other", resource_keys=["a"], namespace=self.namespace)
                 pid = fetch(cursor, PID)
-            other.fetchall()
+            self.assertEqual(len(other.fetchall()), 1)  # psycopg 3 decodes the array only now
             return [pid, task.steps.transaction("step", lambda cursor: fetch(cursor, PID))]
 
         self.without_garbage_collection()
@@ -138,6 +139,19 @@ class Leftovers(Writes):
         with self.working(ordinary):
             pids = {pid for task_id in ids for pid in self.result(task_id)}
         self.assertLessEqual(len(pids), 4 + 6)  # the worker's own calls take turns on the same connections
+
+    def test_a_connection_in_a_local_variable_is_reused(self):
+        def local(task):
+            pids = []
+            for _ in range(3):
+                with task.transaction() as cursor:
+                    connection = cursor.connection
+                    pids.append(fetch(connection.cursor(), PID))
+            return pids
+
+        with self.working(local):
+            pids = {pid for _ in range(20) for pid in self.result(self.enqueue("local"))}
+        self.assertLess(len(pids), 10)
 
     def test_a_tracer_sees_the_queries_and_keeps_the_connection(self):
         def traced(task):
@@ -229,3 +243,18 @@ class DjangoPool(Writes):
         self.addCleanup(django.db.connections["pooled"].close_pool)
         self.settings = {"concurrency": 10}
         self.run_among_leftovers(write, leave, kinds)
+
+    def test_the_setup_of_a_backend_survives_the_reset(self):
+        def configure(connection, session):
+            session.execute("set app.setup = 'on'")
+
+        def read(_):
+            return fetch(django.db.connections["pooled"].cursor(), "select current_setting('app.setup')")
+
+        configure_django()
+        self.addCleanup(django.db.connections["pooled"].close_pool)
+        with (
+            patch.object(type(django.db.connections["pooled"]), "_configure_connection", configure),
+            self.working(read),
+        ):
+            self.assertEqual([self.result(self.enqueue("read", max_attempts=1)) for _ in range(2)], ["on", "on"])

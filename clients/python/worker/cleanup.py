@@ -1,14 +1,15 @@
-"""Closes the connections that Django opens for a task's thread, as Django does at the end of a request."""
+"""Prepares and closes the connections that Django opens for a task's thread, as Django does around a request."""
 
 import logging
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from importlib import import_module
+from typing import Any
 
-from . import django_finalizers
-from .database import Database
-from .django_reuse import lend_from_pools, pool_of
+from . import django_guards
+from .django_reuse import lend_from_pools
+from .loans import check_free
 
 log = logging.getLogger("pgqueue")
 
@@ -17,26 +18,55 @@ def uses_django() -> bool:
     return hasattr(sys.modules.get("django.db"), "connections") and sys.modules["django.conf"].settings.configured
 
 
-def isolate_tasks(db: Database) -> None:
-    """Called before each task, because a handler can set Django up, or replace a pool."""
+def open_connections() -> list[Any]:
+    """Returns those of this thread to PostgreSQL."""
+    if not uses_django():
+        return []
+    connections = sys.modules["django.db"].connections
+    found = connections.all(initialized_only=True) if sys.modules["django"].VERSION >= (4, 1) else connections.all()
+    return [connection for connection in found if connection.vendor == "postgresql" and connection.connection]
+
+
+def isolate_task() -> None:
+    """Called before each task, because a handler can set Django up."""
     try:
         if uses_django():
             connections = sys.modules["django.db"].connections
-            django_finalizers.install(connections)
-            lend_from_pools(db, connections)
+            django_guards.install(connections)
+            lend_from_pools(connections, django_guards.worker_db)
     except Exception:
         log.exception("preparing Django's connections failed")
 
 
+def uncommitted_writes() -> Exception | None:
+    """Returns an error if closing this thread's connections would roll back writes, after the handler has returned."""
+    try:
+        for connection in open_connections():
+            if connection.in_atomic_block:
+                check_free(connection.connection, 0)
+                with connection.cursor() as cursor:
+                    cursor.execute("select pg_current_xact_id_if_assigned() is not null")
+                    if cursor.fetchone()[0]:
+                        return RuntimeError("the task has written inside an atomic() that it never left")
+    except Exception as error:  # the transaction has failed
+        return error
+    return None
+
+
+def check_committed(then: Callable[[], None]) -> None:
+    error = uncommitted_writes()
+    then()
+    if error:
+        raise error
+
+
 def close_connections() -> None:
     try:
+        for connection in open_connections():
+            if (pool := getattr(connection, "pool", None)) and not hasattr(pool, "pgqueue_lends"):
+                connection.connection.close()  # this task has set Django up, so the pool would not reset it
         if uses_django():
-            connections = sys.modules["django.db"].connections
-            if sys.modules["django"].VERSION >= (5, 1):  # the first with pools
-                for connection in connections.all(initialized_only=True):
-                    if connection.connection and pool_of(connection) and not hasattr(connection.pool, "pgqueue_lends"):
-                        connection.connection.close()  # the pool is newer than this task, and would not reset it
-            connections.close_all()
+            sys.modules["django.db"].connections.close_all()
     except Exception:
         log.exception("closing Django's connections failed")
 
@@ -51,5 +81,7 @@ async def own_connections() -> AsyncIterator[None]:
     async with asgiref.ThreadSensitiveContext():
         try:
             yield
-        finally:
+        except BaseException:
             await asgiref.sync_to_async(close_connections)()
+            raise
+        await asgiref.sync_to_async(check_committed)(then=close_connections)

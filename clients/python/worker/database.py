@@ -22,8 +22,6 @@ TICK = 0.1  # seconds between checks of the deadlines
 # its own, a transaction pooler could send the reset to another session.
 RESET = """reset all; close all; reset session authorization; reset role; unlisten *;
     select pg_advisory_unlock_all(); discard temp; discard sequences; """
-# In a failed transaction, COMMIT alone would roll back without an error. The SELECT fails there, and skips the rest.
-COMMIT = "select 1; commit; "
 ROLLED_BACK = "the transaction was rolled back after an earlier error"
 
 
@@ -49,11 +47,12 @@ class Connection:
             self.deadline = math.inf
 
     def commit(self) -> None:
-        """Deferred triggers may take any time. In autocommit mode, it also undoes what was done to the session."""
+        """In autocommit mode, it also undoes what was done to the session. Deferred triggers may take any time."""
         driver = self._driver
         then = RESET + driver.session_setup if self.raw.autocommit else driver.after_commit
         try:
-            self.query(COMMIT + then, [], math.inf)
+            # In a failed transaction, COMMIT alone would roll back without an error. The SELECT fails, and skips it.
+            self.query("select 1; commit; " + then, [], math.inf)
         except driver.errors as error:
             if sqlstate(error) == "25P02":
                 raise RuntimeError(ROLLED_BACK) from error
@@ -123,10 +122,12 @@ class Database:
                     if now >= connection.deadline:
                         connection.interrupt()
 
-    def acquire(self, sql: str, params: list[object], timeout: float) -> tuple[Connection, list[Any]]:
-        """Runs sql on a pooled connection, which the caller must release or close."""
+    def acquire(
+        self, sql: str, params: list[object], timeout: float, connection: Connection | None = None
+    ) -> tuple[Connection, list[Any]]:
+        """Runs sql on a pooled connection, unless one is given. The caller must release or close it."""
         with self._lock:
-            connection = self._idle.pop() if self._idle else None
+            connection = connection or (self._idle.pop() if self._idle else None)
         connection = connection or self.connect()
         try:
             return connection, connection.query(sql, params, timeout)

@@ -53,6 +53,17 @@ class ExpiringCursor:
             raise import_module("psycopg2").InterfaceError("the cursor is closed: its transaction or task has ended")
 
 
+class WeakConnection:
+    """A Json parameter remembers its connection, only to quote text. That must not count as a way to reach it."""
+
+    def __get__(self, adapter: object, _: object = None) -> object:
+        ref = getattr(adapter, "pgqueue_connection", None)
+        return ref and ref()
+
+    def __set__(self, adapter: Any, session: object) -> None:
+        adapter.pgqueue_connection = None if session is None else weakref.ref(session)
+
+
 def subclass(like: type, *bases: type) -> type:
     """It has the name and module of like, by which libraries recognize the driver."""
     return type(like.__name__, bases, {"__module__": like.__module__})
@@ -67,6 +78,7 @@ def cursor_class(factory: type) -> type:
 def connection_factory(factory: Any = None) -> Any:
     """Returns a connection_factory for psycopg2 that extends the given one, and whose cursors can expire."""
     extensions: Any = import_module("psycopg2.extensions")
+    import_module("psycopg2.extras").Json._conn = WeakConnection()
 
     class Connection(extensions.connection):  # type: ignore[misc]
         def __init__(self, *args: object, **kwargs: object) -> None:

@@ -9,11 +9,12 @@ from typing import Any, Protocol, TypeVar
 
 from . import branch
 from .child import Status
-from .database import Connection, Database
+from .cleanup import uncommitted_writes
+from .database import RESET, Connection, Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
-from .loans import check_free, has_ended, lend
+from .loans import Loan, check_free, has_ended, lend
 from .outcome import UnstorableResult, outcome
 from .times import interval
 
@@ -23,6 +24,7 @@ Recorded = tuple[Status, BaseException | None]  # the task's new status, and the
 # The timeout releases guard's lock if this host disappears.
 SETUP = """set transaction isolation level read committed; set local idle_in_transaction_session_timeout = %s;
     select pg_backend_pid() as pid, to_json(now()) #>> '{}' as started"""
+COMPLETION_UNDONE = "the handler has rolled back the completion of its task"
 
 
 class Store(Protocol):
@@ -58,6 +60,7 @@ class DatabaseStore:
         self._stopped = threading.Event()
         self._lock = threading.Lock()
         self._connections: dict[Connection, branch.Branch] = {}  # open transactions
+        self._reserved: dict[Connection, Loan] | None = {}  # the handler still refers to them. None after close()
 
     def stop(self, reason: Stopped) -> None:
         with self._lock:
@@ -72,17 +75,16 @@ class DatabaseStore:
 
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
-        connection, backend = self._begin()
+        connection, loan, backend = self._begin()
         lent = connection
         try:
-            loan = lend(connection.raw)
             try:
                 with self._db.borrow(loan.session) as lent, self._interruptible(lent), lent.raw.cursor() as cursor:
                     yield cursor
             except BaseException:
                 has_ended(loan)
                 raise
-            reusable = loan.end(self._db.timeout) and connection.raw.autocommit
+            ended = loan.end(self._db.timeout)
             with branch.nested(), self._interruptible(connection):  # a new branch, so that no call joins the commit
                 connection.commit()
         except BaseException:
@@ -90,9 +92,33 @@ class DatabaseStore:
             if connection.interrupted or lent.interrupted:
                 self._terminate(backend)
             raise
-        if reusable and not lent.interrupted:
+        if lent.interrupted or not is_idle(connection.raw):
+            connection.close()
+        elif ended:
             self._db.release(connection)
         else:
+            self._reserve(connection, loan)
+
+    def _reserve(self, connection: Connection, loan: Loan) -> None:
+        """What refers to the connection may be just a local variable, which ends with the handler."""
+        with self._lock:
+            if self._reserved is not None:
+                self._reserved[connection] = loan
+                return
+        connection.close()
+
+    def close(self) -> None:
+        """Gives up the connections that were reserved for the handler, which may have used them again."""
+        with self._lock:
+            reserved, self._reserved = self._reserved or {}, None
+        for connection, loan in reserved.items():
+            try:
+                if has_ended(loan) and is_idle(connection.raw):
+                    connection.query(RESET + self._db.driver.session_setup, [], self._db.timeout)
+                    self._db.release(connection)
+                    continue
+            except self._db.driver.errors as error:
+                log.info("replacing a database connection: %s", error)
             connection.close()
 
     def connection(self) -> Connection | None:
@@ -124,10 +150,15 @@ class DatabaseStore:
         """Outlasts a short outage. It makes one call even after a stop, so a step that has run is still saved."""
         return self._db.persist(f"task {self._id}", call, self._db.config.lease, self._stopped)
 
-    def _begin(self) -> tuple[Connection, Any]:
-        params: list[object] = [interval(self._db.config.lease)]
-        connection, [backend] = self._persist(lambda: self._db.acquire("begin; " + SETUP, params, self._db.timeout))
-        return connection, backend
+    def _begin(self) -> tuple[Connection, Loan, Any]:
+        def begin() -> tuple[Connection, Loan, Any]:
+            with self._lock:
+                reserved, loan = self._reserved.popitem() if self._reserved else (None, None)
+            params: list[object] = [interval(self._db.config.lease)]
+            connection, [backend] = self._db.acquire("begin; " + SETUP, params, self._db.timeout, reserved)
+            return connection, loan or lend(connection.raw), backend
+
+        return self._persist(begin)
 
     @contextmanager
     def _interruptible(self, connection: Connection) -> Iterator[None]:
@@ -155,6 +186,8 @@ class DatabaseStore:
     def record(self, result: str | None, error: BaseException | None) -> Recorded | None:
         """Retrying is safe: lease_number makes a repeated write a no-op."""
         errors: tuple[type[Exception], ...] = (*self._db.driver.errors, UnicodeError)
+        if error is None:
+            error = uncommitted_writes()
         while True:
             function, args = outcome(result, error)
             try:
@@ -170,3 +203,7 @@ class DatabaseStore:
             if not self._lease.held():
                 return None
             sleep(0.5)
+
+
+def is_idle(raw: Any) -> bool:
+    return bool(not raw.closed and raw.autocommit and raw.info.transaction_status == IDLE)

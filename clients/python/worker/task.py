@@ -32,7 +32,7 @@ from .loop import Loop, result_of
 from .notices import warn_once
 from .outcome import UnstorableResult, encode_result
 from .steps import Steps
-from .store import Recorded, Store
+from .store import COMPLETION_UNDONE, Recorded, Store
 from .values import loads
 
 # Applications import the exceptions from this module too.
@@ -156,7 +156,7 @@ class Task(TaskFields):
                 yield cursor
                 unsure = self._completed and not self._store.in_transaction()  # the handler has ended it, either way
             if unsure and self._is_running():
-                raise RuntimeError("the handler has rolled back the transaction that completes its task")
+                raise RuntimeError(COMPLETION_UNDONE)
         except BaseException:
             self._completed = False
             raise

@@ -9,7 +9,7 @@ import random
 import socketserver
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from time import monotonic, sleep
 from typing import Any, NoReturn
 from uuid import uuid4
@@ -19,9 +19,10 @@ from .aio import AsyncHandler
 from .arguments import invalid
 from .background import JOBS, Maintenance, listen
 from .child import Status
-from .cleanup import close_connections, isolate_tasks
+from .cleanup import close_connections, isolate_task
 from .config import Config
 from .database import Database
+from .django_guards import guarding
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
 from .lease import Lease
@@ -136,6 +137,7 @@ class Worker:
         self._pid = os.getpid()
         process.watch_forks()
         with ExitStack() as stack:
+            stack.enter_context(guarding(self._db))
             stack.callback(lambda: self._loop.close(self._time_to_close()))
             if self._lifespan:
                 stack.enter_context(self._loop.within(self._lifespan, self._await_start, self._time_to_close))
@@ -348,7 +350,7 @@ class Worker:
                 store = self._new_store(lease, row)
                 task = Task(row, self._config.namespace, lease.worker, store, self._loop, self._config.strict_keys)
                 try:
-                    spawn(self._execute, task, lease)
+                    spawn(self._execute, task, lease, store)
                 except RuntimeError:  # out of threads: the next heartbeat returns the remaining tasks
                     lease.retire()
                     raise
@@ -373,15 +375,15 @@ class Worker:
     def _new_store(self, lease: Lease, row: Any) -> DatabaseStore:
         return DatabaseStore(self._db, lease, row)
 
-    def _execute(self, task: Task, lease: Lease) -> None:
+    def _execute(self, task: Task, lease: Lease, store: DatabaseStore) -> None:
         try:
             handler = self._handlers.get(task.name, self._fallback)
             assert handler is not None  # the lease claims no other types
             for earlier in itertools.takewhile(lambda other: other is not task, self._running()):
                 if earlier.id == task.id and not earlier.returned:
                     task._follow(earlier)
-            isolate_tasks(self._db)
-            with self._task_scope(task):
+            isolate_task()
+            with closing(store), self._task_scope(task):
                 if recorded := task.run(handler, self._hooks):
                     self._report(task, *recorded)
                 elif isinstance(task.reason, Shutdown):

@@ -132,3 +132,52 @@ def fail_before_commit():
     with current_task().transaction():
         Order.objects.create()
         connection.run_on_commit = Callbacks()
+
+
+@task
+def undo_completion():
+    with current_task().transaction() as db, suppress(leftovers.Failed), transaction.atomic():
+        current_task().complete(db)
+        raise leftovers.Failed
+
+
+@task
+def write_after_a_suspended_atomic(collect):
+    cycle = [suspended_atomic(None)]
+    if collect:
+        cycle.append(cycle)
+        del cycle
+        gc.collect()
+    else:
+        leftovers.kept.append(cycle)
+    Order.objects.create()
+
+
+@task
+def abandon_generator(pk, way):
+    def rows():
+        try:
+            yield
+        finally:
+            Order.objects.create(pk=pk)
+
+    leftovers.kept.append(holder := [leftovers.suspended(rows())])
+    if way == "cycle":
+        holder.append(holder)
+
+
+@task
+def finalize_and_write(pk, fail=False):
+    with transaction.atomic():
+        Order.objects.create(pk=pk)
+        leftovers.kept.clear()
+        gc.collect()
+        if fail:
+            raise leftovers.Failed
+
+
+@task
+def replace_pool():
+    connection.close()
+    connection.close_pool()
+    leftovers.kept.append(leftovers.connection(connection.cursor()))

@@ -7,15 +7,14 @@ from typing import Any
 
 from django.db import connections
 
+from .. import django_reuse
+
 NOT_FOR_LIBPQ = "autocommit", "connection_factory", "context", "cursor_factory", "prepare_threshold", "row_factory"
 
 
 def unpooled(database: str) -> Any:
     """Returns a new Django connection, which connects on first use."""
-    shared = connections[database]
-    options = {**shared.settings_dict["OPTIONS"], "pool": None}
-    settings = shared.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True}
-    return type(shared)(settings, database)
+    return django_reuse.unpooled(connections[database])
 
 
 @contextmanager

@@ -20,8 +20,9 @@ from typing import Any
 from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
+from ..cleanup import check_committed
 from ..database import Database
-from ..django_reuse import Reset, is_alive
+from ..django_reuse import is_alive, reset, session_settings
 from ..expiring import connection_factory
 from ..loans import has_ended, lend
 
@@ -59,14 +60,16 @@ class Sessions:
             try:
                 await sync_to_async(self.attach)()
                 yield
-            finally:
+            except BaseException:
                 await sync_to_async(self.release)()
+                raise
+            await sync_to_async(check_committed)(then=self.release)
 
     def attach(self) -> None:
         """Makes this thread's connections get their sessions here, once they need one."""
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
-                connection.get_new_connection = partial(self._from_pool, connection.pool, connection.get_new_connection)
+                connection.get_new_connection = partial(self._from_pool, connection, connection.get_new_connection)
             else:
                 connection.get_new_connection = partial(self._take, connection, connection.get_new_connection)
 
@@ -74,8 +77,6 @@ class Sessions:
         """Closes this thread's connections, and keeps the sessions that can be reused."""
         for connection in connections.all(initialized_only=True):
             try:
-                if connection.in_atomic_block:
-                    log.warning("a task has ended inside atomic() on %r, which is rolled back", connection.alias)
                 self._keep(connection)
                 connection.close()
             except Exception:
@@ -122,14 +123,16 @@ class Sessions:
         if kept is None or loan.session is not connection.connection or connection.in_atomic_block:
             return
         connection.connection = None
-        if has_ended(loan) and monotonic() < kept.close_at and Reset(self._db, connection)(kept.session):
+        settings = session_settings(connection)
+        if has_ended(loan) and monotonic() < kept.close_at and reset(self._db, kept.session, settings):
             with self._lock:
                 if not self._closed:
                     self._idle[connection.alias].append(kept)
                     return
         kept.session.close()
 
-    def _from_pool(self, pool: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
+    def _from_pool(self, connection: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
+        pool = connection.pool
         if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
             pool._check = partial(check_without_backoff, pool)
         for _ in range(pool.max_size):

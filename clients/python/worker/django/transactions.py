@@ -18,7 +18,7 @@ from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
 from ..loans import check_free
 from ..loop import in_thread, result_of
-from ..store import SETUP, DatabaseStore, Recorded
+from ..store import COMPLETION_UNDONE, SETUP, DatabaseStore, Recorded
 from ..times import interval
 from ..values import loads
 from .connections import unpooled
@@ -35,6 +35,7 @@ class AtomicStore(DatabaseStore):
         self._database = database
         self.thread: threading.Thread | None = None  # the task's own, whose connections the worker closes
         self.unconfirmed: BaseException | None = None  # an error that the database may not have stored
+        self._on_complete: dict[Connection | None, Callable[[], None]] = {}  # for each open transaction
 
     def record(self, result: str | None, error: BaseException | None) -> Recorded | None:
         recorded = super().record(result, error)
@@ -53,13 +54,36 @@ class AtomicStore(DatabaseStore):
         try:
             check_outermost(db)
             with self._db.borrow(db.connection) as connection, self._atomic(db, connection), db.cursor() as cursor:
-                yield cursor.cursor
+                with self._watching_completion(db, connection):
+                    yield cursor.cursor
                 check_intact(db)
                 callbacks = take_callbacks(db)
             run_callbacks(callbacks, robust=True)
         finally:
             if temporary:
                 db.close()
+
+    def execute(self, cursor: Cursor, function: str, args: dict[str, object]) -> None:
+        super().execute(cursor, function, args)
+        if function == "complete" and (note := self._on_complete.get(self.connection())):
+            note()
+
+    @contextmanager
+    def _watching_completion(self, db: Any, connection: Connection) -> Iterator[None]:
+        """A nested atomic() that rolls the completion back also drops the callback that was registered with it."""
+        markers: list[Callable[[], None]] = []
+
+        def note() -> None:
+            markers.append(lambda: None)
+            db.on_commit(markers[-1])
+
+        self._on_complete[connection] = note
+        try:
+            yield
+        finally:
+            del self._on_complete[connection]
+        if markers and not any(callback is markers[-1] for _, callback, _ in db.run_on_commit):
+            raise RuntimeError(COMPLETION_UNDONE)
 
     @contextmanager
     def _atomic(self, db: Any, connection: Connection) -> Iterator[None]:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any, Protocol
 
 from .counted import CountedLoan
-from .twin import Busy, TwinLoan, check_free
+from .twin import Busy, TwinLoan, exclusive
 
 __all__ = ["Loan", "check_free", "has_ended", "lend"]
 
@@ -20,7 +20,7 @@ class Loan(Protocol):
         """What the borrower gets."""
 
     def end(self, patience: float = 0) -> bool:
-        """Returns whether the lender has the session to itself again. Otherwise it must close it.
+        """Returns whether the lender has the session to itself again. Otherwise it must not lend it to another task.
 
         The lender must hold exactly one reference to the session, and none to what the borrower got. If a query does
         not finish within patience seconds, this may disconnect the session and raise Busy.
@@ -28,10 +28,27 @@ class Loan(Protocol):
 
 
 def lend(session: Any) -> Loan:
+    layers = unwrap(session)
+    return TwinLoan(layers) if is_psycopg3(layers[-1]) else CountedLoan(layers)
+
+
+def unwrap(session: Any) -> list[Any]:
+    """Returns the proxies that tracers have put around a session, outermost first, and then the driver's object."""
     layers = [session]
-    while hasattr(layers[-1], "__wrapped__"):  # tracers put proxies around a connection
+    while hasattr(layers[-1], "__wrapped__"):
         layers.append(layers[-1].__wrapped__)
-    return TwinLoan(layers) if "pgconn" in getattr(layers[-1], "__dict__", ()) else CountedLoan(layers)
+    return layers
+
+
+def is_psycopg3(session: Any) -> bool:
+    return "pgconn" in getattr(session, "__dict__", ())
+
+
+def check_free(session: Any, patience: float) -> None:
+    """Raises Busy where a query would wait forever. psycopg2 needs no check: its calls cannot be suspended."""
+    if is_psycopg3(session := unwrap(session)[-1]):
+        with exclusive(session, patience):
+            pass
 
 
 def has_ended(loan: Loan) -> bool:

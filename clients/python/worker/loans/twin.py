@@ -1,6 +1,6 @@
 """Loans with psycopg 3, whose cursors, copies, pipelines and transactions all do their I/O through a Connection.
 
-The borrower gets a twin: a second Connection around the same libpq connection. Taking that from the twin closes it.
+The borrower gets a twin: a second Connection around the same libpq connection, which acts closed after the loan.
 """
 
 import socket
@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from importlib import import_module
-from typing import Any
+from typing import Any, NoReturn
 
 from ..drivers import ACTIVE
 
@@ -36,10 +36,10 @@ class TwinLoan:
         try:
             with exclusive(self._twin, patience):
                 intact = not self._twin.closed
-                cut_off(self._twin)
+                self._twin.__class__ = ended(self._twin.__class__)
         finally:
             if not intact:
-                disconnect(self._original)
+                discard(self._original)
             if self._proxies:
                 vars(self.session)["target"] = self._twin
                 self._proxies[-1].__wrapped__ = self._original
@@ -67,13 +67,6 @@ class Forwarder:
         return vars(self)["target"].__exit__(*details)
 
 
-def check_free(session: Any, patience: float) -> None:
-    """Raises Busy where a query would wait forever. psycopg2 needs no check: its calls cannot be suspended."""
-    if hasattr(session, "pgconn"):
-        with exclusive(session, patience):
-            pass
-
-
 @contextmanager
 def exclusive(session: Any, patience: float) -> Iterator[None]:
     lock = session.lock
@@ -91,20 +84,27 @@ def exclusive(session: Any, patience: float) -> Iterator[None]:
 
 def disconnect(session: Any) -> None:
     """Unlike close(), it frees nothing that another thread is using. The last reference to pgconn does that."""
-    pgconn = session.pgconn
-    cut_off(session)
+    session.__class__ = ended(session.__class__)
     session.lock = threading.Lock()  # a suspended generator may hold the old one forever
     gone = OSError, session.OperationalError  # already disconnected
-    with suppress(*gone), socket.socket(fileno=socket.dup(pgconn.socket)) as duplicate:
+    with suppress(*gone), socket.socket(fileno=socket.dup(session.pgconn.socket)) as duplicate:
         duplicate.shutdown(socket.SHUT_RDWR)
 
 
-def cut_off(session: Any) -> None:
-    session.pgconn = closed_pgconn()
+def discard(original: Any) -> None:
+    """Disconnects a session that has no cursors, so that a pool, which asks its pgconn, also sees it as closed."""
+    disconnect(original)
+    original.pgconn = import_module("psycopg.pq").PGconn.connect_start(b"invalid")  # it fails in parsing, without I/O
+    original.pgconn.finish()
+
+
+def refuse(*args: object, **kwargs: object) -> NoReturn:
+    raise import_module("psycopg").OperationalError("the connection is closed: its transaction or task has ended")
 
 
 @cache
-def closed_pgconn() -> Any:
-    pgconn = import_module("psycopg.pq").PGconn.connect_start(b"invalid")  # it fails while parsing, without any I/O
-    pgconn.finish()
-    return pgconn
+def ended(kind: type) -> type:
+    """Such a connection keeps its pgconn, whose settings a cursor needs to decode the rows that it has received."""
+    refused = dict.fromkeys(("wait", "fileno", "_check_connection_ok"), refuse)
+    members = {"__module__": kind.__module__, "closed": True, "broken": False, "close": lambda _: None, **refused}
+    return type(kind.__name__, (kind,), members)
