@@ -131,6 +131,8 @@ class Leftovers(Writes):
                 pgqueue.enqueue(cursor, "next", queue="other", resource_keys=["a"], namespace=self.namespace)
                 pid = fetch(cursor, PID)
             self.assertEqual(len(other.fetchall()), 1)  # psycopg 3 decodes the array only now
+            self.assertTrue(cursor.connection.closed)
+            self.assertEqual(cursor.connection.info.dbname, self.db.info.dbname)
             return [pid, task.steps.transaction("step", lambda cursor: fetch(cursor, PID))]
 
         self.without_garbage_collection()

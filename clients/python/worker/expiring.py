@@ -4,7 +4,7 @@ import weakref
 from collections.abc import Callable
 from functools import lru_cache
 from importlib import import_module
-from typing import Any
+from typing import Any, NoReturn
 
 
 class Cursors:
@@ -27,7 +27,8 @@ def unless_expired(name: str) -> Callable[..., Any]:
     def method(self: "ExpiringCursor", *args: object, **kwargs: object) -> Any:
         self.pgqueue_cursors.running.append(None)
         try:
-            self.pgqueue_check()
+            if self.pgqueue_expired():
+                refuse()
             return getattr(super(ExpiringCursor, self), name)(*args, **kwargs)
         finally:
             self.pgqueue_cursors.running.pop()
@@ -45,12 +46,33 @@ class ExpiringCursor:
     @property
     def connection(self) -> Any:
         session = super().connection  # type: ignore[misc]
-        self.pgqueue_check()  # afterwards, so that the end of a loan sees either the reference or an error
-        return session
+        # In this order, the end of a loan either counts the reference or has expired the cursor.
+        return ExpiredConnection(session) if self.pgqueue_expired() else session
 
-    def pgqueue_check(self) -> None:
-        if self.pgqueue_generation != self.pgqueue_cursors.generation:
-            raise import_module("psycopg2").InterfaceError("the cursor is closed: its transaction or task has ended")
+    def pgqueue_expired(self) -> bool:
+        return self.pgqueue_generation != self.pgqueue_cursors.generation
+
+
+class ExpiredConnection:
+    """What an expired cursor has of its connection."""
+
+    closed = 1
+
+    def __init__(self, session: Any) -> None:
+        self.notices, self.info = list(session.notices), session.info
+        self.dsn, self.encoding, self.server_version = session.dsn, session.encoding, session.server_version
+
+    def close(self) -> None:
+        """The session is no longer its own."""
+
+    def __getattr__(self, name: str) -> Callable[..., NoReturn]:
+        if not callable(getattr(import_module("psycopg2.extensions").connection, name)):
+            refuse()
+        return refuse
+
+
+def refuse(*args: object, **kwargs: object) -> NoReturn:
+    raise import_module("psycopg2").InterfaceError("the connection is closed: its transaction or task has ended")
 
 
 class WeakConnection:
