@@ -205,7 +205,7 @@ class Retry(Action):
         self._place(task_id for task_id, task in self._tasks.items() if task["in_sequence"])
         # The database moves a task ahead of one that waits for it, so the selected tasks before it must go there too.
         for key, task_id, waiter in self._graph.overtaken_by(self.accepted):
-            insort(self._placed[key], (self._graph.position(task_id)[0], waiter))
+            insort(self._placed[key], (self._graph.position(task_id)[0] - 0.5, waiter))  # not for task_id itself
         return self._graph.in_sequence_order(super()._order())
 
     def _change(self, task_id: str) -> str:
