@@ -6,11 +6,12 @@ import sys
 from typing import Any
 from unittest.mock import patch
 
-from django.db import connection
+from api import task_finished, task_started
+from django.db import connection, transaction
 from django.test import TransactionTestCase
 from shop import careless, leftovers
 from shop.models import Order
-from support import drain, options, sql, start
+from support import connect, drain, options, sql, start
 
 WORKER = """from django.core.management import execute_from_command_line as run
 import django, logging
@@ -77,6 +78,20 @@ class SessionsAndLeftovers(TransactionTestCase):
         collected, kept = self.outcomes(task.enqueue(True), task.enqueue(False))
         self.assertEqual((collected, len(self.orders())), ("", 1))
         self.assertIn("an atomic() that it never left", kept)
+
+    def test_unusual_blocks_that_lose_nothing(self) -> None:
+        results = careless.leave_with_another_object.enqueue(), careless.lock_in_a_suspended_atomic.enqueue()
+        self.assertEqual((self.outcomes(*results), self.orders()), (["", ""], [1]))
+
+    def test_a_block_from_task_started_to_task_finished(self) -> None:
+        block = transaction.atomic()
+        connect(self, task_started, lambda **_: block.__enter__())
+        connect(self, task_finished, lambda **_: block.__exit__(None, None, None))
+        self.assertEqual((self.outcomes(careless.finalize_and_write.enqueue(1)), self.orders()), ([""], [1]))
+
+    def test_a_library_can_refuse_the_commit(self) -> None:
+        [error] = self.outcomes(careless.refused_before_commit.enqueue())
+        self.assertEqual((error.endswith("refused"), self.orders()), (True, []))
 
     def test_collected_generators_query_outside_the_transaction_that_they_interrupt(self) -> None:
         careless.abandon_generator.enqueue(1, "cycle")

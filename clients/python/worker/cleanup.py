@@ -12,6 +12,8 @@ from .django_reuse import lend_from_pools
 from .loans import check_free
 
 log = logging.getLogger("pgqueue")
+HAS_WRITTEN = """select exists (select from pg_catalog.pg_locks where pid = pg_backend_pid() and locktype = 'relation'
+    and mode not in ('AccessShareLock', 'RowShareLock'))"""  # a row lock alone also assigns a transaction ID
 
 
 def uses_django() -> bool:
@@ -23,7 +25,8 @@ def open_connections() -> list[Any]:
     if not uses_django():
         return []
     connections = sys.modules["django.db"].connections
-    found = connections.all(initialized_only=True) if sys.modules["django"].VERSION >= (4, 1) else connections.all()
+    # all() would load every backend before Django 4.1, also one whose driver is missing.
+    found = [connections[alias] for alias in connections if hasattr(connections._connections, alias)]
     return [connection for connection in found if connection.vendor == "postgresql" and connection.connection]
 
 
@@ -38,18 +41,25 @@ def isolate_task() -> None:
         log.exception("preparing Django's connections failed")
 
 
+def accept_open_blocks() -> None:
+    """A receiver of task_started can enter atomic(), and one of task_finished leave it."""
+    for connection in open_connections():
+        connection.pgqueue_accepted = connection.in_atomic_block
+
+
 def uncommitted_writes() -> Exception | None:
     """Returns an error if closing this thread's connections would roll back writes, after the handler has returned."""
-    try:
-        for connection in open_connections():
-            if connection.in_atomic_block:
+    for connection in open_connections():
+        if connection.in_atomic_block and not getattr(connection, "pgqueue_accepted", False):
+            try:
                 check_free(connection.connection, 0)
                 with connection.cursor() as cursor:
-                    cursor.execute("select pg_current_xact_id_if_assigned() is not null")
+                    cursor.execute(HAS_WRITTEN)
                     if cursor.fetchone()[0]:
-                        return RuntimeError("the task has written inside an atomic() that it never left")
-    except Exception as error:  # the transaction has failed
-        return error
+                        raise RuntimeError("the task has written inside an atomic() that it never left")
+            except Exception as error:  # any other means that the transaction has failed
+                connection.needs_rollback = True
+                return error
     return None
 
 
@@ -63,8 +73,8 @@ def check_committed(then: Callable[[], None]) -> None:
 def close_connections() -> None:
     try:
         for connection in open_connections():
-            if (pool := getattr(connection, "pool", None)) and not hasattr(pool, "pgqueue_lends"):
-                connection.connection.close()  # this task has set Django up, so the pool would not reset it
+            if getattr(connection, "pool", None) and not hasattr(connection.connection, "pgqueue_loan"):
+                connection.connection.close()  # Django was set up during this task, so the pool has not lent it
         if uses_django():
             sys.modules["django.db"].connections.close_all()
     except Exception:

@@ -8,6 +8,7 @@ The guards extend Django's classes, and act only while a worker is running.
 import gc
 import sys
 import threading
+import weakref
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
@@ -102,20 +103,24 @@ def with_lock_timeout(execute: Callable[..., object], sql: str, params: object, 
 
 
 def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> None:
-    leave, refusal = transaction.Atomic.__exit__, transaction.TransactionManagementError
+    enter, leave = transaction.Atomic.__enter__, transaction.Atomic.__exit__
+    refusal = transaction.TransactionManagementError
+
+    def __enter__(self: Any) -> None:
+        if _workers:
+            self.pgqueue_began_on = weakref.ref(transaction.get_connection(self.using))
+        enter(self)
 
     def __exit__(self: Any, exc_type: object, exc_value: object, traceback: object) -> None:
-        if not _workers:
-            return leave(self, exc_type, exc_value, traceback)  # type: ignore[no-any-return]
         connection = transaction.get_connection(self.using)
-        if self in getattr(connection, "atomic_blocks", [self]):  # new in Django 4.1
+        if not _workers or is_block_of(self, connection):
             lost = has_failed_in_a_generator(connection)
             leave(self, exc_type, exc_value, traceback)
             if not connection.in_atomic_block:
                 connection.pgqueue_closed_generator = False
             if lost and exc_type is None:
                 raise refusal("the transaction was rolled back after an error in a generator that was being closed")
-        elif self in (own := thread_connection(connection.alias)).atomic_blocks and not is_in_a_query(own):
+        elif is_block_of(self, own := thread_connection(connection.alias)) and not is_in_a_query(own):
             started, _thread.start = _thread.start, False  # the collector has come to this thread's own block
             try:
                 leave(self, exc_type, exc_value, traceback)
@@ -123,9 +128,14 @@ def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> N
                 _thread.start = started
         elif exc_type is None:
             raise refusal("this atomic() began on another connection, and cannot commit")
-        return None
 
-    transaction.Atomic.__exit__ = __exit__
+    transaction.Atomic.__enter__, transaction.Atomic.__exit__ = __enter__, __exit__
+
+
+def is_block_of(block: Any, connection: Any) -> bool:
+    """A decorator's block is shared by all threads, so only the connection's own list, new in Django 4.1, tells."""
+    began_on = getattr(block, "pgqueue_began_on", None)
+    return began_on is None or began_on() is connection or block in getattr(connection, "atomic_blocks", [block])
 
 
 def has_failed_in_a_generator(connection: Any) -> bool:

@@ -72,14 +72,12 @@ class LendingPool:
         return loan.session
 
     def putconn(self, session: Any) -> None:
-        is_own = os.getpid() == self._pid  # after a fork, the session is the parent's
         if lent := getattr(session, "pgqueue_loan", None):
             session.pgqueue_loan = session._pool = None
             db, loan, session = lent
+            is_own = os.getpid() == self._pid  # after a fork, the session is the parent's
             if is_own and not (has_ended(loan) and self._reset(db, session)):
                 discard(unwrap(session)[-1])
-        elif is_own and self._worker_db():  # a task may have used it before it could be lent
-            session.pgconn.finish()
         self._put(session)
 
     def _reset(self, db: Database, session: Any) -> bool:

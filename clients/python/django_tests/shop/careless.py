@@ -181,3 +181,26 @@ def replace_pool():
     connection.close()
     connection.close_pool()
     leftovers.kept.append(leftovers.connection(connection.cursor()))
+
+
+@task
+def lock_in_a_suspended_atomic():
+    leftovers.kept.append(suspended_atomic(None))
+    list(Order.objects.select_for_update())
+
+
+@task
+def leave_with_another_object():
+    transaction.atomic().__enter__()
+    Order.objects.create(pk=1)
+    transaction.atomic().__exit__(None, None, None)
+
+
+@task
+def refused_before_commit():
+    def refuse():
+        raise IntegrityError("refused")
+
+    with current_task().transaction():
+        Order.objects.create()
+        connections["default"].commit = refuse

@@ -10,6 +10,7 @@ from typing import Any
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext
 from django.db import Error, connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..aio import InThread
 from ..database import ROLLED_BACK, Connection, Database
@@ -89,15 +90,13 @@ class AtomicStore(DatabaseStore):
     def _atomic(self, db: Any, connection: Connection) -> Iterator[None]:
         backend, committing = None, False
         try:
-            with self._interruptible(connection), transaction.atomic(db.alias):
+            with self._interruptible(connection), checked_commit(db, connection), transaction.atomic(db.alias):
                 [backend] = connection.query(SETUP, [interval(self._db.config.lease)], self._db.timeout)
                 try:
                     yield
                 finally:
                     check_free(connection.raw, self._db.timeout)  # or even the rollback would hang
                 committing = True
-                with db.wrap_database_errors:
-                    connection.commit()  # atomic() would not notice a rollback
         except Error as error:
             if committing and error.__cause__ and is_transient(error.__cause__):
                 raise error.__cause__ from None  # it may have committed, which a step can tell from the driver's error
@@ -107,6 +106,30 @@ class AtomicStore(DatabaseStore):
                 if backend:
                     self._terminate(backend)
                 db.close()
+
+
+@contextmanager
+def checked_commit(db: Any, connection: Connection) -> Iterator[None]:
+    """Makes atomic() notice a commit that rolls back. It acts last, after what libraries do before a commit."""
+    commit = db._commit
+    is_extended = commit.__module__ != BaseDatabaseWrapper.__module__  # so it must be the one that commits
+
+    def checked() -> None:
+        try:
+            check_intact(db)
+            if not is_extended:
+                with db.wrap_database_errors:
+                    connection.commit()  # the server checks, in case of a query from another thread
+        except RuntimeError:
+            db._rollback()
+            raise
+        commit()
+
+    db._commit = checked
+    try:
+        yield
+    finally:
+        db._commit = commit
 
 
 @asynccontextmanager

@@ -8,6 +8,7 @@ from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
 
+from ..cleanup import accept_open_blocks
 from ..config import Config
 from ..failures import log_failure
 from ..lease import Lease
@@ -15,6 +16,7 @@ from ..outcome import UnstorableResult
 from ..task import Task
 from ..worker import Worker
 from .backend import PgqueueBackend
+from .compat import TaskResult
 from .runner import Runner
 from .sessions import Sessions
 from .transactions import AtomicStore, orm_thread
@@ -26,6 +28,10 @@ class WorkerRunner(Runner):
     def _attempts(self, run: Task) -> list[dict[str, Any]]:
         assert isinstance(run._store, AtomicStore)
         return run._store.attempts()
+
+    def _call(self, run: Task, result: TaskResult) -> object:
+        accept_open_blocks()
+        return super()._call(run, result)
 
     def _await(self, run: Task, coroutine: Any) -> object:
         self.sessions.release()  # the coroutine queries in another thread, and two connections could exhaust the pool
