@@ -26,7 +26,7 @@ def open_connections() -> list[Any]:
         return []
     connections = sys.modules["django.db"].connections
     # all() would load every backend before Django 4.1, also one whose driver is missing.
-    found = [connections[alias] for alias in connections if hasattr(connections._connections, alias)]
+    found = filter(None, (getattr(connections._connections, alias, None) for alias in connections))
     return [connection for connection in found if connection.vendor == "postgresql" and connection.connection]
 
 
