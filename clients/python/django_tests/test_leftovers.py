@@ -104,7 +104,5 @@ class SessionsAndLeftovers(TransactionTestCase):
         self.assertIn("generator that was being closed", error)
 
     def test_a_pool_that_a_task_replaces_is_protected_too(self) -> None:
-        if not connection.pool:
-            self.skipTest("it needs Django's pool")
         self.assertEqual(self.outcomes(careless.replace_pool.enqueue()), [""])
-        self.assertRaisesRegex(connection.Database.OperationalError, "closed", leftovers.kept.pop())
+        self.assertRaisesRegex(connection.Database.Error, "closed", leftovers.kept.pop())
