@@ -16,15 +16,10 @@ import { interval, now, pause } from './time.js';
 const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
-/**
- * @typedef {object} Transaction
- * @property {pg.Client} client
- * @property {Loan} loan
- * @property {number} [completedAt] the loan's count of rollbacks when the handler called complete
- */
-
-/** @type {AsyncLocalStorage<{store: DatabaseStore, open?: Transaction}>} the transaction that encloses the current code, while it is open */
+/** @type {AsyncLocalStorage<{store: DatabaseStore, client?: pg.Client}>} the transaction that encloses the current code, while it is open */
 const enclosing = new AsyncLocalStorage();
+
+/** @typedef {{loan: Loan, completedAt?: number}} Transaction completedAt is the loan's count of rollbacks when the handler called complete */
 
 /** @type {WeakMap<pg.Client, Transaction>} by the client that the handler has got */
 const transactions = new WeakMap();
@@ -49,12 +44,12 @@ export class DatabaseStore {
   }
 
   inTransaction() {
-    return Boolean(this.#enclosing());
+    return Boolean(this.#client());
   }
 
-  #enclosing() {
+  #client() {
     const scope = enclosing.getStore();
-    return scope?.store === this ? scope.open : undefined;
+    return scope?.store === this ? scope.client : undefined;
   }
 
   /**
@@ -62,7 +57,7 @@ export class DatabaseStore {
    * @param {string} name @param {Args} args @returns {Promise<any>}
    */
   async call(name, args, columns = 'r') {
-    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#enclosing()))[0];
+    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#client()))[0];
   }
 
   /** @param {pg.Client} client @param {string} name @param {Args} args */
@@ -74,7 +69,7 @@ export class DatabaseStore {
 
   /** @param {string} wait @returns {Promise<import('./children.js').Row[]>} */
   children(wait) {
-    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#enclosing());
+    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#client());
   }
 
   /**
@@ -92,11 +87,11 @@ export class DatabaseStore {
     await this.#rows(this.#db.statement('report_usage', { ...this.#key, usage: asJson('usage', own) }));
   }
 
-  /** @param {string} sql @param {Transaction} [open] */
-  async #rows(sql, open) {
+  /** @param {string} sql @param {pg.Client} [client] */
+  async #rows(sql, client) {
     this.#calls++;
     try {
-      return await (open ? query(open.client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
+      return await (client ? query(client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -139,12 +134,12 @@ export class DatabaseStore {
     signal.addEventListener('abort', abort);
     const loan = new Loan(client, (error) => this.#warn('a query was not run', error));
     /** @type {Transaction} */
-    const open = { client, loan };
+    const open = { loan };
     transactions.set(loan.client, open);
-    /** @type {{store: DatabaseStore, open?: Transaction}} */
-    const scope = { store: this, open };
+    /** @type {{store: DatabaseStore, client?: pg.Client}} */
+    const scope = { store: this, client };
     const revoke = () => {
-      delete scope.open;
+      delete scope.client;
       return loan.end();
     };
     let reusable = false;

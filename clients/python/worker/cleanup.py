@@ -63,13 +63,6 @@ def uncommitted_writes() -> Exception | None:
     return None
 
 
-def check_committed(then: Callable[[], None]) -> None:
-    error = uncommitted_writes()
-    then()
-    if error:
-        raise error
-
-
 def close_connections() -> None:
     try:
         for connection in open_connections():
@@ -82,16 +75,30 @@ def close_connections() -> None:
 
 
 @asynccontextmanager
-async def own_connections() -> AsyncIterator[None]:
-    """Gives an async handler its own thread for Django's queries. Otherwise all would share one, and its connection."""
+async def own_connections(
+    prepare: Callable[[], None] | None = None, close: Callable[[], None] = close_connections
+) -> AsyncIterator[None]:
+    """Gives an async handler its own thread for Django's queries. Otherwise all would share one, and its connection.
+
+    prepare and close run in that thread.
+    """
     if not uses_django():
         yield
         return
+
+    def check_and_close() -> None:
+        error = uncommitted_writes()
+        close()
+        if error:
+            raise error
+
     asgiref = import_module("asgiref.sync")
     async with asgiref.ThreadSensitiveContext():
         try:
+            if prepare:
+                await asgiref.sync_to_async(prepare)()
             yield
         except BaseException:
-            await asgiref.sync_to_async(close_connections)()
+            await asgiref.sync_to_async(close)()
             raise
-        await asgiref.sync_to_async(check_committed)(then=close_connections)
+        await asgiref.sync_to_async(check_and_close)()

@@ -10,17 +10,16 @@ import math
 import os
 import threading
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractAsyncContextManager, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from time import monotonic
 from typing import Any
 
-from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
-from ..cleanup import check_committed
+from ..cleanup import own_connections
 from ..database import Database
 from ..django_reuse import is_alive, reset, session_settings
 from ..expiring import connection_factory
@@ -53,17 +52,8 @@ class Sessions:
         finally:
             self.release()
 
-    @asynccontextmanager
-    async def async_scope(self) -> AsyncIterator[None]:
-        """Gives a coroutine its own thread for queries. Otherwise all would share one, and its connections."""
-        async with ThreadSensitiveContext():  # type: ignore[no-untyped-call]
-            try:
-                await sync_to_async(self.attach)()
-                yield
-            except BaseException:
-                await sync_to_async(self.release)()
-                raise
-            await sync_to_async(check_committed)(then=self.release)
+    def async_scope(self) -> AbstractAsyncContextManager[None]:
+        return own_connections(self.attach, self.release)
 
     def attach(self) -> None:
         """Makes this thread's connections get their sessions here, once they need one."""
