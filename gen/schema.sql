@@ -206,8 +206,8 @@ create table pgqueue.claimed_task ( -- type
 	created_at timestamptz not null,
 	-- When the task was claimed.
 	claimed_at timestamptz not null,
-	-- A fencing token, higher than that of every earlier task that shares a resource key. External systems can use it to reject stale workers.
-	-- Null without resource keys.
+	-- A fencing token, higher than that of every earlier task that shares a resource key. External systems can use it to reject stale
+	-- workers. Null without resource keys.
 	fence bigint
 );
 
@@ -698,8 +698,8 @@ create table pgqueue.repair_result ( -- type
 	-- Whether it was changed.
 	outcome pgqueue.repair_outcome not null,
 	-- Why the task was skipped. unknown: it does not exist. running, finished: its status does not allow the change. locked: another
-	-- transaction has locked it, so try again. suspended: it sleeps or waits for a signal or children. expiry: it would expire before the new
-	-- start time. attempts: the new attempt limit does not exceed the attempts used. not waiting: it is not waiting for the signal.
+	-- transaction has locked it, so try again. suspended: it sleeps or waits for a signal or children. expiry: it would expire before the
+	-- new start time. attempts: the new attempt limit does not exceed the attempts used. not waiting: it is not waiting for the signal.
 	reason text,
 	-- The task's status; null if the task does not exist.
 	status pgqueue.task_status
@@ -929,8 +929,8 @@ create table pgqueue.task_action ( -- type
 
 -- What earlier attempts have stored, see get_checkpoint.
 create table pgqueue.task_checkpoint ( -- type
-	-- A UUID that changes only when the task restarts without its saved steps. A step's idempotency key is the version 5 UUID of this UUID and
-	-- the step's name.
+	-- A UUID that changes only when the task restarts without its saved steps. A step's idempotency key is the version 5 UUID of this UUID
+	-- and the step's name.
 	generation uuid not null,
 	-- An object that maps the name of each step to its kind, state and result.
 	steps jsonb not null,
@@ -1079,10 +1079,10 @@ create table pgqueue.task_summary ( -- type
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key. "member
-	-- ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group ID end": the
-	-- group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of resource key K.
-	-- "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
+	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key.
+	-- "member ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group
+	-- ID end": the group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of
+	-- resource key K. "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority integer not null,
@@ -1136,11 +1136,11 @@ create table pgqueue.wait_edge ( -- type
 	task_id uuid not null,
 	-- The task that it waits for.
 	awaited_id uuid not null,
-	-- What the awaited task is: a member of its group, its child, its predecessor under LATEST (latest), ahead of it in its sequence (turn),
-	-- or the task whose failure it handles (failure).
+	-- What the awaited task is: a member of its group, its child, its predecessor under LATEST (latest), ahead of it in its sequence
+	-- (turn), or the task whose failure it handles (failure).
 	kind text not null,
-	-- What ends the wait: the END or SUCCESS of all such tasks, the FIRST or FIRST_SUCCESS of several children, or nothing before the group's
-	-- SEAL. Null if the link does not hold the task back now.
+	-- What ends the wait: the END or SUCCESS of all such tasks, the FIRST or FIRST_SUCCESS of several children, or nothing before the
+	-- group's SEAL. Null if the link does not hold the task back now.
 	until text,
 	-- Identifies the members or children that are awaited together. Null for other kinds.
 	group_id uuid
@@ -1200,8 +1200,8 @@ create table pgqueue.waiting_count ( -- type
 	retrying bigint not null,
 	-- Tasks whose first attempt is not due yet.
 	scheduled bigint not null,
-	-- Tasks that wait for something other than a worker, such as a resource key, a group or an older task. These can also count as retrying or
-	-- scheduled. Tasks that sleep or wait for a signal count only as blocked.
+	-- Tasks that wait for something other than a worker, such as a resource key, a group or an older task. These can also count as retrying
+	-- or scheduled. Tasks that sleep or wait for a signal count only as blocked.
 	blocked bigint not null
 );
 
@@ -1260,8 +1260,8 @@ create table pgqueue.counters ( -- view
 	lost_total bigint,
 	-- Pending tasks that were discarded or cancelled, except those in failed_total.
 	discarded_total bigint,
-	-- Tasks that an attempt finished, which leaves out those discarded while waiting. Divide waited_seconds_total or ran_seconds_total by it
-	-- for a mean.
+	-- Tasks that an attempt finished, which leaves out those discarded while waiting. Divide waited_seconds_total or ran_seconds_total by
+	-- it for a mean.
 	timed_total bigint,
 	-- The total time from the due time to the start of the last attempt, over the tasks in timed_total.
 	waited_seconds_total double precision,
@@ -1294,8 +1294,8 @@ create table pgqueue.metrics ( -- view
 	discarded_tasks bigint,
 	-- Tasks that finished in the last minute.
 	settled_last_minute bigint,
-	-- Tasks that, in the last minute, became FAILED or LOST, or were discarded after a failed attempt in favor of a newer task (on_duplicate
-	-- LATEST).
+	-- Tasks that, in the last minute, became FAILED or LOST, or were discarded after a failed attempt in favor of a newer task
+	-- (on_duplicate LATEST).
 	failed_last_minute bigint,
 	-- How long the oldest claimable task has been due, or 0. Blocked tasks are excluded, because more workers would not help them.
 	oldest_ready_seconds double precision,
@@ -1319,10 +1319,10 @@ create table pgqueue.task_view ( -- view
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key. "member
-	-- ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group ID end": the
-	-- group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of resource key K.
-	-- "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
+	-- The first thing that blocks the task, apart from its due time; null for none. "task ID": an older task with the same active key.
+	-- "member ID": a required group member that did not succeed. "group ID open": the group is not sealed yet. "group ID success", "group
+	-- ID end": the group's members must succeed, or finish. "sequence K": an earlier task with sequence key K. "key K": the limits of
+	-- resource key K. "pause type NAME", "pause fairness KEY": a paused task type or fairness key.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority smallint not null,
@@ -3030,7 +3030,8 @@ create table pgqueue.failure_record ( -- table
 	failed_at timestamptz not null,
 	status pgqueue.task_status not null,
 	attempt integer not null,
-	-- True if the failed task has been retried, so that the failure task must not run again. A writer must hold the failure task's row lock.
+	-- True if the failed task has been retried, so that the failure task must not run again. A writer must hold the failure task's row
+	-- lock.
 	outdated boolean not null,
 	task_name text not null,
 	queue text not null,
@@ -3177,8 +3178,8 @@ create table pgqueue.resource_key ( -- table
 	first_until timestamptz,
 	-- The fencing token of the task that last started with this key; see claimed_task.fence.
 	fence bigint not null,
-	-- How many claims have updated the row. The eighth update moves the key's state to resource_state. From then on, this row is only locked,
-	-- not updated.
+	-- How many claims have updated the row. The eighth update moves the key's state to resource_state. From then on, this row is only
+	-- locked, not updated.
 	writes bigint not null,
 	-- The key's lines, or null if no claim has recorded them.
 	lines pgqueue._line[],
@@ -3216,8 +3217,8 @@ create table pgqueue.resource_start ( -- table
 create table pgqueue.resource_state ( -- table
 	namespace text not null,
 	key text not null,
-	-- writes / 8. An old snapshot prevents the removal of dead row versions. Because this column is in the primary key, a lookup or uniqueness
-	-- check still reads only the last few versions.
+	-- writes / 8. An old snapshot prevents the removal of dead row versions. Because this column is in the primary key, a lookup or
+	-- uniqueness check still reads only the last few versions.
 	epoch bigint not null,
 	writes bigint not null,
 	holders uuid[] not null,
@@ -3273,8 +3274,8 @@ create table pgqueue.rotation ( -- table
 	served integer not null,
 	-- The last task claimed, if it has resource keys. If that task turns out to be blocked by one of its keys, the lane's turn ends.
 	limited_task_id uuid,
-	-- Unused, as are heads_at, first_timer and first_timer_at. These columns remain so that a logical replication subscriber can apply changes
-	-- that were made at schema version 13.
+	-- Unused, as are heads_at, first_timer and first_timer_at. These columns remain so that a logical replication subscriber can apply
+	-- changes that were made at schema version 13.
 	heads pgqueue._lane_head[],
 	heads_at timestamptz,
 	first_timer timestamptz,
@@ -3404,13 +3405,13 @@ create table pgqueue.step ( -- table
 	saved_at timestamptz,
 	deadline timestamptz,
 	result jsonb,
-	-- The signal names passed to await_any_signal. Once the step is DONE, only the name of the received signal remains. Null for await_signal,
-	-- whose signal has the same name as the step.
+	-- The signal names passed to await_any_signal. Once the step is DONE, only the name of the received signal remains. Null for
+	-- await_signal, whose signal has the same name as the step.
 	signals text[],
 	-- The group of the children that this step spawned or waits for. No task has this ID.
 	group_id uuid,
-	-- The condition of an await_children step; null for other steps. The result of such a step (see _child_outcomes) is exempt from the size
-	-- limit of steps, so only list_children reads it.
+	-- The condition of an await_children step; null for other steps. The result of such a step (see _child_outcomes) is exempt from the
+	-- size limit of steps, so only list_children reads it.
 	until pgqueue.child_condition,
 	-- The bytes of this step and all earlier ones, including any that were deleted since.
 	total_bytes integer
@@ -3443,11 +3444,11 @@ create table pgqueue.task ( -- table
 	claimable boolean,
 	-- The number of attempts started, excluding runs that ended with snooze or hand_back.
 	attempt integer not null,
-	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass the
-	-- current value.
+	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass
+	-- the current value.
 	lease_number integer not null,
-	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so that
-	-- archiving can find every finished task through task_lease_idx.
+	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so
+	-- that archiving can find every finished task through task_lease_idx.
 	lease_id uuid,
 	started_at timestamptz,
 	finished_at timestamptz,
@@ -3459,8 +3460,8 @@ create table pgqueue.task ( -- table
 	waits_for text,
 	-- The hash of the active key, as in unique_lock.key; null if the task was enqueued without an active key.
 	lock_key uuid,
-	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash of
-	-- the payload (see _derived_key).
+	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash
+	-- of the payload (see _derived_key).
 	active_key text,
 	payload jsonb not null,
 	metadata jsonb,
@@ -3477,38 +3478,38 @@ create table pgqueue.task ( -- table
 	-- True if the task waits for a group of more than 10,000 members. Maintenance then checks whether the group has finished, so that
 	-- recording a member's outcome stays cheap.
 	large_group boolean,
-	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs at
-	-- most this many suspects, including the task itself.
+	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs
+	-- at most this many suspects, including the task itself.
 	crash_limit integer,
 	-- The worker of the last attempt, copied from the lease when the task is archived.
 	worker text,
-	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its current
-	-- outcome.
+	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its
+	-- current outcome.
 	counted boolean,
-	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still read
-	-- this task's result, or this task's own ID if it halts a sequence.
+	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still
+	-- read this task's result, or this task's own ID if it halts a sequence.
 	kept_for uuid,
 	-- The task's fairness key, or null. Within a queue and priority, claims rotate among the keys that have due tasks.
 	fairness_key text,
-	-- Divides task_claim_idx into ranges (lanes) within a queue and priority. 'u': the task has no fairness key. 'k' followed by the fairness
-	-- key: the task has that key and is due. 't' (timer): the task has a fairness key and may not be due yet.
+	-- Divides task_claim_idx into ranges (lanes) within a queue and priority. 'u': the task has no fairness key. 'k' followed by the
+	-- fairness key: the task has that key and is due. 't' (timer): the task has a fairness key and may not be due yet.
 	lane text not null,
 	-- The UUID under which the task's signals are stored, and from which its steps' idempotency keys are derived. It changes when the task
 	-- restarts without its saved steps, or an enqueue with on_duplicate LATEST replaces its payload. Null means the task's ID.
 	generation uuid,
-	-- The lease number of the run in which the handler last began to sleep or wait. If it equals lease_number and the task is READY, the task
-	-- is suspended: it sleeps, or waits for a signal or children, until run_after at the latest.
+	-- The lease number of the run in which the handler last began to sleep or wait. If it equals lease_number and the task is READY, the
+	-- task is suspended: it sleeps, or waits for a signal or children, until run_after at the latest.
 	suspended_in integer,
-	-- When an update last made the task claimable or moved its entry in task_claim_idx. Claims use it to find tasks outside the ranges cached
-	-- in claim_position. It is also set on a new task whose ID was generated before its insert. Null in task_history.
+	-- When an update last made the task claimable or moved its entry in task_claim_idx. Claims use it to find tasks outside the ranges
+	-- cached in claim_position. It is also set on a new task whose ID was generated before its insert. Null in task_history.
 	requeued_at timestamptz,
 	-- The task that was enqueued because this task failed (see task_type.on_failure). A retry clears it.
 	failure_task_id uuid,
 	-- For a task enqueued with on_duplicate LATEST, the number of consecutive failed attempts of the older tasks with its active key; see
 	-- _inherit_backoff.
 	earlier_failures integer,
-	-- If the last attempt failed or was lost, the earliest time at which the next one may start. An enqueue with on_duplicate LATEST observes
-	-- this time, whether it replaces this task's payload or creates a newer task.
+	-- If the last attempt failed or was lost, the earliest time at which the next one may start. An enqueue with on_duplicate LATEST
+	-- observes this time, whether it replaces this task's payload or creates a newer task.
 	backoff_until timestamptz,
 	-- The sequence that the task belongs to. sequence_entry stores the task's position in it.
 	sequence_key text,
@@ -3619,11 +3620,11 @@ create table pgqueue.task_live ( -- table
 	claimable boolean not null,
 	-- The number of attempts started, excluding runs that ended with snooze or hand_back.
 	attempt integer not null,
-	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass the
-	-- current value.
+	-- Incremented by every claim, and whenever the task is reclaimed from an expired lease and becomes READY. A worker's write must pass
+	-- the current value.
 	lease_number integer not null,
-	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so that
-	-- archiving can find every finished task through task_lease_idx.
+	-- The lease under which the task runs or last ran. In task_live, a finished task without a lease has the nil UUID instead of null, so
+	-- that archiving can find every finished task through task_lease_idx.
 	lease_id uuid,
 	started_at timestamptz,
 	finished_at timestamptz,
@@ -3635,8 +3636,8 @@ create table pgqueue.task_live ( -- table
 	waits_for text,
 	-- The hash of the active key, as in unique_lock.key; null if the task was enqueued without an active key.
 	lock_key uuid,
-	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash of
-	-- the payload (see _derived_key).
+	-- The active key as passed by the caller or selected from the payload. Null if the task has none, or if the key was computed as a hash
+	-- of the payload (see _derived_key).
 	active_key text,
 	payload jsonb not null,
 	metadata jsonb,
@@ -3653,16 +3654,16 @@ create table pgqueue.task_live ( -- table
 	-- True if the task waits for a group of more than 10,000 members. Maintenance then checks whether the group has finished, so that
 	-- recording a member's outcome stays cheap.
 	large_group boolean,
-	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs at
-	-- most this many suspects, including the task itself.
+	-- Set if the task's worker crashed during the last attempt, which makes the task a suspect. The task runs only under a lease that runs
+	-- at most this many suspects, including the task itself.
 	crash_limit integer,
 	-- The worker of the last attempt, copied from the lease when the task is archived.
 	worker text,
-	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its current
-	-- outcome.
+	-- How much of a task in task_live the statistics already include. Null: nothing. False: its creation. True: its creation and its
+	-- current outcome.
 	counted boolean,
-	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still read
-	-- this task's result, or this task's own ID if it halts a sequence.
+	-- Set in task_history to exclude the task from pruning after its retention has passed. It is the ID of a pending task that may still
+	-- read this task's result, or this task's own ID if it halts a sequence.
 	kept_for uuid,
 	fairness_key text,
 	lane text not null,
@@ -3719,8 +3720,8 @@ create table pgqueue.task_type ( -- table
 	declared_at timestamptz not null,
 	-- The default fairness key: a literal key, or a template such as tenant:{$.tenant_id}.
 	fairness_key text,
-	-- The type's backoff, max_backoff, timeout and lease, in the format of task.policy. Null if all have their default values, or if the type
-	-- was declared before schema version 14.
+	-- The type's backoff, max_backoff, timeout and lease, in the format of task.policy. Null if all have their default values, or if the
+	-- type was declared before schema version 14.
 	policy jsonb,
 	-- The type of the task to enqueue when a task of this type becomes FAILED or LOST.
 	on_failure text,
@@ -3750,10 +3751,11 @@ create table pgqueue.unique_lock ( -- table
 	namespace text not null,
 	-- The first 128 bits of the SHA-256 of task name, U+0001 and active key.
 	key uuid not null,
-	-- The task that holds the key. There is no foreign key, so that pruning tasks need not check this table. A deleted task counts as settled.
+	-- The task that holds the key. There is no foreign key, so that pruning tasks need not check this table. A deleted task counts as
+	-- settled.
 	task_id uuid not null,
-	-- Other pending tasks with this key, such as one that an operator retried while the holder was pending, or a running task that the holder
-	-- superseded. When the holder ends, the first of them that is still pending gets the key.
+	-- Other pending tasks with this key, such as one that an operator retried while the holder was pending, or a running task that the
+	-- holder superseded. When the holder ends, the first of them that is still pending gets the key.
 	beside uuid[]
 );
 

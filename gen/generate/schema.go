@@ -20,7 +20,10 @@ do $$ begin raise exception 'this file only describes the schema: install it wit
 create schema pgqueue;
 `
 
-const schemaWidth = 140
+const (
+	schemaWidth = 140
+	tabWidth    = 4
+)
 
 // describe renders the catalog as gen/schema.sql.
 func describe(c catalog) []byte {
@@ -64,8 +67,9 @@ func (d describer) section(title string) {
 }
 
 func (d describer) comment(indent, text string) {
+	width := schemaWidth - (tabWidth-1)*strings.Count(indent, "\t") // wrap counts a tab as one column
 	for paragraph := range strings.Lines(text) {
-		for _, line := range wrap(indent+"--", paragraph, schemaWidth) {
+		for _, line := range wrap(indent+"--", paragraph, width) {
 			d.WriteString(line + "\n")
 		}
 	}
