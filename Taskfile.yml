@@ -83,11 +83,11 @@ tasks:
     cmd: go test -race {{.CLI_ARGS}} ./...
 
   generate:
-    desc: Regenerate the Go client and gen/schema.sql
+    desc: Regenerate the Go client, gen/schema.sql and gen/internal_types.sql
     cmd: go run ./gen/generate
 
   generate:check:
-    desc: Fail if the Go client or gen/schema.sql is out of date
+    desc: Fail if the Go client, gen/schema.sql or gen/internal_types.sql is out of date
     cmd: go run ./gen/generate -check
 
   docs:

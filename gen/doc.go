@@ -2,10 +2,11 @@
 // arguments, row types, enums and comments are generated from the catalog of a migrated database. Package pgqueue is built on this package.
 // Use package pgqueue unless you need to call the SQL functions directly.
 //
-// Three files are generated and checked in:
+// Four files are generated and checked in:
 //
 //   - functions.gen.go contains the Go functions and their types.
 //   - schema.sql describes the schema to sqlc.
+//   - internal_types.sql defines the internal types, for readers of the SQL functions.
 //   - pgqueue/aliases.gen.go declares documented aliases in package pgqueue for the types listed in generate/alias_list.go.
 //
 // After changing the SQL or alias_list.go, run the generator:

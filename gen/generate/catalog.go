@@ -11,6 +11,7 @@ import (
 // them.
 type catalog struct {
 	enums     []enumRow
+	domains   []domainRow
 	relations []relationRow
 	functions []functionRow
 	keywords  []string // keywords that must be quoted when used as identifiers
@@ -19,6 +20,12 @@ type catalog struct {
 type enumRow struct {
 	Name, Comment string
 	Labels        []string
+}
+
+type domainRow struct {
+	Name, Comment string
+	Declaration   string   // the base type, as in relationRow.Declarations
+	Clauses       []string // the default and the constraints
 }
 
 // The kinds of relations.
@@ -34,6 +41,7 @@ type relationRow struct {
 	Kind          string
 	Columns       []string
 	Types         []string
+	Declarations  []string // Types with their modifiers, and with any collation that is not the type's own
 	Comments      []string
 	NotNull       []bool
 }
@@ -60,14 +68,27 @@ from pg_type t join pg_enum e on e.enumtypid = t.oid
 where t.typnamespace = 'pgqueue'::regnamespace
 group by t.oid, t.typname order by t.typname::text collate "C"`
 
+	domainsQuery = `
+select t.typname::text as name, coalesce(obj_description(t.oid, 'pg_type'), '') as comment,
+	concat(format_type(t.typbasetype, t.typtypmod), ' collate ' || nullif(t.typcollation, b.typcollation)::regcollation) as declaration,
+	array_remove(array['default ' || pg_get_expr(t.typdefaultbin, 0), case when t.typnotnull then 'not null' end], null) || array(
+		select pg_get_constraintdef(k.oid, true) from pg_constraint k where k.contypid = t.oid and k.contype = 'c'
+		order by k.conname::text collate "C") as clauses
+from pg_type t join pg_type b on b.oid = t.typbasetype
+where t.typnamespace = 'pgqueue'::regnamespace and t.typtype = 'd'
+order by t.typname::text collate "C"`
+
 	relationsQuery = `
 select c.relname::text as name, case c.relkind when 'c' then 'type' when 'v' then 'view' else 'table' end as kind,
 	coalesce(case when c.relkind = 'c' then obj_description(c.reltype, 'pg_type') else obj_description(c.oid, 'pg_class') end, '') as comment,
 	array_agg(a.attname::text order by a.attnum) as columns,
 	array_agg(format_type(a.atttypid, null) order by a.attnum) as types,
+	array_agg(concat(format_type(a.atttypid, a.atttypmod), ' collate ' || nullif(a.attcollation, t.typcollation)::regcollation)
+		order by a.attnum) as declarations,
 	array_agg(coalesce(col_description(c.oid, a.attnum), '') order by a.attnum) as comments,
 	array_agg(a.attnotnull order by a.attnum) as not_null
 from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
+	join pg_type t on t.oid = a.atttypid
 where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v', 'c')
 group by c.oid, c.relname, c.relkind, c.reltype order by c.relname::text collate "C"`
 
@@ -95,6 +116,9 @@ func readCatalog(ctx context.Context, conn *pgx.Conn) (catalog, error) {
 	var err error
 	if c.enums, err = rows[enumRow](ctx, conn, enumsQuery); err != nil {
 		return c, fmt.Errorf("read enums: %w", err)
+	}
+	if c.domains, err = rows[domainRow](ctx, conn, domainsQuery); err != nil {
+		return c, fmt.Errorf("read domains: %w", err)
 	}
 	if c.relations, err = rows[relationRow](ctx, conn, relationsQuery); err != nil {
 		return c, fmt.Errorf("read row types: %w", err)

@@ -1,5 +1,5 @@
-// Command generate writes the Go client of the SQL functions, gen/schema.sql and the type aliases of package pgqueue, all from a database
-// that it migrates itself. See package gen.
+// Command generate writes the Go client of the SQL functions, gen/schema.sql, gen/internal_types.sql and the type aliases of package
+// pgqueue, all from a database that it migrates itself. See package gen.
 package main
 
 import (
@@ -65,6 +65,7 @@ func run(ctx context.Context, url, out string, check, record bool) error {
 	return errors.Join(
 		update(filepath.Join(root, "gen", "functions.gen.go"), source, check),
 		update(filepath.Join(root, "gen", "schema.sql"), describe(found), check),
+		update(filepath.Join(root, "gen", "internal_types.sql"), describeInternalTypes(found), check),
 		update(filepath.Join(root, "pgqueue", "aliases.gen.go"), aliasSource, check),
 	)
 }

@@ -1,6 +1,6 @@
 -- Claims up to p_max tasks for claim or poll, whose comments describe the other arguments. Each step takes and returns the claim's state, a
--- _claiming record, whose fields gen/schema.sql describes. The result has the tasks in its field "tasks". A claim that finds no task locks
--- nothing, and writes nothing but a position. p_gated: whether it lets its peers go first (see _await_gate).
+-- _claiming record, whose fields gen/internal_types.sql lists. The result has the tasks in its field "tasks". A claim that finds no task
+-- locks nothing, and writes nothing but a position. p_gated: whether it lets its peers go first (see _await_gate).
 create or replace function pgqueue._claim(
 	p_namespace text, p_lease_id uuid, p_queues text[], p_shuffle boolean, p_max integer, p_prefetch integer, p_prefetch_bytes bigint,
 	p_batch_of text, p_batch_wait interval, p_queue_slots jsonb, p_gated boolean)
