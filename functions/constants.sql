@@ -60,7 +60,7 @@ task, but it can miss one that is being enqueued concurrently. If a task has jus
 {{- /* The most ranges of a position. */ -}}
 {{- define "max ranges" }}2000{{ end -}}
 
-{{- /* How many tasks with its other_key a scan of a line skips at most. It returns the next one, whose claim then moves the bound. */ -}}
+{{- /* How many tasks with its other_key a scan of a wait list skips at most. It returns the next, whose claim moves the bound. */ -}}
 {{- define "max skipped" }}200{{ end -}}
 
 {{- /* The limits of one task's steps, and of its signals. */ -}}

@@ -9,10 +9,24 @@ do $$ begin raise exception 'this file only describes the types: install them wi
 -- A marker, used by no column: PUBLIC has USAGE on it while role_grant has a row for a single namespace.
 create domain pgqueue._namespaced_grants as boolean;
 
--- Tasks that a claim wants to start, by resource key.
-create type pgqueue._asking as (
-	key text,
-	tasks uuid[]
+-- A READY task that competes for the slots of its resource keys.
+create type pgqueue._candidate as (
+	id uuid,
+	row_id tid,
+	queue text collate "C",
+	priority integer,
+	lane text collate "C",
+	run_after timestamptz,
+	keys text[],
+	costs jsonb,
+	-- The key in whose wait list it is, if any.
+	wait_key text,
+	-- False if it is blocked. A claimable task that has a wait_key has been woken.
+	claimable boolean,
+	requeued_at timestamptz,
+	expires_at timestamptz,
+	-- Whether the current claim has locked it. Otherwise it competes only for wait_key.
+	picked boolean
 );
 
 -- A range of task_claim_idx within one queue, priority and lane (see task.lane). It starts at (run_after, id) and ends at the due time
@@ -28,14 +42,20 @@ create type pgqueue._claim_range as (
 
 -- The tasks that one round of a claim has picked; see _start_tasks.
 create type pgqueue._claimed as (
+	-- The picked tasks in claim order, including the deferred ones; null if there are none.
 	tasks pgqueue.claimed_task[],
+	-- True if any of the tasks has a crash_limit, because it was running when its worker crashed.
 	suspects boolean,
 	-- True if any of the claimed tasks is on its last attempt or about to expire.
 	last_attempts boolean,
 	-- True if it locked due tasks without claiming them, so that other claims may have skipped them.
 	promoted boolean,
+	-- The rows in task_live of the tasks that are locked but not started, because a feature decides their start; see _on_deferred.
 	deferred tid[],
-	contenders pgqueue._contender[],
+	-- The deferred tasks that have resource keys, in the form that _admit takes.
+	candidates pgqueue._candidate[],
+	-- When the queue's first delayed task is due: null if there is none, and -infinity if that is not known. Meaningless if the round
+	-- reached its limit.
 	next_due timestamptz
 );
 
@@ -43,26 +63,33 @@ create type pgqueue._claimed as (
 create type pgqueue._claiming as (
 	namespace text,
 	lease_id uuid,
+	-- The time of the claim: read when it starts, and again after it has waited for its peer lock.
 	now timestamptz,
 	max_tasks integer,
 	-- How many more tasks the claim may return.
 	remaining integer,
 	-- The claim ends when remaining has dropped to this number.
 	stop_at integer,
+	-- How many of max_tasks are beyond the worker's free slots. In a batch with prefetch_bytes, all but the first task.
 	prefetch integer,
 	-- How many more bytes it may prefetch.
 	prefetch_bytes bigint,
 	queues text[],
 	-- The lease's task types, if task_names has only some of them.
 	lease_names text[],
+	-- The task types to claim, or null for all, and the lease's capabilities; see lease.claim_filter.
 	task_names text[],
+	-- lease.batch_names: the task types that the worker runs with a batch handler.
 	batch_names text[],
 	-- Whether the tasks will run together, in one slot of the worker.
 	together boolean,
 	-- When a batch that is not full has waited long enough.
 	batch_due timestamptz,
+	-- lease.suspects when the claim started: the tasks with a crash_limit that may still be running under the lease.
 	suspects uuid[],
+	-- The claim skips tasks whose crash_limit is at most this number; null skips none. See _suspect_floor.
 	suspect_floor integer,
+	-- Whether the namespace has a rule, such as a pause, against which _on_claimed must check every task.
 	screened boolean,
 	-- The parts of the claim index to read, or null for all of it.
 	ranges pgqueue._claim_range[],
@@ -76,7 +103,9 @@ create type pgqueue._claiming as (
 	served text[],
 	-- The queues that the public function must notify.
 	notify text[],
+	-- The peers among which the worker takes turns: lease.peer_key, unless this poll has computed another.
 	peer_key bigint,
+	-- lease.poll_state before this call; null before the first poll. Set to unsettled to make _update_waiters check every queue.
 	poll_state text,
 	-- The most tasks that the claim may take from a queue, by its name. Other queues have no limit.
 	queue_limits jsonb,
@@ -86,34 +115,15 @@ create type pgqueue._claiming as (
 	exclusive boolean,
 	-- Whether the last subscribers of _on_claimed leave the rest of the queue to the next claim.
 	yielding boolean,
-	-- The advisory lock that makes the polls of its peers wait, or null; see _await_gate.
-	gate bigint,
-	-- If its gate was closed: whether it waited, instead of leaving the tasks to a peer that did.
+	-- The advisory lock that makes the polls of its peers wait, or null; see _await_peer_lock.
+	peer_lock bigint,
+	-- If a peer held that lock: whether it waited, instead of leaving the tasks to a peer that did.
 	queued boolean,
+	-- lease.wait_for before this call: the argument of the previous poll.
 	wait_for interval,
 	-- When the first delayed task of the queues that it has searched is due: infinity if they have none, and -infinity if that is not
 	-- known.
 	next_due timestamptz
-);
-
--- A READY task that competes for the slots of its resource keys.
-create type pgqueue._contender as (
-	id uuid,
-	row_id tid,
-	queue text collate "C",
-	priority integer,
-	lane text collate "C",
-	run_after timestamptz,
-	keys text[],
-	costs jsonb,
-	-- The key in whose line it stands, if any.
-	line_key text,
-	-- Whether it is claimable.
-	awake boolean,
-	requeued_at timestamptz,
-	expires_at timestamptz,
-	-- Whether the current claim has locked it. Otherwise it competes only for line_key.
-	picked boolean
 );
 
 -- How a blocked task with costs waits; see _choose_wait.
@@ -125,8 +135,8 @@ create type pgqueue._cost_wait as (
 	delay interval
 );
 
--- What a task gives back: its active key when it ends, its places at resource keys when it runs no longer. grouped: it has ended, and
--- groups may wait for it. See _gives_back.
+-- What a task releases: its active key when it ends, and its slots of resource keys when it stops running; see _to_release. grouped: it has
+-- ended, and groups may wait for it.
 create type pgqueue._ended_task as (
 	task_id uuid,
 	lock_key uuid,
@@ -151,6 +161,42 @@ create type pgqueue._failed_task as (
 	queue text,
 	status pgqueue.task_status,
 	finished_at timestamptz
+);
+
+-- The limits and state of a resource key, as _read_capacities returns them.
+create type pgqueue._key_capacity as (
+	key text,
+	-- The tasks that request a slot. Once a claim has decided, only those that start.
+	requesters uuid[],
+	-- How many tasks may start in addition to the holders, if each costs 1.
+	free integer,
+	capacity integer,
+	rate integer,
+	per interval,
+	closed_until timestamptz,
+	-- When a closure ends, or when enough of the rate is left again for one task or for the reservation. Null if neither is in the way.
+	opens_at timestamptz,
+	-- The row that stores the state: in resource_state if writes is 8 or more, or else in resource_key.
+	row_id tid,
+	writes bigint,
+	fence bigint,
+	-- The RUNNING tasks that hold the key.
+	holders uuid[],
+	-- The recorded holders that no longer hold it.
+	ended uuid[],
+	wait_lists pgqueue._wait_list[],
+	-- The IDs of its rows in resource_stall, whose lists wait_lists includes.
+	stalls uuid[],
+	below_limit_since timestamptz,
+	-- The task for which a slot is reserved (see _reserve_slots). The next three fields are its priority, due time and cost.
+	first_id uuid,
+	first_priority integer,
+	first_due timestamptz,
+	first_cost integer,
+	-- What is left of the rate. Reported usage or a lowered rate can make it negative.
+	budget bigint,
+	-- When the oldest start leaves the rate's period, or when one made now would.
+	grows_at timestamptz
 );
 
 -- The state of a request's active key and window key: their rows in unique_lock and unique_window, and a receipt for the task that each row
@@ -184,22 +230,6 @@ create type pgqueue._lane_start as (
 	singles uuid[]
 );
 
--- Where the tasks of one queue and priority that wait for a resource key begin in task_wait_idx.
-create type pgqueue._line as (
-	queue text collate "C",
-	priority integer,
-	-- With id, a lower bound of the line's tasks. Scans start there, past the dead entries.
-	due timestamptz,
-	id uuid,
-	-- Another key that has blocked a task of this line.
-	other_key text,
-	-- That task. While other_key blocks it, scans skip the tasks that have other_key too.
-	scout uuid,
-	-- With other_id, a lower bound of the line's tasks that do not have other_key.
-	other_due timestamptz,
-	other_id uuid
-);
-
 -- A position in group_member_state_idx.
 create type pgqueue._membership as (
 	group_id uuid,
@@ -222,11 +252,15 @@ create type pgqueue._request as (
 	backoff interval,
 	max_backoff interval,
 	timeout interval,
+	-- The minimum time that a worker keeps the task without a heartbeat.
 	lease interval,
 	resource_keys text[],
 	metadata jsonb,
 	scheduled_at timestamptz,
+	-- The argument of enqueue. _resolve replaces null and BY_PAYLOAD with the type's setting, which leaves LATEST, REUSE or null (also
+	-- reuse).
 	on_duplicate text,
+	-- With LATEST: how long after its creation a waiting task may be postponed to.
 	delay_at_most interval,
 	-- The open group that the task joins, if _enqueue has to add it.
 	group_id uuid,
@@ -251,45 +285,30 @@ create type pgqueue._request as (
 	-- Set by _resolve: the value for unique_window.key; null if the request has no window key. fingerprint and policy_hash are set only if
 	-- this field is.
 	window_hash uuid,
+	-- Set by _resolve: the hash that tells whether two requests with one window key are the same; see _fingerprint.
 	fingerprint bytea,
+	-- Set by _resolve: the hash of max_attempts and policy, from which a receipt gets policy_drift; see _policy_hash.
 	policy_hash bytea,
 	-- The ID that a batch has assigned to the new task. Together with batch_time, the default due time, it makes the batch's tasks sort in
 	-- input order.
 	task_id uuid,
+	-- The time that a batch uses in place of the clock for the due time and expiry of its tasks; null outside a batch.
 	batch_time timestamptz,
 	sequence_key text,
 	continue_sequence boolean,
 	expires_at timestamptz,
 	expires_after interval,
+	-- True: an open window returns its task even if the fingerprint differs or another task holds the active key.
 	window_key_only boolean,
 	-- For a request made by a schedule, the scheduled time of the run. expires_after is measured from this time plus delay.
 	tick timestamptz,
 	resource_costs jsonb
 );
 
--- The limits and state of a resource key; see _read_rooms.
-create type pgqueue._room as (
+-- Tasks that a claim wants to start, by resource key.
+create type pgqueue._slot_request as (
 	key text,
-	free integer,
-	opens_at timestamptz,
-	per interval,
-	place tid,
-	holders uuid[],
-	asking uuid[],
-	first_priority integer,
-	first_due timestamptz,
-	first_id uuid,
-	capacity integer,
-	rate integer,
-	closed_until timestamptz,
-	writes bigint,
-	fence bigint,
-	budget bigint,
-	first_cost integer,
-	lines pgqueue._line[],
-	stalls uuid[],
-	ended uuid[],
-	grows_at timestamptz
+	tasks uuid[]
 );
 
 -- The state of one step of wake_step, which each of its jobs takes and returns.
@@ -335,9 +354,27 @@ create type pgqueue._wait_floor as (
 	next_due timestamptz
 );
 
+-- Where the tasks of one queue and priority that wait for a resource key begin in task_wait_idx.
+create type pgqueue._wait_list as (
+	queue text collate "C",
+	priority integer,
+	-- With id, a lower bound of the list's tasks. Scans start there, past the dead entries.
+	due timestamptz,
+	id uuid,
+	-- Another key that has blocked a task of this list.
+	other_key text,
+	-- That task. While other_key blocks it, scans skip the tasks that have other_key too.
+	proxy uuid,
+	-- With other_id, a lower bound of the list's tasks that do not have other_key.
+	other_due timestamptz,
+	other_id uuid
+);
+
 -- The one worker, among those with the same peer_key, that a new task in a queue wakes.
 create type pgqueue._waiter as (
+	-- The lease.peer_key of the workers that share this turn.
 	peer_key bigint,
+	-- The lease that has the turn. In a variable, null means that the turn is vacant; such a waiter is not stored.
 	lease_id uuid,
 	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
 	polling boolean,

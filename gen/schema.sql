@@ -2778,22 +2778,6 @@ create table pgqueue._lane_head ( -- type
 	id uuid
 );
 
--- Where the tasks of one queue and priority that wait for a resource key begin in task_wait_idx.
-create table pgqueue._line ( -- type
-	queue text,
-	priority integer,
-	-- With id, a lower bound of the line's tasks. Scans start there, past the dead entries.
-	due timestamptz,
-	id uuid,
-	-- Another key that has blocked a task of this line.
-	other_key text,
-	-- That task. While other_key blocks it, scans skip the tasks that have other_key too.
-	scout uuid,
-	-- With other_id, a lower bound of the line's tasks that do not have other_key.
-	other_due timestamptz,
-	other_id uuid
-);
-
 -- A change to add to task_count and statistic. kept is the change in the number of archived tasks. The entry counts a task's creation if
 -- created_at is set, and its outcome if finished_at is set.
 create table pgqueue._tally ( -- type
@@ -2815,9 +2799,27 @@ create table pgqueue._wait_floor ( -- type
 	next_due timestamptz
 );
 
+-- Where the tasks of one queue and priority that wait for a resource key begin in task_wait_idx.
+create table pgqueue._wait_list ( -- type
+	queue text,
+	priority integer,
+	-- With id, a lower bound of the list's tasks. Scans start there, past the dead entries.
+	due timestamptz,
+	id uuid,
+	-- Another key that has blocked a task of this list.
+	other_key text,
+	-- That task. While other_key blocks it, scans skip the tasks that have other_key too.
+	proxy uuid,
+	-- With other_id, a lower bound of the list's tasks that do not have other_key.
+	other_due timestamptz,
+	other_id uuid
+);
+
 -- The one worker, among those with the same peer_key, that a new task in a queue wakes.
 create table pgqueue._waiter ( -- type
+	-- The lease.peer_key of the workers that share this turn.
 	peer_key bigint,
+	-- The lease that has the turn. In a variable, null means that the turn is vacant; such a waiter is not stored.
 	lease_id uuid,
 	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
 	polling boolean,
@@ -3181,21 +3183,24 @@ create table pgqueue.resource_key ( -- table
 	-- How many claims have updated the row. The eighth update moves the key's state to resource_state. From then on, this row is only
 	-- locked, not updated.
 	writes bigint not null,
-	-- The key's lines, or null if no claim has recorded them.
-	lines pgqueue._line[],
+	-- The key's wait lists, or null if no claim has recorded them.
+	lines pgqueue._wait_list[],
 	-- Whether the last claim left more slots free than the key's rate can fill, so that an outcome need not wake a task.
-	rate_bound boolean
+	rate_bound boolean,
+	-- The time of the first claim in an unbroken series that left free capacity although the key had wait lists. Null if the last claim did
+	-- not.
+	below_limit_since timestamptz
 );
 
--- The lines that tasks have joined while a stalled transaction had their resource key locked. The next claim that locks the key moves them
--- into its state.
+-- The wait lists that tasks have joined while a stalled transaction had their resource key locked. The next claim that locks the key moves
+-- them into its state.
 create table pgqueue.resource_stall ( -- table
 	namespace text not null,
 	key text not null,
 	id uuid not null,
 	-- The stalled transaction, for which no other claim waits; null if it is inserting the key.
 	locker bigint,
-	lines pgqueue._line[] not null,
+	lines pgqueue._wait_list[] not null,
 	created_at timestamptz not null
 );
 
@@ -3229,8 +3234,9 @@ create table pgqueue.resource_state ( -- table
 	checked_xid bigint,
 	-- Unused. A publisher with an older schema still sends it.
 	floors pgqueue._wait_floor[],
-	lines pgqueue._line[],
-	rate_bound boolean
+	lines pgqueue._wait_list[],
+	rate_bound boolean,
+	below_limit_since timestamptz
 );
 
 -- Overrides of how long finished tasks are kept. Write it with set_retention. A row applies to a task type (queue is empty), to a queue

@@ -161,7 +161,7 @@ var bodyRules = map[string]string{
 	"advisory locks and notifications are for public functions, and what they call directly": FunctionsSQL + `
 		select f.signature from function f where not f.public and f.prosrc ~ '\mpg_(notify|(try_)?advisory)'
 			and f.name <> '_take_rotation' -- it never waits, and takes its lock in a statement without tables
-			and f.name not in ('_await_gate', '_close_gate') -- the gate is a hint for the polls of one node, and its wait is bounded
+			and f.name not in ('_await_peer_lock', '_take_peer_lock') -- the peer lock is a hint for the polls of one node, and its wait is bounded
 			and f.name not in ('_mark_claim', '_is_latest_version', '_queues_to_notify', '_has_open_writers') -- they never wait, and run on the node that has the row
 			and exists (select from function g where not g.public and strpos(g.prosrc, 'pgqueue.' || f.name || '(') > 0
 				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task', '_move_ahead', '_end_tasks', '_hand_back', '_reap_tasks') -- their callers know only the tasks that they were given

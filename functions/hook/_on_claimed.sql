@@ -29,12 +29,12 @@ begin
 			c := pgqueue._separate_suspects(c, p_queue);
 		end if;
 	end if;
-	if cardinality(c.tasks) < cardinality(p_found.tasks) and p_found.contenders is not null then
-		p_found.contenders := array(
-			select t from unnest(p_found.contenders) t where (t.id in (select k.id from unnest(c.tasks) k)) is true);
+	if cardinality(c.tasks) < cardinality(p_found.tasks) and p_found.candidates is not null then
+		p_found.candidates := array(
+			select t from unnest(p_found.candidates) t where (t.id in (select k.id from unnest(c.tasks) k)) is true);
 	end if;
-	if cardinality(p_found.contenders) > 0 then -- scope: last, because it takes slots for the tasks that it starts
-		c := pgqueue._admit(c, p_queue, p_found.contenders, p_round);
+	if cardinality(p_found.candidates) > 0 then -- scope: last, because it takes slots for the tasks that it starts
+		c := pgqueue._admit(c, p_queue, p_found.candidates, p_round);
 	end if;
 	return c;
 end

@@ -40,7 +40,7 @@ func (q lineEnv) waitForever() {
 	q.t.Helper()
 	Exec(q.t, q.Pool, `do $$ begin
 		execute replace(pg_get_functiondef('pgqueue._await_resource_keys'::regproc), '''50ms''', '''0''');
-		execute replace(pg_get_functiondef('pgqueue._await_gate'::regproc), '''1s''', '''0''');
+		execute replace(pg_get_functiondef('pgqueue._await_peer_lock'::regproc), '''1s''', '''0''');
 	end $$`)
 }
 

@@ -55,7 +55,7 @@ func TestM7_ResourceKey(t *testing.T) {
 }
 
 // M7, S8, S5: while an old snapshot is held, scans for the tasks that wait for a resource key start at the saved bounds of its lines
-// (see _advance_lines). A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start
+// (see _advance_wait_lists). A newly blocked task that sorts before the other waiting tasks, or is in another queue, must still be found and start
 // next. In the case "contended", another transaction has locked the resource key, so the claim that blocks the task cannot update the
 // bounds. The outcome must wake the task all the same.
 func TestM7_BlockedAheadOfTheBacklog(t *testing.T) {

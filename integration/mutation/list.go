@@ -297,7 +297,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_read_rooms", "o.status = 'RUNNING' and", ""}},
+		Edits: []Edit{{"_read_capacities", "o.status = 'RUNNING' and", ""}},
 		Tests: "TestS3_",
 	},
 	{
@@ -307,12 +307,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "limits of the class forgotten",
-		Edits: []Edit{{"_read_rooms", "pgqueue._key_class(a.key)", "null"}},
+		Edits: []Edit{{"_read_capacities", "pgqueue._key_class(a.key)", "null"}},
 		Tests: "TestS11_",
 	},
 	{
 		Name:  "waiting counted as an attempt",
-		Edits: []Edit{{"_join_lines", "set claimable = false,", "set attempt = t.attempt + 1, claimable = false,"}},
+		Edits: []Edit{{"_join_wait_lists", "set claimable = false,", "set attempt = t.attempt + 1, claimable = false,"}},
 		Tests: "TestS6_",
 	},
 	{

@@ -17,13 +17,13 @@ var lines = []Mutation{
 		Tests: "TestS5_BatchLarger",
 	},
 	{
-		Name:  "scouts that are never forgotten",
-		Edits: []Edit{{"_complete_lines", "where l.scout is not null", "where false"}, {"_line_heads", "count(*) = 0", "true"}},
+		Name:  "proxies that are never forgotten",
+		Edits: []Edit{{"_complete_wait_lists", "where l.proxy is not null", "where false"}, {"_wait_list_heads", "count(*) = 0", "true"}},
 		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
-		Name:  "scouts that wait for each other",
-		Edits: []Edit{{"_join_lines", "p_rooms[v_index].lines[i].scout := null;", ""}, {"_line_heads", "count(*) = 0", "true"}},
+		Name:  "proxies that wait for each other",
+		Edits: []Edit{{"_join_wait_lists", "p_capacities[v_index].wait_lists[i].proxy := null;", ""}, {"_wait_list_heads", "count(*) = 0", "true"}},
 		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
@@ -43,7 +43,7 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "woken tasks that leave their line",
-		Edits: []Edit{{"_wake_tasks", "p_in_line and", "false and"}},
+		Edits: []Edit{{"_wake_tasks", "p_keep_listed and", "false and"}},
 		Tests: "TestS22_OverlappingClaims",
 	},
 	{
@@ -53,17 +53,17 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "sweep that wakes the tasks of a stalled key",
-		Edits: []Edit{{"_check_lines", " except select unnest(v_stalled)", ""}},
+		Edits: []Edit{{"_check_wait_lists", " except select unnest(v_stalled)", ""}},
 		Tests: "TestS23_",
 	},
 	{
 		Name:  "lines of a stall forgotten",
-		Edits: []Edit{{"_complete_lines", "where r.stalls <> '{}'", "where false"}},
+		Edits: []Edit{{"_complete_wait_lists", "where r.stalls <> '{}'", "where false"}},
 		Tests: "TestS23_",
 	},
 	{
-		Name:  "lines without scouts",
-		Edits: []Edit{{"_join_lines", "v_line.scout := v_task.id;", ""}},
+		Name:  "lines without proxies",
+		Edits: []Edit{{"_join_wait_lists", "v_list.proxy := v_task.id;", ""}},
 		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
@@ -78,17 +78,17 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "woken task of another type that holds up its line",
-		Edits: []Edit{{"_neglected_heads", "where h.awake", "where false"}},
+		Edits: []Edit{{"_neglected_heads", "where h.claimable", "where false"}},
 		Tests: "TestS2_WokenTask",
 	},
 	{
 		Name:  "woken task that loses its slot to a new one",
-		Edits: []Edit{{"_line_heads", "p_now - interval '1 second'", "p_now"}},
+		Edits: []Edit{{"_wait_list_heads", "p_now - interval '1 second'", "p_now"}},
 		Tests: "TestS8_WokenTask",
 	},
 	{
 		Name:  "unrecorded lines not searched",
-		Edits: []Edit{{"_read_rooms", "if v_unknown is not null", "if false"}},
+		Edits: []Edit{{"_read_capacities", "if v_unknown is not null", "if false"}},
 		Tests: "TestS8_UnrecordedLines",
 	},
 	{
@@ -98,7 +98,7 @@ var lines = []Mutation{
 	},
 	{
 		Name:  "unchecked holders dropped",
-		Edits: []Edit{{"_read_rooms", "k.holders[n.checked + 1:] || ", ""}},
+		Edits: []Edit{{"_read_capacities", "k.holders[n.checked + 1:] || ", ""}},
 		Tests: "TestS1_ManyHolders",
 	},
 	{

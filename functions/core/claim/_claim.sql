@@ -1,9 +1,9 @@
 -- Claims up to p_max tasks for claim or poll, whose comments describe the other arguments. Each step takes and returns the claim's state, a
 -- _claiming record, whose fields gen/internal_types.sql lists. The result has the tasks in its field "tasks". A claim that finds no task
--- locks nothing, and writes nothing but a position. p_gated: whether it lets its peers go first (see _await_gate).
+-- locks nothing, and writes nothing but a position. p_peer_lock: whether it lets its peers go first (see _await_peer_lock).
 create or replace function pgqueue._claim(
 	p_namespace text, p_lease_id uuid, p_queues text[], p_shuffle boolean, p_max integer, p_prefetch integer, p_prefetch_bytes bigint,
-	p_batch_of text, p_batch_wait interval, p_queue_slots jsonb, p_gated boolean)
+	p_batch_of text, p_batch_wait interval, p_queue_slots jsonb, p_peer_lock boolean)
 returns pgqueue._claiming
 language plpgsql
 volatile
@@ -41,10 +41,10 @@ begin
 	limit 1;
 	if not found then
 		perform pgqueue._reject_lease(p_lease_id);
-	elsif p_gated then
-		c.gate := {{ template "gate" }};
-		if not (pg_try_advisory_lock_shared(c.gate) and pg_advisory_unlock_shared(c.gate)) then
-			c := pgqueue._await_gate(c, p_batch_of);
+	elsif p_peer_lock then
+		c.peer_lock := {{ template "peer lock" }};
+		if not (pg_try_advisory_lock_shared(c.peer_lock) and pg_advisory_unlock_shared(c.peer_lock)) then
+			c := pgqueue._await_peer_lock(c, p_batch_of);
 			if not c.queued then
 				return c;
 			end if;

@@ -1,7 +1,7 @@
--- Returns what to notify for the tasks of p_queue after a poll whose worker has no room or has passed its turn. p_waiter: the queue's
+-- Returns what to notify for the tasks of p_queue after a poll whose worker has no free slot or has passed its turn. p_waiter: the queue's
 -- waiter after p_change (see _waiter_change). p_state: the worker's new lease.poll_state.
 --
--- If the worker had the turn and leaves due tasks for lack of room, that is all workers of the queue, except after an exclusive claim,
+-- If the worker had the turn and leaves due tasks for lack of slots, that is all workers of the queue, except after an exclusive claim,
 -- when they could only wait for each other. Otherwise it is the waiter, if it must act before its next periodic poll.
 create or replace function pgqueue._wake_waiter(
 	p_claim pgqueue._claiming, p_queue text, p_waiter pgqueue._waiter, p_change text, p_state text)

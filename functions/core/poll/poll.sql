@@ -27,7 +27,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('poll', poll.namespace);
 	c pgqueue._claiming;
-	v_has_room boolean;
+	v_has_slots boolean;
 	v_waiting record;
 	v_last pgqueue.poll_result;
 begin
@@ -37,19 +37,19 @@ begin
 		raise exception using errcode = '22023', message = format('wait_for is %s, it must be from 0 to 1000 years', poll.wait_for);
 	end if;
 
-	-- 1. Claim. The worker has no room for more if it got a task for each free slot, or a batch, which fills its one slot.
+	-- 1. Claim. The worker has no free slot left if it got a task for each free slot, or a batch, which fills its one slot.
 	c := pgqueue._claim(v_namespace, poll.lease_id, null, poll.shuffle, coalesce(poll.max_tasks, 1), poll.prefetch, poll.prefetch_bytes,
 		poll.batch_of, poll.batch_wait, poll.queue_slots, true);
-	v_has_room := c.remaining > coalesce(poll.prefetch, 0) and (c.together is null or c.served is null);
+	v_has_slots := c.remaining > coalesce(poll.prefetch, 0) and (c.together is null or c.served is null);
 	if c.served is not null then
 		return query select t.*, null::interval, null::text[] from unnest(c.tasks) t;
 	end if;
 
 	-- 2. Record which worker the next task wakes, and wake others for the tasks that this one leaves to them.
-	if poll.queue_slots is not null then
-		c := pgqueue._on_polled(c, poll.queue_slots);
+	if poll.queue_slots is not null or poll.wait_for is null and v_has_slots then
+		c := pgqueue._on_polled(c, poll.queue_slots, poll.wait_for is null and v_has_slots);
 	end if;
-	v_waiting := pgqueue._update_waiters(c, case when poll.wait_for is null then 'away' when not v_has_room then 'busy'
+	v_waiting := pgqueue._update_waiters(c, case when poll.wait_for is null then 'away' when not v_has_slots then 'busy'
 		when poll.wait_for = interval '0' then 'polling' else 'waiting' end, poll.wait_for, poll.routine);
 	if c.notify is not null or v_waiting.notify is not null then
 		if not c.queued then -- it has not looked for delayed tasks either
@@ -60,7 +60,7 @@ begin
 
 	-- 3. Tell the worker when to poll again, and which maintenance to take over.
 	v_last.next_poll := v_waiting.next_poll;
-	if v_has_room then
+	if v_has_slots then
 		if c.next_due <> 'infinity' and v_waiting.timed is not null then
 			if c.next_due = '-infinity' or not v_waiting.timed @> c.queues then
 				c.next_due := pgqueue._next_due(v_namespace, v_waiting.timed, coalesce(c.lease_names, c.task_names), c.now, c.ranges);

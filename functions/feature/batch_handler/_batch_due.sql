@@ -65,7 +65,7 @@ begin
 		limit p_size
 	) m;
 	if v_woken is not null and tasks < p_size then
-		-- Only as many tasks are woken as their limit allows, so those behind them in their lines (see _blocked_by) count too.
+		-- Only as many tasks are woken as their limit allows, so those behind them in their wait lists (see _blocked_by) count too.
 		select count(*) into v_blocked
 		from (
 			select from (

@@ -27,7 +27,7 @@ begin
 	-- A paused task may have been woken to take a free slot of its resource key. It will not use the slot, so wake the next waiting task.
 	v_keys := array(select distinct k from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k where t.id = any (v_ids));
 	if v_keys <> '{}' then
-		woken := pgqueue._wake_fitting(p_namespace, v_keys, {{ template "line lookahead" "cardinality(v_ids)" }}, pgqueue._now());
+		woken := pgqueue._wake_fitting(p_namespace, v_keys, {{ template "lookahead" "cardinality(v_ids)" }}, pgqueue._now());
 	end if;
 end
 $$;

@@ -6,15 +6,16 @@
 --
 -- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. After a timeout, the function
 -- calls itself for each half of p_requests, so that in the end only the contended keys are omitted.
-create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint, p_lock_timeout text)
-returns pgqueue._asking[]
+create or replace function pgqueue._add_resource_keys(
+	p_namespace text, p_requests pgqueue._slot_request[], p_fence bigint, p_lock_timeout text)
+returns pgqueue._slot_request[]
 language plpgsql
 volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
 	v_half constant integer := cardinality(p_requests) / 2;
-	v_added pgqueue._asking[];
+	v_added pgqueue._slot_request[];
 begin
 	perform pgqueue._set_lock_timeout(p_lock_timeout);
 	with added as (
@@ -23,7 +24,7 @@ begin
 		on conflict do nothing
 		returning key, holders
 	)
-	select array_agg(row(a.key, a.holders)::pgqueue._asking) into v_added from added a;
+	select array_agg(row(a.key, a.holders)::pgqueue._slot_request) into v_added from added a;
 	perform pgqueue._set_lock_timeout(v_lock_timeout);
 	return v_added;
 exception when lock_not_available then

@@ -3,15 +3,15 @@
 -- the attempt still occupies.
 -- p_default_start: when the attempt started, if it has the default cost, for which a claim writes no row in resource_charge.
 create or replace function pgqueue._adjust_charge(
-	p_namespace text, p_capacity pgqueue._room, p_task_id uuid, p_lease_number integer, p_default_start timestamptz, p_total integer,
-	p_now timestamptz)
+	p_namespace text, p_capacity pgqueue._key_capacity, p_task_id uuid, p_lease_number integer, p_default_start timestamptz,
+	p_total integer, p_now timestamptz)
 returns void
 language plpgsql
 volatile
 as $$
 declare
 	v_key constant text := p_capacity.key;
-	v_place constant tid := p_capacity.place;
+	v_place constant tid := p_capacity.row_id;
 	v_fence constant bigint := greatest(p_capacity.fence, (extract(epoch from p_now) * 1000000)::bigint);
 	v_bucket timestamptz := pgqueue._rate_bucket(p_capacity.per, p_now);
 	v_charged integer;

@@ -1,6 +1,6 @@
 -- Applies the limits of resource keys to p_tasks, which a claim has picked from p_queue but not started (see README.md). It starts those
 -- that fit, and returns the claim with only started tasks in its field "tasks". p_round: see _screen_claim.
-create or replace function pgqueue._admit(p_claim pgqueue._claiming, p_queue text, p_tasks pgqueue._contender[], p_round integer)
+create or replace function pgqueue._admit(p_claim pgqueue._claiming, p_queue text, p_tasks pgqueue._candidate[], p_round integer)
 returns pgqueue._claiming
 language plpgsql
 volatile
@@ -17,12 +17,12 @@ declare
 	v_tasks pgqueue.claimed_task[] := array[]::pgqueue.claimed_task[];
 	v_next integer := 1;
 begin
-	-- Close the gate (see _await_gate) if the tasks come from lines, or if this claim is slow. Slow claims that overlap would take each
-	-- other for stalled, and blocking their keys' tasks would slow the server further.
-	if v_only_limited and ((p_tasks[1 + cardinality(p_tasks) / 2]).line_key is not null
+	-- Take the peer lock (see _await_peer_lock) if the tasks come from wait lists, or if this claim is slow. Slow claims that overlap would
+	-- take each other for stalled, and blocking their keys' tasks would slow the server further.
+	if v_only_limited and ((p_tasks[1 + cardinality(p_tasks) / 2]).wait_key is not null
 		or pgqueue._now() - c.now > interval '20 ms' + interval '0.1 ms' * cardinality(p_tasks)) then
-		v_alone := pgqueue._close_gate(c.gate);
-		if not v_alone and c.queued is null then -- a peer has closed it since this poll began, so come back and wait there
+		v_alone := pgqueue._take_peer_lock(c.peer_lock);
+		if not v_alone and c.queued is null then -- a peer has taken it since this poll began, so come back and wait for it
 			c.tasks := v_tasks;
 			c.exclusive := true;
 			c.yielding := true;
@@ -32,9 +32,9 @@ begin
 	end if;
 	v_result := pgqueue._serve_keys(c, p_tasks, p_round);
 
-	-- Also close it if claims are piling up on a key that they share.
+	-- Also take it if claims are piling up on a key that they share.
 	if v_result.slow and v_only_limited and (p_tasks[1]).keys && (p_tasks[cardinality(p_tasks)]).keys then
-		v_alone := pgqueue._close_gate(c.gate);
+		v_alone := pgqueue._take_peer_lock(c.peer_lock);
 	end if;
 	v_started := v_result.started;
 	foreach v_task in array c.tasks loop
@@ -55,19 +55,19 @@ begin
 	end if;
 
 	-- A claim that keeps meeting blocked tasks has found a backlog, which it blocks in bulk. Of a fleet's polls, only the one that
-	-- has closed the gate does that. The others would have to step over all its rows, so they come back and wait for it.
+	-- holds the peer lock does that. The others would have to step over all its rows, so they come back and wait for it.
 	if 2 * cardinality(v_result.blocked) > cardinality(p_tasks) and v_more then
 		v_limit := case when p_round = 2 then 50 when p_round = 3 then 700 end;
 		if v_only_limited then
-			v_alone := pgqueue._close_gate(c.gate);
+			v_alone := pgqueue._take_peer_lock(c.peer_lock);
 		end if;
 		if not v_alone then
 			c.yielding := true;
 		elsif v_limit is not null then
-			if pgqueue._block_backlog(c.namespace, c.task_names, v_result.rooms, v_result.blocked, v_result.keys, v_limit, c.now)
+			if pgqueue._block_backlog(c.namespace, c.task_names, v_result.capacities, v_result.blocked, v_result.keys, v_limit, c.now)
 					>= greatest(256, 10 * c.max_tasks) then -- commit, because others may be waiting for the keys
 				c.yielding := true;
-				c.notify := c.notify || case when c.gate is null then array[p_queue] end;
+				c.notify := c.notify || case when c.peer_lock is null then array[p_queue] end;
 			end if;
 		end if;
 	end if;

@@ -5,19 +5,32 @@
 -- to do, because a slow commit can look the same, and setting the key's tasks aside for it would only add to the server's load.
 -- stalled: the keys that stalled transactions have locked.
 create or replace function pgqueue._await_resource_keys(
-	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._asking[], p_tasks integer,
-	out taken pgqueue._asking[], out fence bigint, out stalled text[])
+	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._slot_request[], p_tasks integer,
+	out taken pgqueue._slot_request[], out fence bigint, out stalled text[])
 returns record
 language plpgsql
 volatile
 as $$
 declare
+	v_busy boolean;
 	v_limit text := '50ms';
 	v_lock_timeout text;
 	v_locked bigint;
 	v_lockers jsonb;
 begin
-	loop
+	-- Lock the keys up to the first that needs a wait. A wait needs a subtransaction, whose lock makes the row's update create a multixact.
+	perform from unnest(p_requests) a
+	left join lateral (
+		select true as locked from pgqueue.resource_key k
+		where k.namespace = p_namespace and k.key = a.key and pgqueue._lockable(k.xmin, k.xmax, k.tableoid, k.ctid)
+		limit 1
+		for no key update skip locked
+	) l on true
+	where case when l.locked then false
+		else (select true from pgqueue.resource_key k where k.namespace = p_namespace and k.key = a.key limit 1) end
+	limit 1;
+	v_busy := found;
+	while v_busy loop
 		begin
 			v_lock_timeout := pgqueue._swap_lock_timeout(v_limit);
 			select count(*), max(l.fence) into v_locked, fence

@@ -1,14 +1,14 @@
--- Decides which key a blocked task with the costs p_costs waits for. It holds up the tasks behind it in the line of a rate, so it waits
--- there only if nothing else blocks it, and then for the rate that may take longest.
+-- Decides which key a blocked task with the costs p_costs waits for. It holds up the tasks behind it in the wait list of a rate, so it
+-- waits there only if nothing else blocks it, and then for the rate that may take longest.
 -- p_full: the indexes in p_capacities of the keys that block the task. p_short: those of them that have too little of their rate left.
 --
 -- The fields of the result are:
 -- reason: the wait reason, if the task is oversized (see _oversized_wait).
 -- short: whether the chosen key is among p_short.
--- delay: the longest period of the rates in p_short, or zero. It is null if waiting in line cannot help, because the task is oversized, or
+-- delay: the longest period of the rates in p_short, or zero. It is null if waiting cannot help, because the task is oversized, or
 -- a key is closed or has no capacity.
 create or replace function pgqueue._choose_wait(
-	p_task_id uuid, p_costs jsonb, p_capacities pgqueue._room[], p_full integer[], p_short integer[], p_now timestamptz)
+	p_task_id uuid, p_costs jsonb, p_capacities pgqueue._key_capacity[], p_full integer[], p_short integer[], p_now timestamptz)
 returns pgqueue._cost_wait
 language plpgsql
 stable
@@ -17,8 +17,8 @@ declare
 	v_index integer;
 	v_closed text;
 	v_busy text;
-	v_slowest pgqueue._room;
-	r pgqueue._room;
+	v_slowest pgqueue._key_capacity;
+	r pgqueue._key_capacity;
 begin
 	foreach v_index in array p_full loop
 		r := p_capacities[v_index];

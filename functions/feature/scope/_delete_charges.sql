@@ -1,5 +1,5 @@
 -- Deletes the rows of resource_charge whose tasks no longer hold the keys p_capacities, which the caller has locked.
-create or replace function pgqueue._delete_charges(p_namespace text, p_capacities pgqueue._room[])
+create or replace function pgqueue._delete_charges(p_namespace text, p_capacities pgqueue._key_capacity[])
 returns void
 language plpgsql
 volatile

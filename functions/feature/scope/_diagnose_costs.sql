@@ -6,7 +6,7 @@ stable
 as $$
 declare
 	v_keys constant text[] := pgqueue._oversized_keys(p_namespace, null, 3);
-	v_capacities pgqueue._room[];
+	v_capacities pgqueue._key_capacity[];
 begin
 	if v_keys is null then
 		return;

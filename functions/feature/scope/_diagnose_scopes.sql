@@ -67,7 +67,7 @@ begin
 				'namespace => ' || quote_literal(p_namespace)))
 		end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
-	cross join lateral pgqueue._resource_capacity(p_namespace, array[row(b.key, '{}')::pgqueue._asking], p_now) l
+	cross join lateral pgqueue._resource_capacity(p_namespace, array[row(b.key, '{}')::pgqueue._slot_request], p_now) l
 	cross join lateral (
 		select case
 			when l.closed_until > p_now then 'closed'

@@ -1,5 +1,5 @@
 -- Returns a JSON object that maps each key of p_requests that another transaction has locked to that transaction. It keeps no lock.
-create or replace function pgqueue._key_lockers(p_namespace text, p_requests pgqueue._asking[])
+create or replace function pgqueue._key_lockers(p_namespace text, p_requests pgqueue._slot_request[])
 returns jsonb
 language plpgsql
 volatile

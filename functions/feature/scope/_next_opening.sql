@@ -1,8 +1,8 @@
--- Returns when the passing of time next gives a resource key more room, or null if only an outcome can.
+-- Returns when the passing of time next gives a resource key more free capacity, or null if only an outcome can.
 --
 -- For a rate, the time is rounded up to 2% of its period, but at most to 0.1 seconds, so that one step of the sweep serves many tasks and
 -- keys. While most of the rate is unused and the sweep finds no task to wake (p_woke), it is at least 0.1 seconds away.
-create or replace function pgqueue._next_opening(p_room pgqueue._room, p_woke boolean, p_now timestamptz)
+create or replace function pgqueue._next_opening(p_room pgqueue._key_capacity, p_woke boolean, p_now timestamptz)
 returns timestamptz
 language plpgsql
 stable

@@ -1,7 +1,7 @@
 -- Records in resource_charge what _record_starts has charged the starting tasks that have costs, so that report_usage can refund exactly
--- that, even if the key's limits change meanwhile. p_costs: see _save_rooms.
+-- that, even if the key's limits change meanwhile. p_costs: see _save_capacities.
 create or replace function pgqueue._record_charges(
-	p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._room[], p_costs jsonb, p_now timestamptz)
+	p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz)
 returns void
 language plpgsql
 volatile
@@ -18,7 +18,7 @@ begin
 		array_agg((p_costs -> i::text -> r.key)::integer), array_agg(pgqueue._rate_bucket(r.per, p_now))
 	into v_keys, v_ids, v_numbers, v_costs, v_buckets
 	from unnest(p_capacities) r
-	cross join lateral unnest(r.asking) i
+	cross join lateral unnest(r.requesters) i
 	where r.per is not null and p_costs -> i::text ? r.key;
 	if v_keys is null then
 		return;

@@ -4,10 +4,10 @@
 					where s.namespace = p_namespace and s.key = k.key and s.locker = k.xmax::text::bigint limit 1) is not null)
 {{- end -}}
 -- Of the keys p_keys, which a claim could not lock, returns those that a stalled transaction has locked or is inserting. The caller may put
--- p_tasks into their lines, because the function records the tasks' positions in resource_stall.
+-- p_tasks into their wait lists, because the function records the tasks' positions in resource_stall.
 -- p_stalled: see _await_resource_keys.
 create or replace function pgqueue._record_stalls(
-	p_namespace text, p_keys text[], p_stalled text[], p_tasks pgqueue._contender[], p_now timestamptz)
+	p_namespace text, p_keys text[], p_stalled text[], p_tasks pgqueue._candidate[], p_now timestamptz)
 returns text[]
 language plpgsql
 volatile
@@ -15,7 +15,7 @@ as $$
 declare
 	v_key text;
 	v_locker bigint;
-	v_lines pgqueue._line[];
+	v_lists pgqueue._wait_list[];
 	v_stalled text[];
 begin
 	for v_key, v_locker in
@@ -28,20 +28,20 @@ begin
 		where n.key = any (p_stalled) or l.known is not false
 	loop
 		v_stalled := v_stalled || v_key;
-		v_lines := array(
-			select distinct on (t.priority) row(t.queue, t.priority, t.run_after, t.id, null, null, null, null)::pgqueue._line
+		v_lists := array(
+			select distinct on (t.priority) row(t.queue, t.priority, t.run_after, t.id, null, null, null, null)::pgqueue._wait_list
 			from unnest(p_tasks) t
 			where v_key = any (t.keys)
 			order by t.priority, t.run_after, t.id);
 		-- An earlier row may cover these tasks. The lock keeps it from being deleted before they are visible.
 		perform from pgqueue.resource_stall s
 		where s.namespace = p_namespace and s.key = v_key and s.locker is not distinct from v_locker
-			and pgqueue._merge_lines(s.lines, v_lines, null) = s.lines
+			and pgqueue._merge_wait_lists(s.lines, v_lists, null) = s.lines
 		limit 1
 		for key share skip locked;
 		if not found then
 			insert into pgqueue.resource_stall (namespace, key, id, locker, lines, created_at)
-			values (p_namespace, v_key, gen_random_uuid(), v_locker, v_lines, p_now);
+			values (p_namespace, v_key, gen_random_uuid(), v_locker, v_lists, p_now);
 		end if;
 	end loop;
 	return v_stalled;

@@ -1,13 +1,13 @@
 -- Records task starts in resource_start, for each rate-limited resource key in p_capacities. In each element of p_capacities, the field
--- "asking" lists the key's tasks that start now. Starts are counted in time buckets, each 1% as long as the rate's period.
--- p_costs: see _save_rooms.
+-- "requesters" lists the key's tasks that start now. Starts are counted in time buckets, each 1% as long as the rate's period.
+-- p_costs: see _save_capacities.
 --
 -- The function also deletes the buckets that have become two periods old since the key's previous start. It does not look further back,
 -- where an old snapshot may keep any number of dead index entries.
 --
 -- A key without a new start keeps its buckets. A stalled claim may still need them, and only a much later start tells it that some are
 -- missing (see _read_rates).
-create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_costs jsonb, p_now timestamptz)
+create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz)
 returns void
 language plpgsql
 volatile
@@ -21,13 +21,14 @@ declare
 	v_expired tid[];
 begin
 	select array_agg(r.key), array_agg(pgqueue._rate_bucket(r.per, p_now)),
-		array_agg(cardinality(r.asking)), array_agg(2 * p.length),
-		array_agg((select coalesce(sum((p_costs -> i::text -> r.key)::integer - 1), 0) from unnest(r.asking) i where p_costs is not null))
+		array_agg(cardinality(r.requesters)), array_agg(2 * p.length),
+		array_agg((select coalesce(sum((p_costs -> i::text -> r.key)::integer - 1), 0) from unnest(r.requesters) i
+			where p_costs is not null))
 	into v_keys, v_times, v_starts, v_kept, v_extras
 	from unnest(p_capacities) r
 	-- Convert the period to seconds, because the length of a day would depend on the session's time zone.
 	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length)
-	where r.per is not null and r.asking <> '{}';
+	where r.per is not null and r.requesters <> '{}';
 	select array_agg(k.row_id) into v_expired
 	from unnest(v_keys, v_kept) i (key, kept)
 	cross join lateral (

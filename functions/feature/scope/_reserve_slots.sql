@@ -15,7 +15,7 @@
 --   - Its reservations last longer by the period that it may have to wait, but end when a claim finds that it no longer qualifies.
 -- p_blocked: all tasks that the claim has picked but not started.
 create or replace function pgqueue._reserve_slots(
-	p_namespace text, p_capacities pgqueue._room[], p_blocked uuid[], p_waits pgqueue._cost_wait[], p_now timestamptz)
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_blocked uuid[], p_waits pgqueue._cost_wait[], p_now timestamptz)
 returns void
 language plpgsql
 volatile
@@ -32,11 +32,12 @@ begin
 	select array_agg(r.key), array_agg(f.id), array_agg(v_until + coalesce(f.delay, '0')) into v_keys, v_ids, v_untils
 	from unnest(p_capacities) r
 	cross join lateral (
-		select v_waits ? r.first_id::text or r.first_cost > 1 and r.first_id = any (r.asking) and (r.first_id = any (p_blocked)) is not true
+		select v_waits ? r.first_id::text
+			or r.first_cost > 1 and r.first_id = any (r.requesters) and (r.first_id = any (p_blocked)) is not true
 	) e (ended)
 	left join lateral (
 		select t.id, w.delay
-		from unnest(r.asking) i (id)
+		from unnest(r.requesters) i (id)
 		cross join lateral (
 			select o.id, o.priority, o.run_after, o.status, pgqueue._cost(o.policy -> 'resource_costs', r.key) as cost,
 				cardinality(o.resource_keys) > 1 and o.run_after < p_now - interval '1 minute' as starving, v_waits -> o.id::text as wait

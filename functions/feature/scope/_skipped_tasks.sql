@@ -1,7 +1,7 @@
--- Returns the rows of up to 100 tasks that the lines of p_rooms have skipped for 2 seconds, although their key has room, or null. The
--- sweep wakes them, so that claims move them to the line of the key that really blocks them, where users expect to see them. This pace
--- bounds the cost of moving them back.
-create or replace function pgqueue._skipped_tasks(p_namespace text, p_rooms pgqueue._room[], p_now timestamptz)
+-- Returns the rows of up to 100 tasks that the wait lists of p_capacities have skipped for 2 seconds, although their key has free capacity,
+-- or null. The sweep wakes them, so that claims move them to the wait list of the key that really blocks them, where users expect to see
+-- them. This pace bounds the cost of moving them back.
+create or replace function pgqueue._skipped_tasks(p_namespace text, p_capacities pgqueue._key_capacity[], p_now timestamptz)
 returns tid[]
 language plpgsql
 stable
@@ -13,16 +13,16 @@ begin
 	select array_agg(n.row_id) filter (where n.skipped) into v_rows
 	from (
 		select f.row_id, not f.claimable and l.other_key = any (f.resource_keys) as skipped
-		from unnest(p_rooms) r
-		cross join lateral unnest(r.lines) l
-		cross join lateral (select o.requeued_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.scout limit 1) s
+		from unnest(p_capacities) r
+		cross join lateral unnest(r.wait_lists) l
+		cross join lateral (select o.requeued_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.proxy limit 1) s
 		cross join lateral (
 			select t.ctid as row_id, t.claimable, t.resource_keys from pgqueue.task_live t
-			where s.requeued_at <= v_since and {{ template "in line" "r.key" }}
+			where s.requeued_at <= v_since and {{ template "in wait list" "r.key" }}
 				and (t.run_after, t.id) >= (l.due, l.id)
 			order by t.run_after, t.id limit 100
 		) f
-		where r.free > 0 and l.scout is not null
+		where r.free > 0 and l.proxy is not null
 		limit 100
 	) n;
 	return v_rows;

@@ -1,8 +1,9 @@
--- Wakes the tasks whose resource key has got room without an outcome, or whose wake-up an outcome has missed.
+-- Wakes the tasks whose resource key has gained free capacity without an outcome, or whose wake-up an outcome has missed.
 --
--- A searching step visits the next 1000 keys that have lines. The other steps revisit the keys that the last search found, which _wake_step
--- saves in the row 'search' of the table chore. For the 1000 keys that reopen soonest, the cursor "openings" has that time. A step that
--- runs because of such a time visits only the keys that are due, so a rate costs the same however many other keys have lines.
+-- A searching step visits the next 1000 keys that have wait lists. The other steps revisit the keys that the last search found, which
+-- _wake_step saves in the row 'search' of the table chore. For the 1000 keys that reopen soonest, the cursor "openings" has that time. A
+-- step that runs because of such a time visits only the keys that are due, so a rate costs the same however many other keys have wait
+-- lists.
 create or replace function pgqueue._sweep_resource_keys(p_sweep pgqueue._sweep)
 returns pgqueue._sweep
 language plpgsql
@@ -32,7 +33,7 @@ begin
 	if v_keys = '{}' and v_openings is null then
 		return s;
 	end if;
-	v_batch := pgqueue._run_batch(v_namespace, case when v_visiting then 'check lines' else 'wake' end, v_keys, s.now);
+	v_batch := pgqueue._run_batch(v_namespace, case when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
@@ -41,8 +42,10 @@ begin
 		order by 2, 1
 		limit 1000
 	) o;
-	s.cursors := s.cursors - 'openings' || jsonb_strip_nulls(
-		jsonb_build_object('openings', v_openings, 'keys visited', case when v_visiting then s.now end));
+	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
+		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
+		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
+			else s.cursors -> 'polls' end));
 	s.next_due := least(s.next_due, v_next - s.now);
 	if not v_visiting or s.cursors ->> 'resource keys' is not null then
 		s.more := true;

@@ -5,13 +5,14 @@
 --
 -- taken: the requests whose keys were locked or inserted. fence: the last task's token.
 create or replace function pgqueue._take_resource_keys(
-	p_namespace text, p_requests pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
+	p_namespace text, p_requests pgqueue._slot_request[], p_tasks integer, p_now timestamptz,
+	out taken pgqueue._slot_request[], out fence bigint)
 returns record
 language plpgsql
 volatile
 as $$
 declare
-	v_missing pgqueue._asking[];
+	v_missing pgqueue._slot_request[];
 	v_stalled boolean;
 begin
 	select coalesce(array_agg(a) filter (where l.fence is not null), '{}'), array_agg(a) filter (where l.fence is null),

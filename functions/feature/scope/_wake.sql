@@ -9,7 +9,7 @@ as $$
 declare
 	v_now constant timestamptz := pgqueue._now();
 	v_key record;
-	v_lines pgqueue._line[];
+	v_lists pgqueue._wait_list[];
 	v_keys text[];
 	v_slots bigint[];
 	v_others text[];
@@ -24,25 +24,25 @@ begin
 		) k on true
 	loop
 		continue when v_key.rate_bound;
-		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).scout is null) is not true then
-			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one line
+		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).proxy is null) is not true then
+			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one wait list
 		elsif cardinality(v_key.lines) = 1 then
-			v_lines := array_append(v_lines, v_key.lines[1]);
+			v_lists := array_append(v_lists, v_key.lines[1]);
 			v_keys := array_append(v_keys, v_key.key);
 			v_slots := array_append(v_slots, v_key.slots);
 		end if;
 	end loop;
-	if v_lines is not null then
+	if v_lists is not null then
 		with woken as (
 			update pgqueue.task_live u
 			set claimable = true, requeued_at = v_now
 			where u.namespace = p_namespace and u.ctid = any (array(
 				select n.row_id
-				from rows from (unnest(v_keys), unnest(v_slots), unnest(v_lines)) l (key, slots)
+				from rows from (unnest(v_keys), unnest(v_slots), unnest(v_lists)) l (key, slots)
 				cross join lateral (
 					select t.ctid as row_id
 					from pgqueue.task_live t
-					where {{ template "in line" "l.key" }}
+					where {{ template "in wait list" "l.key" }}
 						and (t.run_after, t.id) >= (l.due, l.id) and case when not t.claimable and t.status = 'READY'
 							and not pgqueue._just_expired(t.expires_at, v_now)
 							then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end
@@ -58,6 +58,6 @@ begin
 				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q);
 		end if;
 	end if;
-	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "line lookahead" "cardinality(p_keys)" }}, v_now);
+	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, v_now);
 end
 $$;

@@ -1,6 +1,6 @@
 -- Makes the tasks at p_rows claimable, and returns the queues to notify. Skips locked tasks, and those that wait for anything but a claim's
--- reason. p_in_line: whether the tasks keep their places in the lines of their resource keys.
-create or replace function pgqueue._wake_tasks(p_namespace text, p_rows tid[], p_in_line boolean)
+-- reason. p_keep_listed: whether the tasks keep their places in the wait lists of their resource keys.
+create or replace function pgqueue._wake_tasks(p_namespace text, p_rows tid[], p_keep_listed boolean)
 returns text[]
 language plpgsql
 volatile
@@ -12,7 +12,7 @@ declare
 begin
 	with woken as (
 		update pgqueue.task_live t
-		set claimable = true, waits_for = case when p_in_line and pgqueue._is_wait(t.waits_for, 'key') then t.waits_for end,
+		set claimable = true, waits_for = case when p_keep_listed and pgqueue._is_wait(t.waits_for, 'key') then t.waits_for end,
 			requeued_at = case when t.claimable then t.requeued_at else v_now end
 		where t.namespace = p_namespace and t.ctid = any (array(
 			select o.ctid

@@ -16,7 +16,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
-		-- The scope named * holds a default capacity, and is created only by an upgrade (see _read_rooms). A caller may remove this
+		-- The scope named * holds a default capacity, and is created only by an upgrade (see _read_capacities). A caller may remove this
 		-- scope but not declare it. _scope_error always rejects the name *, so when the call removes this scope (it passes no capacity and
 		-- no rate), validate only the namespace.
 		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0

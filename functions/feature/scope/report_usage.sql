@@ -22,7 +22,7 @@ declare
 	v_keys text[];
 	v_key text;
 	v_locked boolean;
-	v_capacity pgqueue._room;
+	v_capacity pgqueue._key_capacity;
 	v_waited text[];
 begin
 	if v_error is not null then
@@ -55,7 +55,7 @@ begin
 		perform pgqueue._adjust_charge(v_namespace, v_capacity, report_usage.task_id, report_usage.lease_number,
 			case when v_task.costs -> v_capacity.key is null then v_task.started_at end, (report_usage.usage -> v_capacity.key)::integer,
 			v_now);
-		if cardinality(v_capacity.lines) > 0 then
+		if cardinality(v_capacity.wait_lists) > 0 then
 			v_waited := v_waited || v_capacity.key;
 		end if;
 	end loop;

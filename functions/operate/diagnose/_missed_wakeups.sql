@@ -3,7 +3,7 @@
 --
 -- To avoid false alarms, the function leaves out the cases in which a task may be waiting correctly:
 -- - It returns nothing unless wake_step has recently finished a pass over all keys that have waiting tasks.
--- - It skips keys that have a rate limit, a stalled locker, a line with a scout, or a slot reserved for a task (see _reserve_slots).
+-- - It skips keys that have a rate limit, a stalled locker, a wait list with a proxy, or a slot reserved for a task (see _reserve_slots).
 -- - It skips a key if the waiting task's queue has a due, claimable task. That other task may have been woken to use the key, and not have
 --   been claimed yet.
 create or replace function pgqueue._missed_wakeups(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
@@ -20,9 +20,9 @@ begin
 	for key in
 		select r.key
 		from pgqueue._waiting_keys(p_namespace, null, p_keys) k (key)
-		cross join lateral pgqueue._resource_capacity(p_namespace, array[row(k.key, '{}')::pgqueue._asking], p_now) r
+		cross join lateral pgqueue._resource_capacity(p_namespace, array[row(k.key, '{}')::pgqueue._slot_request], p_now) r
 		where r.free > 0 and r.per is null and r.first_id is null and r.stalls = '{}'
-			and not exists (select from unnest(r.lines) l where l.scout is not null)
+			and not exists (select from unnest(r.wait_lists) l where l.proxy is not null)
 	loop
 		return query
 		select w.id, key, f.since

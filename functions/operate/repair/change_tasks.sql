@@ -83,8 +83,8 @@ begin
 		from unnest(v_ids) i (id)
 		cross join lateral (
 			-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. There are two reasons. Only due
-			-- tasks are allowed to wait for a key, and this change might postpone the task. Also, the key's lines (see the type _line)
-			-- would not cover a task whose queue, priority or start time has changed.
+			-- tasks are allowed to wait for a key, and this change might postpone the task. Also, the key's wait lists (see the type
+			-- _wait_list) would not cover a task whose queue, priority or start time has changed.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

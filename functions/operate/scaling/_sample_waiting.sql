@@ -7,8 +7,8 @@ stable
 as $$
 declare
 	v_keys text[];
-	v_capacities pgqueue._room[];
-	v_heads pgqueue._contender[];
+	v_capacities pgqueue._key_capacity[];
+	v_heads pgqueue._candidate[];
 	v_queues text[];
 	v_ids uuid[];
 begin
@@ -37,13 +37,13 @@ begin
 		end if;
 	end if;
 	v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r
-		where cardinality(r.lines) > 0 and r.free > 0);
+		where cardinality(r.wait_lists) > 0 and r.free > 0);
 	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;
-	v_heads := pgqueue._line_heads(p_namespace, v_capacities, 1 + p_limit / cardinality(v_capacities), p_now, null, null, null);
+	v_heads := pgqueue._wait_list_heads(p_namespace, v_capacities, 1 + p_limit / cardinality(v_capacities), p_now, null, null, null, null);
 	v_queues := pgqueue._unpaused_queues(p_namespace, coalesce(p_queues, array(select distinct h.queue::text from unnest(v_heads) h)));
-	v_ids := array(select h.id from unnest(v_heads) h where not h.awake and h.queue = any (v_queues) limit 2 * p_limit);
+	v_ids := array(select h.id from unnest(v_heads) h where not h.claimable and h.queue = any (v_queues) limit 2 * p_limit);
 	return (
 		select coalesce(jsonb_agg({{ template "limited task" "t" }} order by t.priority desc, t.run_after, t.id), '[]')
 		from unnest(v_ids) i (id)

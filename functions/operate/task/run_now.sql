@@ -64,8 +64,8 @@ begin
 				perform pgqueue._move_deadline(v_namespace, v_id, v_due, p_only_sleeps => true);
 			end if;
 			if v_in_line then
-				-- The new due time may be in the future, and a task that is not due must not stay in line for a resource key, where it
-				-- could hold up tasks that are due. So remove the wait. The next claim of the task checks the key's limits again.
+				-- The new due time may be in the future, and a task that is not due must not stay in the wait list of a resource key, where
+				-- it could hold up tasks that are due. So remove the wait. The next claim of the task checks the key's limits again.
 				perform pgqueue._set_waits(v_namespace, v_id, null);
 				v_result.waits_for := null;
 			end if;

@@ -1,33 +1,27 @@
 {{- /* The stored state of the resource key that is the argument. It moves to resource_state with its eighth write (see _save_holders). For
 a row of resource_key, "writes" is capped at 7, so that a value of 8 or more says which table row_id belongs to. */ -}}
 {{- define "key state" -}}
-(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound
+(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound, o.below_limit_since
 			from pgqueue.resource_state o where o.namespace = p_namespace and o.key = {{ . }}
 			order by o.epoch desc limit 1)
 			union all
-			select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound
+			select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound, o.below_limit_since
 			from pgqueue.resource_key o where o.namespace = p_namespace and o.key = {{ . }}
 			limit 1
 {{- end -}}
--- Returns the limits and current state of each resource key in p_requests. The main fields are:
--- asking: the tasks that request the key, copied from p_requests.
--- holders: the RUNNING tasks that hold the key. ended: the recorded holders that no longer do.
--- free: how many tasks may start in addition to the holders, if each costs 1.
--- opens_at: when tasks may start again, if close_scope has closed the key. For this, budget and grows_at, see also _read_rates.
--- lines, stalls: see _complete_lines. first_id and its relatives: see _read_reservations.
--- place: the ctid of the row that stores the key's state.
---
+-- Returns the limits and current state of each resource key in p_requests, whose tasks become its requesters.
 -- The result is current only if the caller locked the keys' rows in an earlier statement.
 --
--- p_estimate: while half of a key's capacity is certainly free, check only three recorded holders for each asking task, and move them to
+-- p_estimate: while half of a key's capacity is certainly free, check only three recorded holders for each requester, and move them to
 -- the end of the list. The others count as running, so "free" can be too low, but the work does not grow with the number of running tasks.
-create or replace function pgqueue._read_rooms(p_namespace text, p_requests pgqueue._asking[], p_now timestamptz, p_estimate boolean)
-returns pgqueue._room[]
+create or replace function pgqueue._read_capacities(
+	p_namespace text, p_requests pgqueue._slot_request[], p_now timestamptz, p_estimate boolean)
+returns pgqueue._key_capacity[]
 language plpgsql
 stable
 as $$
 declare
-	v_rooms pgqueue._room[] := array[]::pgqueue._room[];
+	v_capacities pgqueue._key_capacity[] := array[]::pgqueue._key_capacity[];
 	v_key record;
 	v_unknown text[];
 	v_incomplete boolean;
@@ -35,7 +29,7 @@ declare
 	v_rated boolean;
 begin
 	for v_key in
-		select a.key, a.tasks, l.*, k.row_id, k.writes, k.first_id, k.first_until, k.fence, k.lines, h.*,
+		select a.key, a.tasks, l.*, k.row_id, k.writes, k.first_id, k.first_until, k.fence, k.lines, k.below_limit_since, h.*,
 			array(select o.id from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key) as stalls
 		from unnest(p_requests) a
 		cross join lateral (
@@ -69,32 +63,33 @@ begin
 			) t on true
 		) h
 	loop
-		v_rooms := array_append(v_rooms, row(v_key.key,
+		v_capacities := array_append(v_capacities, row(v_key.key, v_key.tasks,
 			case when v_key.closed_until > p_now then 0 else v_key.capacity - cardinality(v_key.holders) end,
-			case when v_key.closed_until > p_now then v_key.closed_until end, v_key.per, v_key.row_id, v_key.holders, v_key.tasks,
-			null, null, case when v_key.first_until > p_now then v_key.first_id end, v_key.capacity, v_key.rate, v_key.closed_until,
-			v_key.writes, v_key.fence, null, null, coalesce(v_key.lines, '{}'), v_key.stalls, v_key.ended, null)::pgqueue._room);
+			v_key.capacity, v_key.rate, v_key.per, v_key.closed_until, case when v_key.closed_until > p_now then v_key.closed_until end,
+			v_key.row_id, v_key.writes, v_key.fence, v_key.holders, v_key.ended,
+			coalesce(v_key.lines, '{}'), v_key.stalls, v_key.below_limit_since, case when v_key.first_until > p_now then v_key.first_id end,
+			null, null, null, null, null)::pgqueue._key_capacity);
 		if v_key.lines is null or v_key.writes = 0 then -- a new row may replace one that was pruned while tasks waited
 			v_unknown := array_append(v_unknown, v_key.key);
 		end if;
-		if cardinality(v_key.lines) > 1 or (v_key.lines[1]).scout is not null or cardinality(v_key.stalls) > 0 then
+		if cardinality(v_key.lines) > 1 or (v_key.lines[1]).proxy is not null or cardinality(v_key.stalls) > 0 then
 			v_incomplete := true;
 		end if;
 		v_reserved := v_reserved or v_key.first_until > p_now;
 		v_rated := v_rated or v_key.rate is not null;
 	end loop;
 	if v_unknown is not null then
-		v_rooms := pgqueue._find_lines(p_namespace, v_rooms, v_unknown);
+		v_capacities := pgqueue._find_wait_lists(p_namespace, v_capacities, v_unknown);
 	end if;
 	if v_incomplete then
-		v_rooms := pgqueue._complete_lines(p_namespace, v_rooms);
+		v_capacities := pgqueue._complete_wait_lists(p_namespace, v_capacities);
 	end if;
 	if v_reserved then
-		v_rooms := pgqueue._read_reservations(p_namespace, v_rooms, p_now);
+		v_capacities := pgqueue._read_reservations(p_namespace, v_capacities, p_now);
 	end if;
 	if v_rated then
-		v_rooms := pgqueue._read_rates(p_namespace, v_rooms, p_now);
+		v_capacities := pgqueue._read_rates(p_namespace, v_capacities, p_now);
 	end if;
-	return v_rooms;
+	return v_capacities;
 end
 $$;

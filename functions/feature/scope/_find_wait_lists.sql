@@ -1,18 +1,18 @@
 {{- $first := `select t.queue, t.priority::integer, t.run_after, t.id from pgqueue.task_live t
 				where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(h.key)` -}}
--- Part of _read_rooms. Finds the lines of p_keys, which no claim has recorded, by a loose scan of task_wait_idx that passes all of their
--- dead entries.
-create or replace function pgqueue._find_lines(p_namespace text, p_rooms pgqueue._room[], p_keys text[])
-returns pgqueue._room[]
+-- Part of _read_capacities. Finds the wait lists of p_keys, which no claim has recorded, by a loose scan of task_wait_idx that passes all
+-- of their dead entries.
+create or replace function pgqueue._find_wait_lists(p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[])
+returns pgqueue._key_capacity[]
 language plpgsql
 stable
 as $$
 declare
 	v_indexes jsonb;
 	v_key text;
-	v_lines pgqueue._line[];
+	v_lists pgqueue._wait_list[];
 begin
-	for v_key, v_lines in
+	for v_key, v_lists in
 		with recursive head (key, queue, priority, due, id) as (
 			select k.key, text '' collate "C", null::integer, null::timestamptz, null::uuid
 			from unnest(p_keys) k (key)
@@ -28,17 +28,17 @@ begin
 				limit 1
 			) n
 		)
-		select h.key, array_agg(row(h.queue, h.priority, h.due, h.id, null, null, null, null)::pgqueue._line
+		select h.key, array_agg(row(h.queue, h.priority, h.due, h.id, null, null, null, null)::pgqueue._wait_list
 			order by h.queue, h.priority desc)
 		from head h
 		where h.id is not null
 		group by h.key
 	loop
 		if v_indexes is null then
-			select jsonb_object_agg(r.key, r.ordinality) into v_indexes from unnest(p_rooms) with ordinality r;
+			select jsonb_object_agg(r.key, r.ordinality) into v_indexes from unnest(p_capacities) with ordinality r;
 		end if;
-		p_rooms[(v_indexes -> v_key)::integer].lines := v_lines;
+		p_capacities[(v_indexes -> v_key)::integer].wait_lists := v_lists;
 	end loop;
-	return p_rooms;
+	return p_capacities;
 end
 $$;

@@ -1,0 +1,56 @@
+-- For the workers that do not listen, which would otherwise notice a key's opening only at their next periodic poll. p_openings maps keys
+-- to their _next_opening. Returns an object for _poll_for_opening, or null. Each set of peers that could take one of the first 100 tasks of
+-- such a key's wait list has a member, named after its _peer_key:
+--
+-- at: the earliest of those openings.
+-- spread: the seconds over which the peers spread their polls. Each further peer adds 4% of the rate's period, so the first poll comes
+-- equally soon, and the polls cost the same, in a fleet of any size.
+create or replace function pgqueue._plan_polls(p_namespace text, p_openings jsonb, p_now timestamptz)
+returns jsonb
+language plpgsql
+stable
+as $$
+declare
+	v_peers record;
+	v_keys text[];
+	v_periods interval[];
+	v_lists pgqueue._wait_list[];
+	v_queues text[];
+	v_task_names text[];
+	v_at timestamptz;
+	v_period interval;
+	v_plan jsonb;
+begin
+	for v_peers in
+		select coalesce(l.queues, '{default}') as queues, coalesce(l.claim_filter, l.task_names) as names, l.batch_names, count(*) as size
+		from pgqueue.lease l
+		where l.namespace = p_namespace and l.closed_at is null and l.expires_at > p_now and l.poll_state = 'away'
+		group by 1, 2, 3
+	loop
+		if v_keys is null then
+			select array_agg(r.key), array_agg(coalesce(r.per, interval '1 second')), array_agg(l) into v_keys, v_periods, v_lists
+			from unnest(pgqueue._read_capacities(p_namespace,
+				pgqueue._no_slot_requests(array(select jsonb_object_keys(p_openings))), p_now, true)) r
+			cross join lateral unnest(r.wait_lists) l;
+		end if;
+		v_queues := v_peers.queues;
+		v_task_names := v_peers.names;
+		select min((p_openings ->> l.key)::timestamptz), min(l.per) into v_at, v_period
+		from rows from (unnest(v_keys), unnest(v_periods), unnest(v_lists)) l (key, per)
+		cross join lateral (
+			select from (
+				select t.name, t.policy from pgqueue.task_live t
+				where {{ template "in wait list" "l.key" }} and (t.run_after, t.id) >= (l.due, l.id)
+				order by t.run_after, t.id limit 100
+			) t
+			where (t.name = any (v_task_names)) is not false and pgqueue._is_capable(v_task_names, t.policy)
+			limit 1
+		) n
+		where v_queues && array[l.queue::text, '*'];
+		continue when v_at is null;
+		v_plan := coalesce(v_plan, '{}') || jsonb_build_object(pgqueue._peer_key(v_queues, v_task_names, v_peers.batch_names),
+			jsonb_build_object('at', v_at, 'spread', (v_peers.size - 1) * 0.04 * date_part('epoch', v_period)));
+	end loop;
+	return v_plan;
+end
+$$;

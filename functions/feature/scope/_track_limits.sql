@@ -1,0 +1,30 @@
+{{- /* Whether the claims of the last second have all left free capacity in the _key_capacity that is the argument. */ -}}
+{{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - interval '1 second'{{ end -}}
+-- Returns p_capacities with below_limit_since as it is after a claim. The claim has reached a key's limit if one more task, as expensive as
+-- any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see _save_capacities.
+create or replace function pgqueue._track_limits(p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz)
+returns pgqueue._key_capacity[]
+language plpgsql
+immutable
+parallel safe
+as $$
+declare
+	v_capacities pgqueue._key_capacity[] := array[]::pgqueue._key_capacity[];
+	r pgqueue._key_capacity;
+	v_reserved boolean;
+	v_reached boolean;
+begin
+	foreach r in array p_capacities loop
+		v_reserved := r.first_id is not null and r.first_id <> all (r.requesters);
+		v_reached := r.free <= cardinality(r.requesters) + v_reserved::integer;
+		if not v_reached and r.budget is not null and (p_costs is not null or v_reserved) then
+			v_reached := r.budget < case when v_reserved then r.first_cost else 0 end
+				+ (select coalesce(sum(pgqueue._cost(p_costs -> i::text, r.key)), 0) from unnest(r.requesters) i)
+				+ (select coalesce(max(pgqueue._cost(c.value, r.key)), 1) from jsonb_each(p_costs) c);
+		end if;
+		r.below_limit_since := case when not v_reached then least(r.below_limit_since, p_now) end;
+		v_capacities := array_append(v_capacities, r);
+	end loop;
+	return v_capacities;
+end
+$$;
