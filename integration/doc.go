@@ -13,7 +13,7 @@
 //	             Generated cases     linear*, fuzz_*, hammer
 //	lifecycle    Claims and leases   claim*, lease*, heartbeat, outcome*, result*, notify, wake_up, old_snapshot, startable
 //	             Maintenance         maintenance*, retention, archive*, namespace
-//	feature      Resource keys       scope_*
+//	feature      Resource keys       scope_*, progress_* (a model of progress and order)
 //	             Ordering            fairness*, sequence*, schedule*, expiry*
 //	             Workflows           group*, step*, children*, failure_*, await
 //	             Several at once     combined_*, pairs_* (see feature/pairs.md)

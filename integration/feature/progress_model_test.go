@@ -1,0 +1,50 @@
+package feature_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// A limit holds tasks back only while it is reached. The test simulates random histories of workers, backlogs and incidents, and checks
+// each poll against its own ledger. A task is overdue once it has been due, and all its keys have had free capacity, for B: 3 seconds, and
+// one more for each 5,000 pending tasks.
+//
+//   - Progress: no poll leaves a slot unused beside an overdue task that its worker can run, unless it returns a next_poll of 0.
+//   - Priority: no poll starts a task while it leaves such a task of a higher priority in the same queue.
+//   - Shares: no tenant gets more than a few turns ahead of one that has such a task (also J2 and J3).
+//   - No limit is exceeded.
+//
+// The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
+// Those beyond the sample need PGQUEUE_TEST_LONG=1.
+func TestS5_L1_J1_ProgressModel(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the stopped clock keeps its state on the coordinator")
+	t.Parallel()
+	for index := range slow.Size(28, 240) {
+		t.Run(fmt.Sprintf("%03d", index), func(t *testing.T) {
+			t.Parallel()
+			rng := slow.Rand(t, index)
+			history := drawProgressHistory(rng, index)
+			r := newProgressRun(t, history, rng)
+			defer func() {
+				t.Logf("%d starts and %d calls in %v; checks applied: %v", r.started, r.calls, r.now, r.applied)
+				if t.Failed() {
+					t.Logf("history %d:\n%v", index, history)
+				}
+			}()
+			r.run()
+			if r.started == 0 || len(r.applied) == 0 {
+				t.Error("the history has tested nothing")
+			}
+			for _, k := range r.keys {
+				if history.calm && k.freeSince > 0 {
+					t.Errorf("%v had no free capacity at %v, in a calm history", k.progressLimit, k.freeSince)
+				}
+			}
+			r.e.CheckNamespace(t)
+		})
+	}
+}
