@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -116,7 +115,7 @@ func (c *progressChecker) checkShares(w *progressWorkerPlan, started []*progress
 	starts := map[progressRotationID]map[string]int{}
 	var ids []progressRotationID
 	for _, task := range started {
-		id := progressRotationID{strings.Join(w.names, ","), task.queue, task.priority}
+		id := progressRotationID{w.types(), task.queue, task.priority}
 		if starts[id] == nil {
 			starts[id], ids = map[string]int{}, append(ids, id)
 		}

@@ -424,11 +424,8 @@ func (r *progressRun) keepOpen(w *progressWorker, tx pgx.Tx, started []*progress
 			}
 		}
 	}
-	sameSet := func(a, b []string) bool {
-		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
-	}
 	for _, peer := range r.workers {
-		if sameSet(peer.names, w.names) && sameSet(peer.queues, w.queues) {
+		if peer.types() == w.types() && slices.Equal(slices.Sorted(slices.Values(peer.queues)), slices.Sorted(slices.Values(w.queues))) {
 			peer.notUntil = r.now + time.Second
 		}
 	}

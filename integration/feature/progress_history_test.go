@@ -62,6 +62,14 @@ func (w *progressWorkerPlan) canRun(k *progressKind) bool {
 	return slices.Contains(w.queues, k.queue) && (w.names == nil || slices.Contains(w.names, k.name))
 }
 
+// types describes the worker's types, whatever their order.
+func (w *progressWorkerPlan) types() string {
+	if w.names == nil {
+		return "all types"
+	}
+	return fmt.Sprint(slices.Sorted(slices.Values(w.names)))
+}
+
 // progressIncident is a closure of limit.key, a new declaration of it, or a slow claim.
 type progressIncident struct {
 	what      string
@@ -146,8 +154,8 @@ func (g *progressGenerator) drawNames() {
 	}
 	for i, name := range g.names {
 		g.runs[name] = progressPick(g, 5*time.Millisecond, 50*time.Millisecond, 300*time.Millisecond)
-		if i > 0 && g.chance(50) {
-			g.runs[name] = progressPick(g, time.Second, 4*time.Second, 3*time.Minute, 3*time.Minute)
+		if i > 0 && g.chance(60) {
+			g.runs[name] = progressPick(g, time.Second, 4*time.Second, 3*time.Minute, 3*time.Minute, 3*time.Minute)
 		}
 	}
 }
@@ -166,14 +174,20 @@ func (g *progressGenerator) drawLimit(key string, rated bool) progressLimit {
 	return l
 }
 
-// drawWorkers draws a fleet. Its first worker stays throughout, and runs the first type in the first queue. Some types and queues may have
-// no worker.
+// drawWorkers draws a fleet. Its first worker stays throughout, and runs the first type in the first queue. In half of the fleets, each
+// worker has one type. Some types and queues may have no worker.
 func (g *progressGenerator) drawWorkers() {
+	specialized := g.chance(50)
 	for i := range progressPick(g, 2, 3, 3, 4, 5) {
 		w := g.newWorker(progressPick(g, 1, 1, 2, 2, 4, 10, 30))
 		w.names, w.queues = g.some(g.names, progressPick(g, 1, 1, 3)), g.some(g.queues, 3)
-		if g.chance(15) {
+		if specialized {
+			w.names = []string{g.names[i%len(g.names)]}
+		} else if g.chance(15) {
 			w.names = nil
+		}
+		if !slices.Contains(w.queues, g.queues[0]) && (i == 0 || g.chance(60)) {
+			w.queues = append(w.queues, g.queues[0])
 		}
 		switch {
 		case i == 0:
@@ -181,18 +195,15 @@ func (g *progressGenerator) drawWorkers() {
 			if w.names != nil && !slices.Contains(w.names, g.names[0]) {
 				w.names = append(w.names, g.names[0])
 			}
-			if !slices.Contains(w.queues, g.queues[0]) {
-				w.queues = append(w.queues, g.queues[0])
-			}
-		case g.chance(25):
+		case g.chance(15):
 			w.starts = g.tempo * g.between(2, 11)
-		case g.chance(40):
+		case g.chance(30):
 			w.ends = g.tempo * g.between(1, 7)
 			if w.vanishes = g.chance(50); w.vanishes {
 				w.lease = g.tempo * g.between(2, 4)
 			}
 		}
-		if i > 0 && g.chance(20) { // a peer
+		if i > 0 && g.chance(15) { // a peer
 			peer := progressPick(g, g.workers...)
 			w.names, w.queues = peer.names, peer.queues
 		}
@@ -200,9 +211,9 @@ func (g *progressGenerator) drawWorkers() {
 	}
 	if g.chance(65) {
 		w := g.newWorker(progressPick(g, 80, 200, 200, 260))
-		like := progressPick(g, g.workers[0], progressPick(g, g.workers...))
+		like := progressPick(g, g.workers[0], g.workers[0], progressPick(g, g.workers...))
 		w.names, w.queues = like.names, like.queues
-		w.starts = progressPick(g, 0, g.tempo*g.between(7, 12), g.length-g.between(1, 3), g.length-g.between(1, 3))
+		w.starts = progressPick(g, 0, g.tempo*g.between(7, 12), g.length-g.between(1, 3), g.length-g.between(1, 3), g.length-g.between(1, 3))
 		g.workers = append(g.workers, w)
 	}
 }
@@ -241,16 +252,16 @@ func (g *progressGenerator) drawArrivals(backlog int) {
 		a := progressArrival{progressKind: g.drawKind(l.key), at: g.between(0, 0.4), count: backlog, tenants: g.some(g.tenants, 3)}
 		if i > 0 {
 			a.count = progressPick(g, 2, 5, 40, 70, 130)
-		} else if g.chance(60) {
+		} else if g.chance(40) {
 			a.name, a.queue, a.runs = g.names[0], g.queues[0], g.runs[g.names[0]]
 		}
 		g.arrivals, kinds = append(g.arrivals, a), append(kinds, a.progressKind)
 	}
-	for range 3 + g.rng.IntN(4) {
+	for range 4 + g.rng.IntN(5) {
 		k := g.drawKind(progressPick(g, "", progressPick(g, g.limits...).key))
-		if g.chance(65) { // it competes with an early backlog, as another tenant or type
-			name := k.name
-			if k = progressPick(g, kinds...); g.chance(60) {
+		if g.chance(75) { // it competes with an early backlog, as another tenant or type
+			name := progressPick(g, g.names[0], k.name)
+			if k = progressPick(g, kinds...); g.chance(70) {
 				k.name, k.runs = name, g.runs[name]
 			}
 		}
@@ -261,7 +272,7 @@ func (g *progressGenerator) drawArrivals(backlog int) {
 	}
 	plain := progressArrival{
 		progressKind: progressKind{name: g.names[0], queue: g.queues[0], cost: 1, runs: g.runs[g.names[0]]},
-		count:        progressPick(g, 3, 300, 550, 550), tenants: g.some(g.tenants, 2),
+		count:        progressPick(g, 3, 300, 550, 550, 550), tenants: g.some(g.tenants, 2),
 	}
 	g.arrivals = append(g.arrivals, plain)
 }
@@ -269,8 +280,8 @@ func (g *progressGenerator) drawArrivals(backlog int) {
 // drawIncidents makes most keys unavailable for a moment soon after their backlogs arrive, and some again later.
 func (g *progressGenerator) drawIncidents() {
 	for _, l := range g.limits {
-		if g.chance(85) {
-			g.drawIncident(l, progressPick(g, 0, g.between(0, 1.5)))
+		if g.chance(90) {
+			g.drawIncident(l, progressPick(g, 0, 0, g.between(0, 1.5)))
 		}
 		if g.chance(25) {
 			g.drawIncident(l, g.tempo*g.between(3, 9))
@@ -279,11 +290,11 @@ func (g *progressGenerator) drawIncidents() {
 }
 
 func (g *progressGenerator) drawIncident(l progressLimit, at time.Duration) {
-	lasts := g.tempo * g.between(1, 2.5)
+	lasts := g.tempo * g.between(1.5, 3)
 	switch n := g.rng.IntN(100); {
-	case n < 40:
+	case n < 45:
 		g.incidents = append(g.incidents, progressIncident{what: progressClosure, at: at, lasts: lasts, limit: l})
-	case n < 65: // lower limits for a moment, and then the old or other ones
+	case n < 70: // lower limits for a moment, and then the old or other ones
 		low, next := l, progressPick(g, l, g.drawLimit(l.key, l.rate > 0))
 		next.per = l.per
 		if low.capacity = progressPick(g, 0, 1); l.rate > 0 && g.chance(50) {
@@ -291,7 +302,7 @@ func (g *progressGenerator) drawIncident(l progressLimit, at time.Duration) {
 		}
 		g.incidents = append(g.incidents,
 			progressIncident{what: progressNewLimit, at: at, limit: low}, progressIncident{what: progressNewLimit, at: at + lasts, limit: next})
-	case n < 80 && l.capacity <= 100: // urgent tasks with a worker of their own fill the key
+	case n < 85 && l.capacity <= 100: // urgent tasks with a worker of their own fill the key
 		w := g.newWorker(l.capacity)
 		w.names, w.queues, w.starts, w.ends = []string{"burst"}, g.queues[:1], at, at+2*lasts
 		g.workers = append(g.workers, w)
@@ -319,11 +330,7 @@ func (h *progressHistory) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "  length %v, calm %t, limits %v, weights %v\n", h.length, h.calm, h.limits, h.weights)
 	for _, w := range h.workers {
-		names := fmt.Sprint(w.names)
-		if w.names == nil {
-			names = "all types"
-		}
-		fmt.Fprintf(&b, "  %s: %d slots, %s in %v, pace %v, interval %v, starts at %v", w.name, w.slots, names, w.queues, w.pace, w.interval, w.starts)
+		fmt.Fprintf(&b, "  %s: %d slots, %s in %v, pace %v, interval %v, starts at %v", w.name, w.slots, w.types(), w.queues, w.pace, w.interval, w.starts)
 		if w.vanishes {
 			fmt.Fprintf(&b, ", vanishes at %v", w.ends)
 		} else if w.ends > 0 {
