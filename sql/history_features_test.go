@@ -120,3 +120,17 @@ func TestHistoryStoredLines(t *testing.T) {
 		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
 	}
 }
+
+// The sweep empties the wait lists that a release has left at keys with free capacity, and keeps those whose limit is reached.
+func TestHistoryFreesWaitLists(t *testing.T) {
+	const firstWithWaitLists = 38
+	for _, version := range olderReleases(t) {
+		if version != firstWithWaitLists {
+			continue
+		}
+		conn := upgradeWithData(t, version, "testdata/released_free_keys.sql", "select json_agg(t order by t.id)::text from pgqueue.task_view t")
+		execute(t, conn, "select pgqueue.wake_step(max_steps => 1)")
+		wantResult(t, conn, "select string_agg(key || ' ' || waiting, ', ' order by key) from pgqueue.list_scopes()", "free 0, idle 196, rate 0")
+		wantResult(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	}
+}

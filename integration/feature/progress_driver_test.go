@@ -24,10 +24,10 @@ const (
 	progressNever = time.Duration(math.MaxInt64)
 	// progressTick is how often the ledger observes the keys while nothing happens.
 	progressTick = 50 * time.Millisecond
-	// progressMaxCalls bounds the real time of a history, which ends early after this many polls and maintenance steps.
-	progressMaxCalls = 1500
-	// progressMaxRepeats is how many polls in a row may start nothing and return a next_poll of 0. Each should set hundreds of tasks aside.
-	progressMaxRepeats = 30
+	// progressMaxCalls bounds the real time of a history, which fails after this many polls and maintenance steps. Most need 200.
+	progressMaxCalls = 3000
+	// progressMaxRepeats is how many polls in a row may start nothing and return a next_poll of 0. The next must make progress.
+	progressMaxRepeats = 300
 )
 
 // progressRun is a running simulation.
@@ -100,7 +100,10 @@ func (r *progressRun) run() {
 	}
 	r.at(0, r.maintain)
 	r.at(time.Second, r.reap)
-	for r.events[0].at <= r.history.length && r.calls < progressMaxCalls || r.slowWorker != nil {
+	for r.events[0].at <= r.history.length || r.slowWorker != nil {
+		if r.calls > progressMaxCalls {
+			r.must(fmt.Errorf("polls or maintenance spin: %d calls", r.calls))
+		}
 		event := r.events[0]
 		r.events = r.events[1:]
 		for r.now < event.at {
@@ -141,9 +144,9 @@ func (r *progressRun) logf(format string, args ...any) {
 	r.log = append(r.log, fmt.Sprintf("  %7.3f  ", r.now.Seconds())+fmt.Sprintf(format, args...))
 }
 
-// recent returns the events of about the last B, and a few more.
+// recent returns the last events.
 func (r *progressRun) recent() string {
-	return strings.Join(r.log[max(len(r.log)-60, 0):], "\n")
+	return strings.Join(r.log[max(len(r.log)-80, 0):], "\n")
 }
 
 // violated reports the first violation of each property. The history continues, to show which others it violates.

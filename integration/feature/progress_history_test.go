@@ -175,7 +175,7 @@ func (g *progressGenerator) drawLimit(key string, rated bool) progressLimit {
 }
 
 // drawWorkers draws a fleet. Its first worker stays throughout, and runs the first type in the first queue. In half of the fleets, each
-// worker has one type. Some types and queues may have no worker.
+// worker has one type. Some types and queues may have no worker. Most fleets also get a large worker, usually late.
 func (g *progressGenerator) drawWorkers() {
 	specialized := g.chance(50)
 	for i := range progressPick(g, 2, 3, 3, 4, 5) {
@@ -209,9 +209,12 @@ func (g *progressGenerator) drawWorkers() {
 		}
 		g.workers = append(g.workers, w)
 	}
-	if g.chance(65) {
+	if g.chance(80) {
 		w := g.newWorker(progressPick(g, 80, 200, 200, 260))
-		like := progressPick(g, g.workers[0], g.workers[0], progressPick(g, g.workers...))
+		like := progressPick(g, g.workers[0], progressPick(g, g.workers...))
+		if g.chance(60) {
+			like.names, like.queues = nil, g.queues
+		}
 		w.names, w.queues = like.names, like.queues
 		w.starts = progressPick(g, 0, g.tempo*g.between(7, 12), g.length-g.between(1, 3), g.length-g.between(1, 3), g.length-g.between(1, 3))
 		g.workers = append(g.workers, w)
@@ -228,8 +231,8 @@ func (g *progressGenerator) newWorker(slots int) progressWorkerPlan {
 // drawKind draws a kind of task with the given resource key, or with none if that is "".
 func (g *progressGenerator) drawKind(key string) progressKind {
 	k := progressKind{
-		name: progressPick(g, g.names...), queue: progressPick(g, g.queues[0], progressPick(g, g.queues...)),
-		priority: progressPick(g, 0, 5, 5, 5, 9), cost: 1,
+		name: progressPick(g, g.names...), queue: progressPick(g, g.queues[0], g.queues[0], progressPick(g, g.queues...)),
+		priority: progressPick(g, 0, 5, 5, 5, 5, 9, 9), cost: 1,
 	}
 	k.runs = g.runs[k.name]
 	if key == "" {
@@ -245,6 +248,17 @@ func (g *progressGenerator) drawKind(key string) progressKind {
 	return k
 }
 
+// suit changes the type and queue of k, if necessary, so that w can run it.
+func (g *progressGenerator) suit(k *progressKind, w progressWorkerPlan) {
+	if w.names != nil && !slices.Contains(w.names, k.name) {
+		k.name = progressPick(g, w.names...)
+		k.runs = g.runs[k.name]
+	}
+	if !slices.Contains(w.queues, k.queue) {
+		k.queue = progressPick(g, w.queues...)
+	}
+}
+
 // drawArrivals draws an early backlog for each key, smaller arrivals throughout, and often a backlog without keys.
 func (g *progressGenerator) drawArrivals(backlog int) {
 	var kinds []progressKind
@@ -252,8 +266,9 @@ func (g *progressGenerator) drawArrivals(backlog int) {
 		a := progressArrival{progressKind: g.drawKind(l.key), at: g.between(0, 0.4), count: backlog, tenants: g.some(g.tenants, 3)}
 		if i > 0 {
 			a.count = progressPick(g, 2, 5, 40, 70, 130)
-		} else if g.chance(40) {
-			a.name, a.queue, a.runs = g.names[0], g.queues[0], g.runs[g.names[0]]
+		}
+		if g.chance(90) { // only a claim can set a backlog aside, so it needs a worker from the start
+			g.suit(&a.progressKind, progressPick(g, slices.DeleteFunc(slices.Clone(g.workers), func(w progressWorkerPlan) bool { return w.starts > 0 })...))
 		}
 		g.arrivals, kinds = append(g.arrivals, a), append(kinds, a.progressKind)
 	}

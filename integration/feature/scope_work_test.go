@@ -14,10 +14,10 @@ import (
 )
 
 // newCountingEnv returns an environment that logs every update of a task's row in the table task_update.
-func newCountingEnv(t *testing.T) lineEnv {
+func newCountingEnv(t *testing.T) limitEnv {
 	t.Helper()
 	NotOnCitus(t, "distributed tables have no triggers")
-	q := newLineEnv(t, pgtest.Private())
+	q := newLimitEnv(t, pgtest.Private())
 	Exec(t, q.Pool, `do $do$ begin
 		create table public.task_update (id uuid);
 		create function public.log_update() returns trigger language plpgsql security definer
@@ -28,7 +28,7 @@ func newCountingEnv(t *testing.T) lineEnv {
 }
 
 // updates returns how many updates of tasks were committed since its last call, and the most that one task got.
-func (q lineEnv) updates() (total, most int) {
+func (q limitEnv) updates() (total, most int) {
 	q.t.Helper()
 	NoError(q.t, q.Pool.QueryRow(q.t.Context(), `with logged as (delete from public.task_update returning id)
 		select coalesce(sum(n), 0)::integer, coalesce(max(n), 0) from (select count(*) as n from logged group by id) c`).Scan(&total, &most))
@@ -36,7 +36,7 @@ func (q lineEnv) updates() (total, most int) {
 }
 
 // waitForever removes the time limit of a claim's waits, so that the test's speed does not matter.
-func (q lineEnv) waitForever() {
+func (q limitEnv) waitForever() {
 	q.t.Helper()
 	Exec(q.t, q.Pool, `do $$ begin
 		execute replace(pg_get_functiondef('pgqueue._await_resource_keys'::regproc), '''50ms''', '''0''');
@@ -63,7 +63,7 @@ func TestS22_OverlappingClaims(t *testing.T) {
 		{"several keys", "'k', capacity => 8", "'resource_keys', array['k', 'own' || i]", 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			q := lineEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
+			q := limitEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
 			q.lease = q.Lease(t, time.Hour)
 			q.limit(c.limit)
 			q.load(48, c.fields)
@@ -87,7 +87,7 @@ func TestS22_OverlappingClaims(t *testing.T) {
 }
 
 // overlappingClaims makes that many claims, each of which must return size tasks. The first commits when the others wait for it.
-func (q lineEnv) overlappingClaims(claims, size int) []gen.ClaimedTask {
+func (q limitEnv) overlappingClaims(claims, size int) []gen.ClaimedTask {
 	t := q.t
 	t.Helper()
 	first := q.begin()
@@ -218,7 +218,7 @@ func TestS22_KeysThatAreFullInTurn(t *testing.T) {
 func TestS7_BacklogIsSetAsideInBulk(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	q.limit("'t:*', capacity => 0")
 	q.load(1000, "'resource_keys', array['t:' || i % 20]")
 	free := q.Keyed(t)
@@ -236,7 +236,7 @@ func TestS22_PagesPerStart(t *testing.T) {
 	var least int64
 	for _, c := range []struct{ tasks, keys int }{{10_000, 1000}, {100_000, 1000}, {100_000, 100_000}} {
 		t.Run(fmt.Sprintf("%d tasks of %d keys", c.tasks, c.keys), func(t *testing.T) {
-			q := newLineEnv(t, pgtest.Alone())
+			q := newLimitEnv(t, pgtest.Alone())
 			q.limit("'t:*', capacity => 0")
 			q.load(101, onKey)
 			q.load(c.tasks, fmt.Sprintf("'resource_keys', array['t:' || i %% %d]", c.keys))

@@ -301,8 +301,9 @@ var All = append([]Mutation{
 		Tests: "TestS3_",
 	},
 	{
-		Name:  "two claims that decide about one resource key",
-		Edits: []Edit{{"_take_resource_keys", "for no key update skip locked", ""}, {"_await_resource_keys", "for no key update", ""}},
+		Name: "two claims that decide about one resource key",
+		Edits: []Edit{{"_take_resource_keys", "for no key update skip locked", ""},
+			{"_await_resource_keys", "for no key update skip locked", ""}},
 		Tests: "TestS1_ManyWorkers",
 	},
 	{
@@ -332,7 +333,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
-		Edits: []Edit{{"_serve_keys", "r where cardinality(r.lines) > 0", "r where false"}},
+		Edits: []Edit{{"_serve_keys", "r where cardinality(r.wait_lists) > 0", "r where false"}},
 		Tests: "TestS9_",
 	},
 	{
@@ -352,7 +353,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "fence that follows the clock alone",
-		Edits: []Edit{{"_await_resource_keys", "greatest(fence, ", "greatest("}},
+		Edits: []Edit{{"_take_resource_keys", "greatest(max(l.fence), ", "greatest("}},
 		Tests: "TestS13_Fence",
 	},
 	{
@@ -386,7 +387,7 @@ var All = append([]Mutation{
 		Tests: "TestS9_",
 	}, {
 		Name:  "precedence at a resource key over tasks of higher priorities",
-		Edits: []Edit{{"_assign_slots", "-(p_rooms[v_index]).first_priority", "-100"}},
+		Edits: []Edit{{"_assign_slots", "-(p_capacities[v_index]).first_priority", "-100"}},
 		Tests: "TestS9_",
 	},
 	{
@@ -396,7 +397,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "newcomer that pushes in",
-		Edits: []Edit{{"_serve_keys", "if v_lines and", "if false and"}},
+		Edits: []Edit{{"_serve_keys", "if v_lists and", "if false and"}},
 		Tests: "TestS8_",
 	},
 	{
@@ -459,4 +460,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(costs, lines, releases, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)
+}, slices.Concat(costs, waitLists, releases, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)

@@ -149,6 +149,26 @@ var diagnosisCases = map[string]diagnosisCase{
 			clock.Forward(t, 6*time.Minute)
 		},
 	},
+	"free resource key whose woken task is not claimed": {
+		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but no worker has claimed task ", byHand: true,
+		cause: func(t *testing.T, e *Env, clock Clock) {
+			e.BlockOnResourceKey(t, 3, "tenant:42")
+			Exec(t, e.Pool, "select pgqueue.complete(id, lease_number, namespace => namespace) from pgqueue.task_view where status = 'RUNNING'")
+			clock.Forward(t, 6*time.Minute)
+			Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
+		},
+	},
+	"wait list that outlasts its limit": {
+		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but its tasks have not been woken.",
+		cause: func(t *testing.T, e *Env, clock Clock) {
+			e.BlockOnResourceKey(t, 5, "tenant:42")
+			clock.Forward(t, 7*time.Minute)
+			Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
+			Exec(t, e.Pool, "select pgqueue.declare_scope('tenant:42', capacity => 2, namespace => $1)", e.NS)
+			Exec(t, e.Pool, "update pgqueue.resource_key set below_limit_since = pgqueue._now() - interval '7 minutes'")
+			clock.Forward(t, 2*time.Second)
+		},
+	},
 	"nobody runs schedules": {
 		check: "schedules", severity: gen.SeverityWarning, words: `Schedule "sync" has been due for 5 minutes: run_schedules is not being called.`,
 		cause: func(t *testing.T, e *Env, clock Clock) {

@@ -17,15 +17,16 @@ declare
 	v_limit integer;
 	v_others record;
 	v_woken text[];
+	v_unused_rates text[];
 begin
 	if v_stalled <> '{}' then
 		v_stalled := array(select jsonb_object_keys(pgqueue._key_lockers(p_namespace, pgqueue._no_slot_requests(v_stalled))));
 	end if;
-	-- A claim of any size must find as many woken tasks as fit. Only the largest claim's 10,000 tasks are shared out among the keys. The
-	-- frequent steps between two checks just get claims going, which then wake further tasks themselves.
-	select array_agg(r), array_agg(r.key),
+	-- A claim of any size must find as many woken tasks as fit, unless several keys together have more than any claim can take. The
+	-- frequent steps between two checks only get claims going, which then wake further tasks themselves.
+	select array_agg(r), array_agg(r.key), array_agg(r.key) filter (where r.per is not null and {{ template "is below its limit" "r" }}),
 		case when p_check then greatest(10000 / greatest(count(*) filter (where r.free > 64), 1), 64)::integer else 64 end
-	into v_free, v_free_keys, v_limit
+	into v_free, v_free_keys, v_unused_rates, v_limit
 	from unnest(v_capacities) r
 	where r.free > 0 and r.key <> all (v_stalled);
 	if p_check then
@@ -42,6 +43,8 @@ begin
 	more := woken is not null or v_stalled <> '{}';
 	if p_check and v_free is not null then
 		woken := woken || pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_free, p_now), true);
+		-- Claims do not keep up with these rates, so also wake the tasks that will fit before the next check.
+		woken := woken || pgqueue._wake_fitting(p_namespace, v_unused_rates, v_limit, p_now + interval '1 second');
 	end if;
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r

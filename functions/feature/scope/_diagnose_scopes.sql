@@ -1,8 +1,8 @@
 -- Reports the three resource keys that block the most tasks. A key qualifies only if one of its blocked tasks has been due for five
 -- minutes. The function reads at most 10,000 keys, 1,000 tasks per key and 50,000 tasks in total.
 --
--- If a key has free capacity, wake_step will wake its tasks. Such a key is therefore reported only if wake_step has not run for about a
--- minute.
+-- A key that has free capacity is reported only if that is not about to change: wake_step has not run for a minute, it has failed to
+-- empty the key's wait lists for five (see _tasks_to_requeue), or a woken task in a queue that is not paused has waited that long.
 create or replace function pgqueue._diagnose_scopes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -10,6 +10,10 @@ stable
 as $$
 declare
 	v_keys text[] := array(select k from pgqueue._waiting_keys(p_namespace, null, 10000) k);
+	v_long_ago constant timestamptz := p_now - interval '5 minutes';
+	v_capacities pgqueue._key_capacity[];
+	v_unclaimed pgqueue._candidate[];
+	v_queues text[];
 	v_tasks bigint[];
 	v_since timestamptz[];
 	v_closed text[] := array(select s.key from pgqueue.scope s where s.namespace = p_namespace and s.closed_until > p_now order by s.key);
@@ -32,10 +36,15 @@ begin
 			limit 50000
 		) w
 		group by w.key
-		having min(w.run_after) <= p_now - interval '5 minutes'
+		having min(w.run_after) <= v_long_ago
 		order by count(*) desc, w.key
 		limit 3
 	) b;
+	v_capacities := pgqueue._read_capacities(p_namespace, pgqueue._no_slot_requests(v_keys), p_now, false);
+	v_unclaimed := array(
+		select h from unnest(pgqueue._wait_list_heads(p_namespace, v_capacities, 1, p_now, null, null, null, null)) h
+		where h.claimable and h.requeued_at <= v_long_ago);
+	v_queues := pgqueue._unpaused_queues(p_namespace, array(select h.queue from unnest(v_unclaimed) h));
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Resource key %s blocks %s, due for %s: ', b.key,
@@ -48,6 +57,8 @@ begin
 				then format('%s of its rate of %s in %s is used, and the next task costs %s.', l.rate - l.budget, l.rate,
 					pgqueue._format_duration(l.per), l.first_cost)
 				else format('only %s may start within %s.', l.rate, pgqueue._format_duration(l.per)) end
+			when 'unclaimed' then format('it has free capacity, but no worker has claimed task %s, which is ahead of them, for %s.',
+				u.id, pgqueue._format_duration(p_now - u.requeued_at))
 			else 'it has free capacity, but its tasks have not been woken.'
 		end,
 		case c.kind
@@ -57,7 +68,8 @@ begin
 				from unnest(v_closed) s (key)
 				where s.key in (b.key, pgqueue._key_class(b.key))
 			) || ' opens it.'
-			when 'room' then format('`select pgqueue.wake_step(%L)`. Workers call it automatically. Without them, call it every second.',
+			when 'unclaimed' then format('Start or add workers that run that task, in queue %s.', u.queue)
+			when 'unswept' then format('`select pgqueue.wake_step(%L)`. Workers call it automatically. Without them, call it every second.',
 				p_namespace)
 			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.',
 				concat_ws(', ', quote_literal(b.key),
@@ -67,13 +79,17 @@ begin
 				'namespace => ' || quote_literal(p_namespace)))
 		end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
-	cross join lateral pgqueue._resource_capacity(p_namespace, array[row(b.key, '{}')::pgqueue._slot_request], p_now) l
+	join unnest(v_capacities) l on l.key = b.key
+	left join lateral (
+		select h.* from unnest(v_unclaimed) h where h.wait_key = b.key and h.queue = any (v_queues) order by h.requeued_at, h.id limit 1
+	) u on true
 	cross join lateral (
 		select case
 			when l.closed_until > p_now then 'closed'
 			when cardinality(l.holders) >= l.capacity then 'full'
 			when l.free <= 0 or l.opens_at is not null then 'rate'
-			else 'room'
+			when not v_wake_step_running or v_long_ago - l.below_limit_since >= greatest(l.per, interval '1 minute') then 'unswept'
+			when u.id is not null then 'unclaimed'
 		end as kind
 	) c
 	left join lateral (
@@ -82,6 +98,7 @@ begin
 		from jsonb_array_elements(pgqueue._running_json(p_namespace, l.holders)) t
 		limit 1
 	) h on true
-	where c.kind <> 'room' or not v_wake_step_running;
+	where c.kind is not null
+	order by b.tasks desc, b.key;
 end
 $$;

@@ -1,4 +1,4 @@
-{{- /* Whether the claims of the last second have all left free capacity in the _key_capacity that is the argument. */ -}}
+{{- /* Whether claims have left free capacity for a second. The argument is the key's state. */ -}}
 {{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - interval '1 second'{{ end -}}
 -- Returns p_capacities with below_limit_since as it is after a claim. The claim has reached a key's limit if one more task, as expensive as
 -- any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see _save_capacities.

@@ -1,13 +1,12 @@
 -- Passes on a slot for each element of p_keys, by waking the key's next task in each queue. Returns the queues to notify, or null if it
 -- woke none. It reads no limit, and skips locked tasks, so concurrent outcomes wake different ones. It leaves a key to the sweep if the
 -- last claim found that its rate, and not its capacity, holds tasks back.
-create or replace function pgqueue._wake(p_namespace text, p_keys text[])
+create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_now timestamptz)
 returns text[]
 language plpgsql
 volatile
 as $$
 declare
-	v_now constant timestamptz := pgqueue._now();
 	v_key record;
 	v_lists pgqueue._wait_list[];
 	v_keys text[];
@@ -16,14 +15,14 @@ declare
 	v_queues text[];
 begin
 	for v_key in
-		select a.key, a.slots, k.lines, k.rate_bound,
+		select a.key, a.slots, k.lines, k.rate_bound, k.below_limit_since,
 			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
 		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
 		left join lateral (
 			{{ template "key state" "a.key" }}
 		) k on true
 	loop
-		continue when v_key.rate_bound;
+		continue when v_key.rate_bound and ({{ template "is below its limit" "v_key" }}) is not true;
 		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).proxy is null) is not true then
 			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one wait list
 		elsif cardinality(v_key.lines) = 1 then
@@ -35,7 +34,7 @@ begin
 	if v_lists is not null then
 		with woken as (
 			update pgqueue.task_live u
-			set claimable = true, requeued_at = v_now
+			set claimable = true, requeued_at = p_now
 			where u.namespace = p_namespace and u.ctid = any (array(
 				select n.row_id
 				from rows from (unnest(v_keys), unnest(v_slots), unnest(v_lists)) l (key, slots)
@@ -44,7 +43,7 @@ begin
 					from pgqueue.task_live t
 					where {{ template "in wait list" "l.key" }}
 						and (t.run_after, t.id) >= (l.due, l.id) and case when not t.claimable and t.status = 'READY'
-							and not pgqueue._just_expired(t.expires_at, v_now)
+							and not pgqueue._just_expired(t.expires_at, p_now)
 							then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end
 					order by t.run_after, t.id
 					limit l.slots
@@ -55,9 +54,9 @@ begin
 		select array_agg(distinct w.queue) into v_queues from woken w;
 		if v_queues is not null then
 			v_queues := array(
-				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q);
+				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, p_now, p_now) q);
 		end if;
 	end if;
-	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, v_now);
+	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, p_now);
 end
 $$;

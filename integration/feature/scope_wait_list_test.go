@@ -15,29 +15,29 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// lineEnv is an environment with one lease, for tests of the lines of resource keys.
-type lineEnv struct {
+// limitEnv is an environment with one lease, for tests of the wait lists of resource keys.
+type limitEnv struct {
 	*Env
 	t     *testing.T
 	clock Clock
 	lease uuid.UUID
 }
 
-func newLineEnv(t *testing.T, options ...pgtest.Option) lineEnv {
+func newLimitEnv(t *testing.T, options ...pgtest.Option) limitEnv {
 	t.Helper()
 	e, clock := NewClockEnv(t, options...)
 	clock.Stop(t, Noon)
-	return lineEnv{e, t, clock, e.Lease(t, 24*time.Hour)}
+	return limitEnv{e, t, clock, e.Lease(t, 24*time.Hour)}
 }
 
 // limit calls declare_scope with the arguments.
-func (q lineEnv) limit(arguments string) {
+func (q limitEnv) limit(arguments string) {
 	q.t.Helper()
 	Exec(q.t, q.Pool, "select pgqueue.declare_scope("+arguments+", namespace => $1::text)", q.NS)
 }
 
 // load enqueues n tasks that start in the returned order. fields are the arguments of jsonb_build_object for task i, from 0.
-func (q lineEnv) load(n int, fields string) (ids []uuid.UUID) {
+func (q limitEnv) load(n int, fields string) (ids []uuid.UUID) {
 	q.t.Helper()
 	q.clock.Forward(q.t, time.Duration(n)*time.Microsecond)
 	for first := 0; first < n; first += 5000 {
@@ -50,12 +50,12 @@ func (q lineEnv) load(n int, fields string) (ids []uuid.UUID) {
 	return ids
 }
 
-func (q lineEnv) starts(want ...uuid.UUID) []gen.ClaimedTask {
+func (q limitEnv) starts(want ...uuid.UUID) []gen.ClaimedTask {
 	q.t.Helper()
 	return q.WantStarts(q.t, q.Pool, q.lease, want...)
 }
 
-func (q lineEnv) complete(tasks []gen.ClaimedTask) {
+func (q limitEnv) complete(tasks []gen.ClaimedTask) {
 	q.t.Helper()
 	for _, task := range tasks {
 		q.Complete(q.t, q.Pool, task)
@@ -63,21 +63,21 @@ func (q lineEnv) complete(tasks []gen.ClaimedTask) {
 }
 
 // after lets the time pass, and runs the sweep.
-func (q lineEnv) after(d time.Duration) {
+func (q limitEnv) after(d time.Duration) {
 	q.t.Helper()
 	q.clock.Forward(q.t, d)
 	q.Sweep(q.t)
 }
 
 // begin returns a session with an open transaction.
-func (q lineEnv) begin() *pgx.Conn {
+func (q limitEnv) begin() *pgx.Conn {
 	q.t.Helper()
 	conn := q.Session(q.t, ReadCommitted)
 	Exec(q.t, conn, "begin")
 	return conn
 }
 
-func (q lineEnv) wantBlocked(key string, want int64) {
+func (q limitEnv) wantBlocked(key string, want int64) {
 	q.t.Helper()
 	if got := explainScope(q.t, q.Env, key).Waiting; got != want {
 		q.t.Fatalf("%s blocks %d tasks, want %d", key, got, want)
@@ -86,10 +86,10 @@ func (q lineEnv) wantBlocked(key string, want int64) {
 
 const onKey = "'resource_keys', array['k']"
 
-// S6: a task that has been woken keeps its place in the line, but no function shows it as blocked.
+// S6: a task that has been woken keeps its place in the wait list, but no function shows it as blocked.
 func TestS6_WokenTaskIsNotBlocked(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	ids := q.load(3, onKey+", 'fairness_key', 'f'")
 	q.complete(q.starts(ids[0]))
 	both := fmt.Sprintf("array['%s', '%s']::uuid[]", ids[1], ids[2])
@@ -116,19 +116,19 @@ func TestS6_WokenTaskIsNotBlocked(t *testing.T) {
 func TestS2_WokenTaskThatDoesNotStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for name, neglect := range map[string]func(q *lineEnv, id uuid.UUID){
-		"another type": func(q *lineEnv, _ uuid.UUID) {
+	for name, neglect := range map[string]func(q *limitEnv, id uuid.UUID){
+		"another type": func(q *limitEnv, _ uuid.UUID) {
 			q.lease = Value[uuid.UUID](q.t, q.Pool, "select pgqueue.open_lease('w', '1 day', task_names => '{work}', namespace => $1::text)", q.NS)
 		},
-		"locked": func(q *lineEnv, id uuid.UUID) {
+		"locked": func(q *limitEnv, id uuid.UUID) {
 			Exec(q.t, q.begin(), "select from pgqueue.task_live where namespace = $1::text and id = $2::uuid for update", q.NS, id.String())
 		},
-		"postponed": func(q *lineEnv, id uuid.UUID) {
+		"postponed": func(q *limitEnv, id uuid.UUID) {
 			Exec(q.t, q.Pool, "select pgqueue.run_now(array[$2::uuid], delay => '1 hour', namespace => $1::text)", q.NS, id.String())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			q := newLineEnv(t)
+			q := newLimitEnv(t)
 			ids := q.load(4, onKey+", 'task_name', case when i = 1 then 'other' else 'work' end")
 			q.complete(q.starts(ids[0]))
 			neglect(&q, ids[1])
@@ -142,7 +142,7 @@ func TestS2_WokenTaskThatDoesNotStart(t *testing.T) {
 // S8: a new task does not take the slot of a woken one that another claim has just locked.
 func TestS8_WokenTaskKeepsItsSlot(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	ids := q.load(2, onKey)
 	q.complete(q.starts(ids[0]))
 	other := q.begin()
@@ -153,8 +153,8 @@ func TestS8_WokenTaskKeepsItsSlot(t *testing.T) {
 	q.starts(ids[1])
 }
 
-// S5, S8: blocked tasks keep their order if no recorded line covers them.
-func TestS8_UnrecordedLines(t *testing.T) {
+// S5, S8: blocked tasks keep their order if no recorded wait list covers them.
+func TestS8_UnrecordedWaitLists(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for name, forget := range map[string]string{
@@ -163,7 +163,7 @@ func TestS8_UnrecordedLines(t *testing.T) {
 		"edited by hand":     "update pgqueue.task_live set priority = priority + 5 where namespace = $1::text",
 	} {
 		t.Run(name, func(t *testing.T) {
-			q := newLineEnv(t)
+			q := newLimitEnv(t)
 			q.limit("'k', capacity => 0")
 			ids := q.load(4, onKey+", 'priority', -i / 2")
 			q.starts()
@@ -173,7 +173,7 @@ func TestS8_UnrecordedLines(t *testing.T) {
 				if name == "edited by hand" {
 					q.Sweep(t)
 				} else {
-					q.load(1, onKey+", 'priority', -9") // its claim finds the lines
+					q.load(1, onKey+", 'priority', -9") // its claim finds the wait lists
 				}
 				q.complete(q.starts(id))
 			}
@@ -182,13 +182,13 @@ func TestS8_UnrecordedLines(t *testing.T) {
 }
 
 // S5, S9: outcomes alone keep tasks with several keys going, in whatever order the keys become free.
-func TestS9_LinesDoNotWaitForEachOther(t *testing.T) {
+func TestS9_WaitListsDoNotWaitForEachOther(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base, random := newLineEnv(t), slow.Rand(t, 1)
+	base, random := newLimitEnv(t), slow.Rand(t, 1)
 	sets := []string{"a", "b", "c", "a,b", "b,a", "b,c", "c,a", "a,b,c"}
 	for range slow.Size(4, 40) {
-		q := lineEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
+		q := limitEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
 		q.lease = q.Lease(t, time.Hour)
 		var running []gen.ClaimedTask
 		for step := 0; step < 40 || len(running) > 0; step++ {
@@ -211,10 +211,10 @@ func TestS9_LinesDoNotWaitForEachOther(t *testing.T) {
 	}
 }
 
-// S5, S9: a task that stands for the tasks of another line must not hold them up while its third key is full.
+// S5, S9: a task that stands for the tasks of another wait list must not hold them up while its third key is full.
 func TestS9_ThirdKeyHoldsUpNoOtherTask(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	add := func(keys string) uuid.UUID { return q.load(1, "'resource_keys', '{"+keys+"}'::text[]")[0] }
 	onC := q.starts(add("c"))
 	add("a,b,c")
@@ -224,7 +224,7 @@ func TestS9_ThirdKeyHoldsUpNoOtherTask(t *testing.T) {
 	q.load(1, "'resource_keys', '{a,b}'::text[], 'run_after', pgqueue._now() - interval '10 seconds'")
 	q.starts()
 	q.complete(onC)
-	q.starts() // the task with three keys moves from the line of c to that of b
+	q.starts() // the task with three keys moves from the wait list of c to that of b
 	q.starts(add("a"))
 	q.complete(onB)
 	var started []gen.ClaimedTask
@@ -239,7 +239,7 @@ func TestS9_ThirdKeyHoldsUpNoOtherTask(t *testing.T) {
 // S6: tasks whose first key has become free are soon listed with the key that still blocks them.
 func TestS6_ListedWithTheKeyThatIsFull(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	running := q.starts(q.load(1, onKey)...)
 	q.load(5, "'resource_keys', array['k', 'z']")
 	q.starts()
@@ -255,7 +255,7 @@ func TestS6_ListedWithTheKeyThatIsFull(t *testing.T) {
 func TestS5_BacklogWithoutWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	ids := q.load(300, onKey+", 'task_name', case when i < 299 then 'other' else 'work' end")
 	q.complete(q.starts(ids[0]))
 	q.Expire(t, q.lease)
@@ -267,7 +267,7 @@ func TestS5_BacklogWithoutWorkers(t *testing.T) {
 // S5, Y2: a batch does not wait if only its key's capacity keeps it from filling.
 func TestS5_BatchLargerThanTheCapacity(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	q.limit("'k', capacity => 2")
 	q.load(10, onKey)
 	lease := Value[uuid.UUID](t, q.Pool,
@@ -286,7 +286,7 @@ func TestS5_BatchLargerThanTheCapacity(t *testing.T) {
 func TestS1_ManyHolders(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	q.limit("'k', capacity => 200")
 	q.load(300, onKey)
 	q.complete(q.ClaimMany(t, q.Pool, q.lease, 60)[40:])
@@ -299,11 +299,11 @@ func TestS1_ManyHolders(t *testing.T) {
 	}
 }
 
-// S14: a rate reopens on time, although a search of all keys with lines takes several steps.
+// S14: a rate reopens on time, although a search of all keys with wait lists takes several steps.
 func TestS14_BesideManyBlockedKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	q.limit("'z:*', capacity => 0")
 	q.limit("'k', rate => 1, per => '100 ms'")
 	q.load(1100, "'resource_keys', array['z:' || i]")
@@ -319,7 +319,7 @@ func TestS14_BesideManyBlockedKeys(t *testing.T) {
 // L17: a task with an empty list of resource keys has none, so it can be prefetched.
 func TestL17_EmptyKeyList(t *testing.T) {
 	t.Parallel()
-	q := newLineEnv(t)
+	q := newLimitEnv(t)
 	Exec(t, q.Pool, "select pgqueue.enqueue('work', resource_keys => k::text[], namespace => $1::text) from unnest(array['{k}', '{}', '{}']) k", q.NS)
 	Exec(t, q.Pool, "update pgqueue.task_live set priority = 1 where namespace = $1::text and resource_keys = '{k}'", q.NS)
 	tasks, err := gen.Claim(t.Context(), q.Pool, gen.ClaimParams{LeaseID: q.lease, MaxTasks: new(3), Prefetch: new(2), Namespace: &q.NS})

@@ -13,7 +13,7 @@ import (
 )
 
 // poll asks for two tasks, and returns how many it got and its next_poll, or -1 for none.
-func (q lineEnv) poll(db gen.DB, lease uuid.UUID, waitFor *time.Duration) (tasks int, next time.Duration) {
+func (q limitEnv) poll(db gen.DB, lease uuid.UUID, waitFor *time.Duration) (tasks int, next time.Duration) {
 	rows, err := gen.Poll(q.t.Context(), db, gen.PollParams{LeaseID: lease, MaxTasks: new(2), WaitFor: waitFor, Namespace: &q.NS})
 	if err != nil {
 		q.t.Error(err)
@@ -25,7 +25,7 @@ func (q lineEnv) poll(db gen.DB, lease uuid.UUID, waitFor *time.Duration) (tasks
 	return len(rows) - 1, -1
 }
 
-// S22, L35: while a poll takes tasks from a line, one peer waits and then takes all that were woken meanwhile. Other peers do not wait, and
+// S22, L35: while a poll takes tasks from a wait list, one peer waits and then takes all that were woken meanwhile. Other peers do not wait, and
 // one of them is notified if tasks may be left.
 func TestS22_PollsFollowEachOther(t *testing.T) {
 	slow.Test(t)
@@ -97,7 +97,7 @@ func TestS24_SlowPollsFollowEachOther(t *testing.T) {
 	want("a quick poll beside it", start(q.Pool), result{2, -1})
 	Exec(t, quick, "commit")
 
-	// Two polls pass the open gate, and are then held up for 100 ms.
+	// Two polls find the peer lock free, and are then held up for 100 ms.
 	holdUp := func() (release func()) {
 		conn := q.begin()
 		key := Value[int](t, conn, "select pg_backend_pid()")

@@ -1,0 +1,184 @@
+package mutation
+
+var waitLists = []Mutation{
+	{
+		Name:  "skipped tasks that keep their old key",
+		Edits: []Edit{{"_skipped_tasks", "r.free > 0", "false"}},
+		Tests: "TestS6_Listed",
+	},
+	{
+		Name:  "backlog without workers passed task by task",
+		Edits: []Edit{{"_tasks_for_other_workers", "filter (where n.alike)", "filter (where false)"}},
+		Tests: "TestS5_BacklogWithout|TestS25_BacklogBetween",
+	},
+	{
+		Name:  "limited batch that waits to fill",
+		Edits: []Edit{{"_batch_due", " + v_blocked", ""}},
+		Tests: "TestS5_BatchLarger",
+	},
+	{
+		Name:  "proxies that are never forgotten",
+		Edits: []Edit{{"_complete_wait_lists", "where l.proxy is not null", "where false"}, {"_wait_list_heads", "count(*) = 0", "true"}},
+		Tests: "TestS22_KeysThatAreFullInTurn",
+	},
+	{
+		Name:  "proxies that wait for each other",
+		Edits: []Edit{{"_join_wait_lists", "p_capacities[v_index].wait_lists[i].proxy := null;", ""}, {"_wait_list_heads", "count(*) = 0", "true"}},
+		Tests: "TestS22_KeysThatAreFullInTurn",
+	},
+	{
+		Name:  "poll that forgets the peers who left their tasks to it",
+		Edits: []Edit{{"_update_waiters", "p_state in ('busy', 'away') or", "v_change = 'leave' or"}},
+		Tests: "TestS22_PollsFollow",
+	},
+	{
+		Name:  "peer lock only for workers that listen",
+		Edits: []Edit{{"poll", "poll.queue_slots, true)", "poll.queue_slots, poll.wait_for is not null)"}},
+		Tests: "TestS24_",
+	},
+	{
+		Name:  "slow polls that overlap",
+		Edits: []Edit{{"_admit", "not v_alone and c.queued is null", "false"}},
+		Tests: "TestS24_",
+	},
+	{
+		Name:  "woken tasks that leave their wait list",
+		Edits: []Edit{{"_wake_tasks", "p_keep_listed and", "false and"}},
+		Tests: "TestS22_OverlappingClaims",
+	},
+	{
+		Name:  "collision that blocks the tasks",
+		Edits: []Edit{{"_record_stalls", "where n.key = any (p_stalled) or l.known is not false", ""}},
+		Tests: "TestS22_CollisionWritesNothing",
+	},
+	{
+		Name:  "sweep that wakes the tasks of a stalled key",
+		Edits: []Edit{{"_check_wait_lists", " and r.key <> all (v_stalled)", ""}},
+		Tests: "TestS23_",
+	},
+	{
+		Name:  "wait lists of a stall forgotten",
+		Edits: []Edit{{"_complete_wait_lists", "where r.stalls <> '{}'", "where false"}},
+		Tests: "TestS23_",
+	},
+	{
+		Name:  "wait lists without proxies",
+		Edits: []Edit{{"_join_wait_lists", "v_list.proxy := v_task.id;", ""}},
+		Tests: "TestS22_KeysThatAreFullInTurn",
+	},
+	{
+		Name:  "backlog set aside task by task",
+		Edits: []Edit{{"_admit", "if v_limit is not null", "if false"}},
+		Tests: "TestS7_BacklogIsSetAsideInBulk",
+	},
+	{
+		Name:  "woken task shown as blocked",
+		Edits: []Edit{{"_blocked_by", "p_claimable is not true", "true"}},
+		Tests: "TestS6_WokenTask",
+	},
+	{
+		Name:  "woken task of another type that holds up its wait list",
+		Edits: []Edit{{"_tasks_for_other_workers", "where h.claimable", "where false"}},
+		Tests: "TestS2_WokenTask",
+	},
+	{
+		Name:  "woken task that loses its slot to a new one",
+		Edits: []Edit{{"_wait_list_heads", ":= p_now - interval '1 second'", ":= p_now"}},
+		Tests: "TestS8_WokenTask",
+	},
+	{
+		Name:  "unrecorded wait lists not searched",
+		Edits: []Edit{{"_read_capacities", "if v_unknown is not null", "if false"}},
+		Tests: "TestS8_UnrecordedWaitLists",
+	},
+	{
+		Name:  "stray tasks not searched",
+		Edits: []Edit{{"_stray_tasks", "where not exists", "where false and not exists"}},
+		Tests: "TestS8_UnrecordedWaitLists",
+	},
+	{
+		Name:  "unchecked holders dropped",
+		Edits: []Edit{{"_read_capacities", "k.holders[n.checked + 1:] || ", ""}},
+		Tests: "TestS1_ManyHolders",
+	},
+	{
+		Name:  "rates that reopen only in a search",
+		Edits: []Edit{{"_sweep_resource_keys", "s.cursors -> 'openings'", "null"}},
+		Tests: "TestS14_BesideMany",
+	},
+	{
+		Name:  "limited tasks that wake all workers",
+		Edits: []Edit{{"_wake_waiter", "and c.exclusive is null", ""}},
+		Tests: "TestL35_LimitedTasks",
+	},
+	{
+		Name:  "limit that always counts as reached",
+		Edits: []Edit{{"_track_limits", "when not v_reached", "when false"}},
+		Tests: "TestS5_L1_J1_",
+	},
+	{
+		Name:  "limit that never counts as reached",
+		Edits: []Edit{{"_track_limits", "when not v_reached", "when true"}},
+		Tests: "TestS22_ReachedLimit",
+	},
+	{
+		Name:  "costs that never reach a rate",
+		Edits: []Edit{{"_track_limits", "if not v_reached and", "if false and"}},
+		Tests: "TestS22_ReachedLimit",
+	},
+	{
+		Name:  "tenants that stay in a wait list",
+		Edits: []Edit{{"_tasks_to_requeue", "min(l.lane) over list <> max(l.lane) over list", "false"}},
+		Tests: "TestS25_Tenants",
+	},
+	{
+		Name:  "wait list of one tenant emptied at once",
+		Edits: []Edit{{"_tasks_to_requeue", "min(l.lane) over list <> max(l.lane) over list", "true"}},
+		Tests: "TestS25_Uniform",
+	},
+	{
+		Name:  "new task behind the wait list of a free key",
+		Edits: []Edit{{"_wait_list_heads", "or p_picked is not null and", "or false and"}},
+		Tests: "TestS25_Tenants",
+	},
+	{
+		Name:  "sweep that wakes too few for a large claim",
+		Edits: []Edit{{"_check_wait_lists", "greatest(10000 /", "greatest(1 /"}},
+		Tests: "TestS25_LargeClaim",
+	},
+	{
+		Name:  "rate that outgrows its woken tasks",
+		Edits: []Edit{{"_check_wait_lists", "p_now + interval '1 second'", "p_now"}},
+		Tests: "TestS25_LargeClaim",
+	},
+	{
+		Name:  "outcomes that wake nothing below a rate",
+		Edits: []Edit{{"_wake", ") is not true;", ") is null or v_key.rate_bound;"}},
+		Tests: "TestS25_LargeClaim",
+	},
+	{
+		Name:  "task woken past another type and blocked again",
+		Edits: []Edit{{"_serve_keys", "where t.wait_key is not null", "where false"}},
+		Tests: "TestS25_TaskBehind",
+	},
+	{
+		Name:  "idle worker that loses its woken task",
+		Edits: []Edit{{"_tasks_for_other_workers", "not o.has_idle_worker or", "true or"}},
+		Tests: "TestS8_OtherType",
+	},
+	{
+		Name:  "no timer for workers that do not listen",
+		Edits: []Edit{{"_on_polled", "if p_unnotified", "if false"}},
+		Tests: "TestS14_WorkersThat",
+	},
+	{
+		Name:  "timer for all workers that do not listen at once",
+		Edits: []Edit{{"_plan_polls", "* 0.04", "* 0"}},
+		Tests: "TestS14_WorkersThat",
+	},
+	{
+		Name:  "keys always locked in a subtransaction",
+		Edits: []Edit{{"_await_resource_keys", "v_busy := found", "v_busy := true"}},
+		Tests: "TestS22_ClaimsCreateNo",
+	},
+}
