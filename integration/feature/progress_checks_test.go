@@ -197,7 +197,8 @@ func (c *progressChecker) describe(tasks []*progressTask) string {
 				ahead[other.name]++
 			}
 		}
-		text += fmt.Sprintf(". %v has %d running tasks, free capacity since %v, and the older pending tasks %v", k.progressLimit, k.running, k.freeSince, ahead)
+		text += fmt.Sprintf(". %v has %d running tasks, free capacity since %v, and the older pending tasks %v",
+			k.progressLimit, k.running, k.freeSince, ahead)
 	}
 	return text
 }

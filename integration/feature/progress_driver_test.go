@@ -312,6 +312,9 @@ func (r *progressRun) work(w *progressWorker, routine bool) {
 	next := progressNever
 	if wait := r.poll(w, routine); wait != nil {
 		next = r.now + max(*wait, time.Millisecond)
+		if r.slowWorker != nil { // next_poll can stay 0 until that claim commits
+			next = max(next, r.now+progressTick)
+		}
 	}
 	if len(w.running) < w.slots {
 		next = min(next, r.now+w.interval)

@@ -268,7 +268,8 @@ func (g *progressGenerator) drawArrivals(backlog int) {
 			a.count = progressPick(g, 2, 5, 40, 70, 130)
 		}
 		if g.chance(90) { // only a claim can set a backlog aside, so it needs a worker from the start
-			g.suit(&a.progressKind, progressPick(g, slices.DeleteFunc(slices.Clone(g.workers), func(w progressWorkerPlan) bool { return w.starts > 0 })...))
+			early := slices.DeleteFunc(slices.Clone(g.workers), func(w progressWorkerPlan) bool { return w.starts > 0 })
+			g.suit(&a.progressKind, progressPick(g, early...))
 		}
 		g.arrivals, kinds = append(g.arrivals, a), append(kinds, a.progressKind)
 	}
@@ -345,7 +346,8 @@ func (h *progressHistory) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "  length %v, calm %t, limits %v, weights %v\n", h.length, h.calm, h.limits, h.weights)
 	for _, w := range h.workers {
-		fmt.Fprintf(&b, "  %s: %d slots, %s in %v, pace %v, interval %v, starts at %v", w.name, w.slots, w.types(), w.queues, w.pace, w.interval, w.starts)
+		fmt.Fprintf(&b, "  %s: %d slots, %s in %v, pace %v, interval %v, starts at %v",
+			w.name, w.slots, w.types(), w.queues, w.pace, w.interval, w.starts)
 		if w.vanishes {
 			fmt.Fprintf(&b, ", vanishes at %v", w.ends)
 		} else if w.ends > 0 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -21,7 +20,6 @@ import (
 // Those beyond the sample need PGQUEUE_TEST_LONG=1.
 func TestS5_L1_J1_ProgressModel(t *testing.T) {
 	slow.Test(t)
-	NotOnCitus(t, "the stopped clock keeps its state on the coordinator")
 	t.Parallel()
 	for index := range slow.Size(28, 240) {
 		t.Run(fmt.Sprintf("%03d", index), func(t *testing.T) {
