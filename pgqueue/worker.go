@@ -119,6 +119,8 @@ type Worker struct {
 	jobs     *jobBoard
 	claimNow signal // makes the fetch loop claim immediately
 	called   signal // a task has woken this worker and no other, so the worker must claim it or pass it on
+	// limitsNotify means that tasks with resource keys have reached the worker by a notification, and not since by a periodic poll.
+	limitsNotify atomic.Bool
 
 	prefetchSize  func(a *prefetcher, more bool) int // how many tasks to prefetch; tests replace it, as the default depends on timing
 	tasksPerLease int                                // how many tasks to claim before replacing a lease; tests lower it

@@ -16,6 +16,7 @@ type claimResult struct {
 	tasks          int
 	bytes          int  // the total size of their payloads and metadata
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
+	limited        bool // at least one has resource keys
 
 	nextPoll time.Time // when the worker must claim again at the latest; zero if its poll interval will do
 }
@@ -59,10 +60,11 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	result.tasks = len(tasks)
 	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
-		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil}
+		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil, claimedAt: start}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 		result.bytes += len(task.Payload) + len(task.Metadata)
 		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
+		result.limited = result.limited || runs[i].hasResourceKeys()
 	}
 	w.leases.add(runs...)
 	if p.BatchOf != nil && len(runs) > 0 {
@@ -107,8 +109,18 @@ func nextPollAt(last gen.PollResult) time.Time {
 }
 
 // affectsClaims reports whether the worker should claim again after writing this run's outcome. It should if the outcome frees resource
-// keys or may return the task to the queue. It also should if the task may have been running in a worker that crashed: only a limited
-// number of such tasks run together, so others may be waiting for this one to end.
-func (r *run) affectsClaims() bool {
-	return r.hasResourceKeys() || r.err != nil || r.handedBack || r.mayHaveCrashed()
+// keys that no other claim is about to use, or may return the task to the queue. It also should if the task may have been running in a
+// worker that crashed: only a limited number of such tasks run together, so others may be waiting for this one to end.
+func (w *Worker) affectsClaims(r *run) bool {
+	return r.hasResourceKeys() && !w.leavesSlotToPeers(r) || r.err != nil || r.handedBack || r.mayHaveCrashed()
+}
+
+// longLimitedTask is how long a task must hold its resource keys for the few milliseconds of a notification not to matter.
+const longLimitedTask = 100 * time.Millisecond
+
+// leavesSlotToPeers reports whether the worker relies on the notification that a run's outcome sends for the next task with its resource
+// keys. A claim of its own would only compete with the notified worker's. It needs evidence that such notifications arrive, which the
+// setting pgqueue.notify can prevent, and so can a transaction of the handler.
+func (w *Worker) leavesSlotToPeers(r *run) bool {
+	return w.limitsNotify.Load() && r.lease.listening() && !r.completed && time.Since(r.claimedAt) >= longLimitedTask
 }

@@ -9,6 +9,9 @@ const (
 	// Tasks that arrive less than streamGap apart count as a stream. During a stream, the worker polls instead of being notified. With
 	// longer gaps, notifications find tasks sooner than polling does.
 	streamGap = 10 * time.Millisecond
+	// Tasks with resource keys count as a stream only after limitedStreamGaps such gaps in a row. They arrive as other tasks end, so
+	// two of them often come close together by chance.
+	limitedStreamGaps = 8
 	// streamPollInterval is the polling interval during a stream. Polling is cheaper than notifications then, for two reasons. First, each
 	// poll collects several tasks, and claiming and completing several costs little more than doing so for one. Second, producers need not
 	// send NOTIFY, which would make PostgreSQL serialize their commits.
@@ -36,6 +39,8 @@ type claimPacer struct {
 
 	listening   bool // notifications reached the worker at its last claim
 	streaming   bool
+	limited     bool          // the last claim returned a task with resource keys
+	shortGaps   int           // how many claims in a row have returned tasks less than streamGap after the one before
 	lastTasksAt time.Time     // when a claim last returned tasks
 	pause       time.Duration // between periodic polls: shorter than poll for a while if the worker does not listen
 	nextPoll    time.Time     // the earliest time at which the database has asked for a claim; zero if there is none
@@ -102,10 +107,14 @@ func (p *claimPacer) next(ctx context.Context, tasks int) {
 	gap := time.Since(p.lastTasksAt)
 	if tasks > 0 {
 		p.lastTasksAt = time.Now()
+		p.shortGaps++
+	}
+	if gap >= streamGap {
+		p.shortGaps = 0
 	}
 	p.countWake(tasks)
 	wasStreaming := p.streaming
-	p.streaming = p.polling() || gap < streamGap && (p.streaming || tasks > 0)
+	p.streaming = p.polling() || gap < streamGap && (p.streaming || tasks > 0 && (!p.limited || p.shortGaps >= limitedStreamGaps))
 	switch {
 	case p.streaming:
 		p.wake.wait(ctx, streamPollInterval)

@@ -42,6 +42,7 @@ type claimSummary struct {
 	tasks      int
 	more       bool // more tasks may be due
 	prefetched bool
+	limited    bool      // at least one task has resource keys
 	nextPoll   time.Time // the earliest claimResult.nextPoll
 }
 
@@ -131,6 +132,7 @@ func (t *claimScheduler) claimPlain(ctx context.Context, p gen.PollParams, c *cl
 	t.backlog = result.tasks == maxTasks && !result.unprefetchable
 	w.slots.release(maxTasks - result.tasks)
 	c.tasks += result.tasks
+	c.limited = c.limited || result.limited
 	c.more = c.more || result.tasks >= maxTasks-prefetch
 	c.prefetched = prefetch > 0
 	return err
@@ -160,6 +162,7 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.P
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
 	c.tasks += result.tasks
+	c.limited = c.limited || result.limited
 	// More tasks may be due even if the batch was not full. The batch may have been cut short by MaxBytes, or by the database's limit on
 	// how many tasks that were interrupted by a worker crash can run together (see pgqueue._isolate_suspects).
 	c.more = true

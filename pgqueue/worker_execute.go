@@ -19,9 +19,10 @@ type run struct {
 
 	decoded bool // Payload is no longer in its stored form
 
-	lease  *lease
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	claimedAt time.Time
+	lease     *lease
+	ctx       context.Context
+	cancel    context.CancelCauseFunc
 
 	phase      atomic.Int32
 	handlerCtx context.Context // ctx plus the task's timeout; set before phase becomes phaseRunning

@@ -47,9 +47,13 @@ type fetcher struct {
 func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.busy = f.w.leases.busy()
 	f.w.claimNow.reset()
-	f.w.called.reset()
+	called := f.w.called.reset()
 	start := time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
+	if f.last.limited && (called || f.pacer.routine) && !f.w.config.ExitWhenEmpty {
+		f.w.limitsNotify.Store(called)
+	}
+	f.pacer.limited = f.last.limited
 	f.pacer.record(start, f.last.nextPoll)
 	held := f.w.leases.forClaims()
 	f.pacer.listening = held != nil && held.listening()

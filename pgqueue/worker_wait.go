@@ -18,11 +18,13 @@ func (s signal) notify() {
 	}
 }
 
-// reset clears a pending signal.
-func (s signal) reset() {
+// reset clears a pending signal, and reports whether there was one.
+func (s signal) reset() bool {
 	select {
 	case <-s:
+		return true
 	default:
+		return false
 	}
 }
 

@@ -258,7 +258,7 @@ func (o *outcomeWriter) giveUp(runs []*run, err error) {
 
 func (o *outcomeWriter) finish(runs []*run) {
 	o.w.leases.forget(runs...)
-	if slices.ContainsFunc(runs, (*run).affectsClaims) {
+	if slices.ContainsFunc(runs, o.w.affectsClaims) {
 		o.w.claimNow.notify()
 	}
 }

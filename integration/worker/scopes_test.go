@@ -386,3 +386,28 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	cut(false)
 	h.AwaitStatus(t, id, pgqueue.Successful)
 }
+
+// S5, L35: long tasks follow each other on one key without a periodic poll, whether their outcomes notify or not.
+func TestS5_LongTasksFollowEachOther(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, notify := range []string{"on", "off"} {
+		t.Run("notify "+notify, func(t *testing.T) {
+			t.Parallel()
+			h := NewClientEnv(t, pgtest.WithSetup("alter function pgqueue._notify set pgqueue.notify = "+notify))
+			var last pgqueue.TaskID
+			for n := range 8 {
+				last = h.EnqueueJob(t, n, pgqueue.WithResourceKeys("k"))
+			}
+			for _, slots := range []int{1, 3} {
+				w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval, c.Concurrency = time.Hour, slots })
+				pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
+					_, err := h.Admin.Exec(ctx, "select pg_sleep(0.11)") // the task's length is what matters
+					return err
+				})
+				StartWorker(t, w)
+			}
+			h.AwaitStatus(t, last, pgqueue.Successful)
+		})
+	}
+}
