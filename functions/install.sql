@@ -305,6 +305,7 @@ $$;
 {{ template "core/claim/claim.sql" . }}
 {{ template "core/claim/next_due.sql" . }}
 {{ template "core/claim/list_unhandled.sql" . }}
+{{ template "core/claim/_unpaused_queues.sql" . }}
 {{ template "core/claim/pause_queue.sql" . }}
 {{ template "core/claim/resume_queue.sql" . }}
 {{ template "core/claim/_claim_any_queue.sql" . }}
@@ -845,7 +846,6 @@ $$;
 {{ template "operate/maintenance/_wake_pending.sql" . }}
 
 -- operate/scaling
-{{ template "operate/scaling/_unpaused_queues.sql" . }}
 {{ template "operate/scaling/_sample_due.sql" . }}
 {{ template "operate/scaling/_sample_waiting.sql" . }}
 {{ template "operate/scaling/_count_within_limits.sql" . }}

@@ -353,7 +353,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "fence that follows the clock alone",
-		Edits: []Edit{{"_take_resource_keys", "greatest(max(l.fence), ", "greatest("}},
+		Edits: []Edit{{"_serve_keys", " or not v_chosen", ""}},
 		Tests: "TestS13_Fence",
 	},
 	{

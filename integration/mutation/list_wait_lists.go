@@ -118,7 +118,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "limit that never counts as reached",
-		Edits: []Edit{{"_track_limits", "when not v_reached", "when true"}},
+		Edits: []Edit{{"_read_capacities", "v_key.stalls, v_key.below_limit_since", "v_key.stalls, p_now - interval '2 seconds'"}},
 		Tests: "TestS22_ReachedLimit",
 	},
 	{
@@ -178,7 +178,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "keys always locked in a subtransaction",
-		Edits: []Edit{{"_await_resource_keys", "v_busy := found", "v_busy := true"}},
+		Edits: []Edit{{"_await_resource_keys", "least(cardinality(p_requests), 2) loop", "0 loop end loop; v_busy := true; for v_pass in 1 .. 0 loop"}},
 		Tests: "TestS22_ClaimsCreateNo",
 	},
 }

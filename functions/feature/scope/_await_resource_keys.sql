@@ -3,6 +3,7 @@
 --
 -- A transaction counts as stalled if it keeps a key throughout the second of two waits. That one is longer if the claim has nothing else
 -- to do, because a slow commit can look the same, and setting the key's tasks aside for it would only add to the server's load.
+-- fence: null if it has locked every key and inserted none. The caller then chooses the tokens from the keys' states.
 -- stalled: the keys that stalled transactions have locked.
 create or replace function pgqueue._await_resource_keys(
 	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._slot_request[], p_tasks integer,
@@ -19,24 +20,35 @@ declare
 	v_lockers jsonb;
 begin
 	-- Lock the keys up to the first that needs a wait. A wait needs a subtransaction, whose lock makes the row's update create a multixact.
-	perform from unnest(p_requests) a
-	left join lateral (
-		select true as locked from pgqueue.resource_key k
-		where k.namespace = p_namespace and k.key = a.key and pgqueue._lockable(k.xmin, k.xmax, k.tableoid, k.ctid)
-		limit 1
-		for no key update skip locked
-	) l on true
-	where case when l.locked then false
-		else (select true from pgqueue.resource_key k where k.namespace = p_namespace and k.key = a.key limit 1) end
-	limit 1;
-	v_busy := found;
+	-- The first pass also stops at a new key, to find out whether there is one.
+	for v_pass in 1 .. least(cardinality(p_requests), 2) loop
+		select n.present into v_busy
+		from unnest(p_requests) a
+		left join lateral (
+			select true as locked from pgqueue.resource_key k
+			where k.namespace = p_namespace and k.key = a.key and pgqueue._lockable(k.xmin, k.xmax, k.tableoid, k.ctid)
+			limit 1
+			for no key update skip locked
+		) l on true
+		left join lateral (
+			select true as present from pgqueue.resource_key k
+			where l.locked is null and k.namespace = p_namespace and k.key = a.key limit 1
+		) n on true
+		where l.locked is null and (n.present or v_pass = 1)
+		limit 1;
+		if v_pass = 1 and not found then
+			taken := p_requests;
+			return;
+		end if;
+		exit when v_busy;
+	end loop;
 	while v_busy loop
 		begin
 			v_lock_timeout := pgqueue._swap_lock_timeout(v_limit);
-			select count(*), max(l.fence) into v_locked, fence
+			select count(*) into v_locked
 			from unnest(p_requests) a
 			cross join lateral (
-				select k.fence from pgqueue.resource_key k
+				select from pgqueue.resource_key k
 				where k.namespace = p_namespace and k.key = a.key and not {{ template "locker has stalled" }}
 				limit 1
 				for no key update
@@ -44,7 +56,6 @@ begin
 			v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 			exit when v_locked < cardinality(p_requests);
 			taken := p_requests;
-			fence := greatest(fence, (extract(epoch from p_claim.now) * 1000000)::bigint) + p_tasks;
 			return;
 		exception when lock_not_available or deadlock_detected then
 			if v_lockers is not null then

@@ -1,7 +1,8 @@
 {{- $rateBound := `rate_bound = r.rate is not null and (r.budget <= r.capacity - cardinality(r.holders)
 				or 2 * (cardinality(r.holders) + cardinality(r.requesters)) < r.capacity)
 				and cardinality(r.holders) + cardinality(r.requesters) < r.capacity` -}}
-{{- $belowLimit := `below_limit_since = case when r.free > 0 and cardinality(r.wait_lists) > 0 then r.below_limit_since end` -}}
+{{- $belowLimit := `below_limit_since = case when r.free > cardinality(r.requesters) and cardinality(r.wait_lists) > 0
+				then r.below_limit_since end` -}}
 -- Adds the tasks that are starting to the holders of their resource keys, and stores their wait lists and the token p_fence. p_capacities
 -- has one element per resource key, whose field "requesters" lists those tasks. The caller has locked the keys' rows.
 --

@@ -26,6 +26,7 @@ declare
 	v_waited record;
 	v_taken pgqueue._slot_request[];
 	v_stalled text[];
+	v_chosen boolean; -- the fencing tokens exceed those in resource_key
 	v_contended boolean;
 	v_lists boolean;
 	v_in_turn boolean := true; -- each task was woken as one of the first in the only wait list of its only key
@@ -66,12 +67,13 @@ begin
 
 	-- 2. Read the keys in a statement of its own, whose snapshot has the changes of the claims that held them before.
 	capacities := pgqueue._read_capacities(v_namespace, v_taken, v_now, true);
-	fence := fence - cardinality(p_tasks);
+	v_chosen := fence is not null;
+	fence := coalesce(fence - cardinality(p_tasks), (extract(epoch from p_claim.now) * 1000000)::bigint);
 	foreach v_capacity in array capacities loop
 		v_contended := v_contended or v_capacity.free < cardinality(v_capacity.requesters) or v_capacity.first_id is not null;
 		v_lists := v_lists or cardinality(v_capacity.wait_lists) > 0 and v_capacity.free > 0;
 		v_in_turn := v_in_turn and cardinality(v_capacity.wait_lists) = 1 and cardinality(v_capacity.stalls) = 0;
-		fence := greatest(fence, case when v_capacity.writes >= 8 then v_capacity.fence end);
+		fence := greatest(fence, case when v_capacity.writes >= 8 or not v_chosen then v_capacity.fence end);
 	end loop;
 	foreach v_task in array p_tasks loop
 		v_ids := v_ids || v_task.id;
@@ -105,7 +107,11 @@ begin
 		started := (pgqueue._start_tasks(v_namespace, p_claim.lease_id, v_now, v_rows, null, true)).tasks;
 	end if;
 	if v_lists then
-		capacities := pgqueue._track_limits(capacities, v_costs, v_now);
+		foreach v_capacity in array capacities loop
+			continue when v_capacity.free <= cardinality(v_capacity.requesters);
+			capacities := pgqueue._track_limits(capacities, v_costs, v_now);
+			exit;
+		end loop;
 	end if;
 	capacities := pgqueue._save_capacities(v_namespace, capacities, started, v_costs, fence + cardinality(p_tasks), v_now);
 	if v_costs is not null or blocked is not null then
