@@ -188,6 +188,7 @@ create type pgqueue._key_capacity as (
 	-- The IDs of its rows in resource_stall, whose lists wait_lists includes.
 	stalls uuid[],
 	below_limit_since timestamptz,
+	recent_starts double precision,
 	-- The task for which a slot is reserved (see _reserve_slots). The next three fields are its priority, due time and cost.
 	first_id uuid,
 	first_priority integer,

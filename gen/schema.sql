@@ -3189,7 +3189,11 @@ create table pgqueue.resource_key ( -- table
 	rate_bound boolean,
 	-- The time of the first claim in an unbroken series that left free capacity although the key had wait lists. Null if the last claim did
 	-- not.
-	below_limit_since timestamptz
+	below_limit_since timestamptz,
+	-- While below_limit_since is set: about how many tasks have started in 2 seconds.
+	recent_starts double precision,
+	-- How many tasks the limits let run together at the last claim.
+	usable_slots integer
 );
 
 -- The wait lists that tasks have joined while a stalled transaction had their resource key locked. The next claim that locks the key moves
@@ -3236,7 +3240,9 @@ create table pgqueue.resource_state ( -- table
 	floors pgqueue._wait_floor[],
 	lines pgqueue._wait_list[],
 	rate_bound boolean,
-	below_limit_since timestamptz
+	below_limit_since timestamptz,
+	recent_starts double precision,
+	usable_slots integer
 );
 
 -- Overrides of how long finished tasks are kept. Write it with set_retention. A row applies to a task type (queue is empty), to a queue

@@ -1,8 +1,10 @@
 -- Records since when a resource key has been below its limit, and gives the internal types of resource keys standard names.
-alter table pgqueue.resource_key add column below_limit_since timestamptz;
-alter table pgqueue.resource_state add column below_limit_since timestamptz;
+alter table pgqueue.resource_key add column below_limit_since timestamptz, add column recent_starts float8, add column usable_slots integer;
+alter table pgqueue.resource_state add column below_limit_since timestamptz, add column recent_starts float8, add column usable_slots integer;
 comment on column pgqueue.resource_key.below_limit_since is
 'The time of the first claim in an unbroken series that left free capacity although the key had wait lists. Null if the last claim did not.';
+comment on column pgqueue.resource_key.recent_starts is 'While below_limit_since is set: about how many tasks have started in 2 seconds.';
+comment on column pgqueue.resource_key.usable_slots is 'How many tasks the limits let run together at the last claim.';
 comment on column pgqueue.resource_key.lines is 'The key''s wait lists, or null if no claim has recorded them.';
 comment on table pgqueue.resource_stall is
 'The wait lists that tasks have joined while a stalled transaction had their resource key locked. The next claim that locks the key moves them into its state.';
@@ -46,6 +48,7 @@ create type pgqueue._key_capacity as (
 	wait_lists pgqueue._wait_list[],
 	stalls uuid[],
 	below_limit_since timestamptz,
+	recent_starts float8,
 	first_id uuid,
 	first_priority integer,
 	first_due timestamptz,

@@ -86,6 +86,83 @@ func TestS25_TenantsTakeTurnsAgain(t *testing.T) {
 	}
 }
 
+// S25, J2: below the limit, tenants in a wait list get their shares of one large claim, and of many small ones between two sweeps.
+func TestS25_WeightsInAWaitList(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, c := range []struct{ capacity, size, claims int }{{100, 96, 1}, {5, 4, 10}} {
+		q := newLimitEnv(t)
+		q.limit(fmt.Sprintf("'k', capacity => %d", c.capacity))
+		Exec(t, q.Pool, "select pgqueue.set_fairness_weight('heavy', 3, $1::text)", q.NS)
+		q.load(600, onKey+", 'fairness_key', case when i < 300 then 'light' else 'heavy' end, 'payload', i >= 300")
+		q.blockAll()
+		q.after(0)
+		claim := func(size, claims int) (heavy int) {
+			for range claims {
+				tasks := q.ClaimMany(t, q.Pool, q.lease, size)
+				q.complete(tasks)
+				heavy += len(slices.DeleteFunc(tasks, func(task gen.ClaimedTask) bool { return string(task.Payload) != "true" }))
+			}
+			return heavy
+		}
+		claim(1, 1)
+		q.clock.Forward(t, time.Second)
+		claim(min(c.size, 4), c.claims)
+		q.after(0)
+		if got, want := claim(c.size, c.claims), c.size*c.claims*3/4; got < want-3 || got > want+3 {
+			t.Errorf("with capacity %d, the heavy tenant got %d starts, want %d", c.capacity, got, want)
+		}
+	}
+}
+
+// S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
+func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 3")
+	q.load(50, onKey)
+	q.blockAll()
+	q.work(1200 * time.Millisecond)
+	before := explainScope(t, q.Env, "k").Waiting
+	for range 10 {
+		q.load(1, onKey+", 'priority', 1")
+		q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+	}
+	q.wantBlocked("k", before)
+}
+
+// S22: until an upgrade has built the index of groups, the sweep does not read a wait list once for each tenant.
+func TestS22_SweepBeforeItsIndex(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the statistics of the rows are on the other nodes")
+	q := newLimitEnv(t, pgtest.Alone(), pgtest.Private())
+	Exec(t, q.Pool, "drop index pgqueue.task_wait_group_idx")
+	q.limit("'k', capacity => 3")
+	q.load(500, onKey+", 'fairness_key', 'f' || i % 20")
+	q.blockAll()
+	q.work(100 * time.Millisecond)
+	q.clock.Forward(t, 2*time.Second)
+	conn := q.Session(t, ReadCommitted)
+	if read := EntriesRead(t, conn, "task_wait_idx task_live_pkey", func() { Exec(t, conn, "select pgqueue.wake_step($1::text)", q.NS) }); read > 100 {
+		t.Errorf("the sweep read %d index entries", read)
+	}
+}
+
+// S25: tasks whose type has no worker leave their wait list together, so that outcomes reach the tasks behind them.
+func TestS25_BacklogWithoutWorkersLeaves(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	ids := q.load(53, onKey+", 'task_name', case when i < 50 then 'retired' else 'work' end")
+	q.blockAll()
+	q.Expire(t, q.lease)
+	q.lease = q.workerFor("{work}")
+	q.after(0)
+	q.after(100 * time.Millisecond)
+	for _, id := range ids[50:] {
+		q.complete(q.starts(id))
+	}
+}
+
 // S8, S22: while claims reach the limit, its wait list keeps its order and is not rewritten, although the sweep sees free capacity.
 func TestS22_ReachedLimitKeepsItsWaitList(t *testing.T) {
 	slow.Test(t)
@@ -112,8 +189,8 @@ func TestS22_ReachedLimitKeepsItsWaitList(t *testing.T) {
 	}
 }
 
-// S22, S25: a wait list that hides no task from any claim stays through short pauses of its limit, and is emptied after a minute.
-func TestS25_UniformWaitList(t *testing.T) {
+// S22, S25: a wait list stays through short pauses of its limit. After a minute it is emptied, slowly at first.
+func TestS25_WaitListIsEmptied(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	q := newLimitEnv(t)
@@ -124,7 +201,27 @@ func TestS25_UniformWaitList(t *testing.T) {
 	q.after(59 * time.Second)
 	q.wantBlocked("k", 116)
 	q.after(time.Second)
+	q.wantBlocked("k", 110)
+	q.after(20 * time.Minute)
 	q.wantBlocked("k", 0)
+}
+
+// S22: a key that is below its limit between closures has about as many tasks rewritten as start, not its tenants' backlogs.
+func TestS22_LimitThatIsReachedNowAndThen(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newCountingEnv(t)
+	q.limit("'k', capacity => 10")
+	q.load(2000, onKey+", 'fairness_key', 'f' || i / 400")
+	q.blockAll()
+	q.updates()
+	for range 2 {
+		q.work(4 * time.Second)
+		q.blockAll()
+	}
+	if total, _ := q.updates(); total > 80*5 {
+		t.Errorf("80 starts took %d updates", total)
+	}
 }
 
 // S25, L1: the largest claim finds every task that fits, although smaller claims and time have changed how many do.
@@ -202,23 +299,31 @@ func TestS8_OtherTypeWaitsForAnIdleWorker(t *testing.T) {
 	}
 }
 
-// S25: once a woken task has kept a backlog from an idle worker for a second, that worker's outcomes wake its next tasks themselves.
+// S22, S25: an idle worker runs its backlog from between the tasks of a busy one, at a few writes for each.
 func TestS25_BacklogBetweenAnotherType(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLimitEnv(t)
-	ids := q.load(40, onKey+", 'task_name', case when i % 2 = 0 then 'export' else 'mail' end")
+	q := newCountingEnv(t)
+	ids := q.load(400, onKey+", 'task_name', case when i % 2 = 0 then 'export' else 'mail' end")
 	q.blockAll()
 	exporter, mailer := q.workerFor("{export}"), q.workerFor("{mail}")
 	q.pollFor(exporter, 0)
-	q.after(0)
-	q.after(time.Second)
-	for i := 1; i < len(ids); i += 2 {
+	q.updates()
+	next := q.Sweep(t)
+	for i := 1; i < 40; i += 2 {
+		if next > 100*time.Millisecond {
+			t.Fatalf("before task %d, the sweep pauses for %v", i, next)
+		}
+		q.clock.Forward(t, next)
+		next = q.Sweep(t)
 		got := q.pollFor(mailer, 5)
 		if !slices.Equal(got, ids[i:i+1]) {
 			t.Fatalf("the mailer got %v, want task %d", got, i)
 		}
 		q.finish(got)
+	}
+	if total, _ := q.updates(); total > 20*5 {
+		t.Errorf("20 starts took %d updates", total)
 	}
 }
 

@@ -8,8 +8,8 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "backlog without workers passed task by task",
-		Edits: []Edit{{"_tasks_for_other_workers", "filter (where n.alike)", "filter (where false)"}},
-		Tests: "TestS5_BacklogWithout|TestS25_BacklogBetween",
+		Edits: []Edit{{"_tasks_for_each_worker", "filter (where n.alike)", "filter (where false)"}},
+		Tests: "TestS25_BacklogWithoutWorkersLeaves",
 	},
 	{
 		Name:  "limited batch that waits to fill",
@@ -78,7 +78,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "woken task of another type that holds up its wait list",
-		Edits: []Edit{{"_tasks_for_other_workers", "where h.claimable", "where false"}},
+		Edits: []Edit{{"_tasks_for_each_worker", "where h.claimable", "where false"}},
 		Tests: "TestS2_WokenTask",
 	},
 	{
@@ -117,24 +117,9 @@ var waitLists = []Mutation{
 		Tests: "TestS5_L1_J1_",
 	},
 	{
-		Name:  "limit that never counts as reached",
-		Edits: []Edit{{"_read_capacities", "v_key.stalls, v_key.below_limit_since", "v_key.stalls, p_now - interval '2 seconds'"}},
-		Tests: "TestS22_ReachedLimit",
-	},
-	{
 		Name:  "costs that never reach a rate",
 		Edits: []Edit{{"_track_limits", "if not v_reached and", "if false and"}},
 		Tests: "TestS22_ReachedLimit",
-	},
-	{
-		Name:  "tenants that stay in a wait list",
-		Edits: []Edit{{"_tasks_to_requeue", "min(l.lane) over list <> max(l.lane) over list", "false"}},
-		Tests: "TestS25_Tenants",
-	},
-	{
-		Name:  "wait list of one tenant emptied at once",
-		Edits: []Edit{{"_tasks_to_requeue", "min(l.lane) over list <> max(l.lane) over list", "true"}},
-		Tests: "TestS25_Uniform",
 	},
 	{
 		Name:  "new task behind the wait list of a free key",
@@ -152,19 +137,9 @@ var waitLists = []Mutation{
 		Tests: "TestS25_LargeClaim",
 	},
 	{
-		Name:  "outcomes that wake nothing below a rate",
-		Edits: []Edit{{"_wake", ") is not true;", ") is null or v_key.rate_bound;"}},
-		Tests: "TestS25_LargeClaim",
-	},
-	{
 		Name:  "task woken past another type and blocked again",
 		Edits: []Edit{{"_serve_keys", "where t.wait_key is not null", "where false"}},
 		Tests: "TestS25_TaskBehind",
-	},
-	{
-		Name:  "idle worker that loses its woken task",
-		Edits: []Edit{{"_tasks_for_other_workers", "not o.has_idle_worker or", "true or"}},
-		Tests: "TestS8_OtherType",
 	},
 	{
 		Name:  "no timer for workers that do not listen",
@@ -180,5 +155,50 @@ var waitLists = []Mutation{
 		Name:  "keys always locked in a subtransaction",
 		Edits: []Edit{{"_await_resource_keys", "least(cardinality(p_requests), 2) loop", "0 loop end loop; v_busy := true; for v_pass in 1 .. 0 loop"}},
 		Tests: "TestS22_ClaimsCreateNo",
+	},
+	{
+		Name:  "tenants woken in order of due time",
+		Edits: []Edit{{"_first_tasks_for", "case when l.below_limit", "case when false"}},
+		Tests: "TestS25_Tenants",
+	},
+	{
+		Name:  "tenants woken without their weights",
+		Edits: []Edit{{"_first_tasks_for", "/ w.weight", "/ 1"}},
+		Tests: "TestS25_Weights",
+	},
+	{
+		Name:  "tenants woken only for the next claim",
+		Edits: []Edit{{"_first_tasks_for", "least(r.recent_starts, 2000)", "0"}},
+		Tests: "TestS25_Weights",
+	},
+	{
+		Name:  "wait list emptied at once",
+		Edits: []Edit{{"_tasks_to_requeue", "greatest(r.per, interval '1 minute')", "interval '1 second'"}},
+		Tests: "TestS25_WaitListIsEmptied",
+	},
+	{
+		Name:  "outcomes that wake ever more tasks",
+		Edits: []Edit{{"_wake", "if v_capped then", "if false then"}},
+		Tests: "TestS22_WokenTasksDoNotPileUp",
+	},
+	{
+		Name:  "idle worker that loses its woken task",
+		Edits: []Edit{{"_tasks_for_each_worker", "not p.notified or", "true or"}},
+		Tests: "TestS8_OtherType",
+	},
+	{
+		Name:  "outcomes that wake nothing below a rate",
+		Edits: []Edit{{"_wake", " and v_key.below_limit is not true", ""}},
+		Tests: "TestS25_LargeClaim",
+	},
+	{
+		Name:  "limit that never counts as reached",
+		Edits: []Edit{{"_read_capacities", "v_key.stalls, v_key.below_limit_since", "v_key.stalls, p_now - interval '2 seconds'"}},
+		Tests: "TestS22_ReachedLimit",
+	},
+	{
+		Name:  "groups searched without their index",
+		Edits: []Edit{{"_wait_groups", "if not found then", "if false then"}},
+		Tests: "TestS22_SweepBeforeItsIndex",
 	},
 }

@@ -158,15 +158,15 @@ var diagnosisCases = map[string]diagnosisCase{
 			Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
 		},
 	},
-	"wait list that outlasts its limit": {
-		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but its tasks have not been woken.",
+	"resource key whose capacity workers do not use": {
+		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but workers do not take its tasks fast enough", byHand: true,
 		cause: func(t *testing.T, e *Env, clock Clock) {
-			e.BlockOnResourceKey(t, 5, "tenant:42")
-			clock.Forward(t, 7*time.Minute)
+			e.BlockOnResourceKey(t, 200, "tenant:42")
+			Exec(t, e.Pool, "select pgqueue.declare_scope('tenant:42', capacity => 3, namespace => $1)", e.NS)
 			Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
-			Exec(t, e.Pool, "select pgqueue.declare_scope('tenant:42', capacity => 2, namespace => $1)", e.NS)
-			Exec(t, e.Pool, "update pgqueue.resource_key set below_limit_since = pgqueue._now() - interval '7 minutes'")
-			clock.Forward(t, 2*time.Second)
+			e.ClaimMany(t, e.Pool, e.Lease(t, time.Hour), 1)
+			clock.Forward(t, 6*time.Minute)
+			Exec(t, e.Pool, "select pgqueue.wake_step($1)", e.NS)
 		},
 	},
 	"nobody runs schedules": {

@@ -1,5 +1,5 @@
 -- Before schema 39, a wait list stayed after its key had stopped reaching its limit. This step finds the keys whose last claim left free
--- capacity, 1000 per call, and records them as long since below their limit. The sweep then empties their lists at its usual pace, and
+-- capacity, 1000 per call, and records them as long since below their limit. The sweep then empties their lists at its full pace, and
 -- stops if a claim does reach the limit (see _tasks_to_requeue).
 declare
 	v_now constant timestamptz := pgqueue._now();
@@ -23,7 +23,8 @@ begin
 			least(to_timestamp(v_capacity.fence / 1e6), v_now)) r
 		where r.opens_at is null and r.free > 0 and cardinality(r.holders) + coalesce(cardinality(r.ended), 0) < r.capacity;
 		if found then
-			v_capacity.below_limit_since := v_now - greatest(v_capacity.per, interval '1 minute');
+			v_capacity.below_limit_since := v_now - greatest(v_capacity.per, interval '3 hours');
+			v_capacity.recent_starts := 0;
 			v_unused := v_unused || v_capacity;
 		end if;
 	end loop;

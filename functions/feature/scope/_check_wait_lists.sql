@@ -1,50 +1,58 @@
--- Wakes the tasks that fit into the free capacity of p_keys, for _sweep_resource_keys. If p_check is true, it also deals with everything
--- else that can hold up a wait list (see README.md). It leaves a key alone while a stalled transaction has it locked, or claims would block
--- its tasks again.
+-- Wakes the tasks that fit into the free capacity of p_keys, for _sweep_resource_keys. It leaves a key alone while a stalled transaction
+-- has it locked, or claims would block its tasks again. p_operation says what else it does about the tasks that wait lists hide (see
+-- README.md):
+--
+--   wake               nothing
+--   check wait lists   it serves the workers that skip woken tasks
+--   search wait lists  it also serves the keys that are below their limit, which takes more reads
 --
 -- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
 create or replace function pgqueue._check_wait_lists(
-	p_namespace text, p_keys text[], p_check boolean, p_now timestamptz, out woken text[], out more boolean, out openings jsonb)
+	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb)
 returns record
 language plpgsql
 volatile
 as $$
 declare
 	v_capacities constant pgqueue._key_capacity[] := pgqueue._read_capacities(p_namespace, pgqueue._no_slot_requests(p_keys), p_now, true);
+	v_check constant boolean := p_operation <> 'wake';
+	v_search constant boolean := p_operation = 'search wait lists';
 	v_stalled text[] := array(select r.key from unnest(v_capacities) r where r.stalls <> '{}');
 	v_free pgqueue._key_capacity[];
 	v_free_keys text[];
 	v_limit integer;
-	v_others record;
+	v_hidden record;
 	v_woken text[];
-	v_unused_rates text[];
 begin
 	if v_stalled <> '{}' then
 		v_stalled := array(select jsonb_object_keys(pgqueue._key_lockers(p_namespace, pgqueue._no_slot_requests(v_stalled))));
 	end if;
 	-- A claim of any size must find as many woken tasks as fit, unless several keys together have more than any claim can take. The
 	-- frequent steps between two checks only get claims going, which then wake further tasks themselves.
-	select array_agg(r), array_agg(r.key), array_agg(r.key) filter (where r.per is not null and {{ template "is below its limit" "r" }}),
-		case when p_check then greatest(10000 / greatest(count(*) filter (where r.free > 64), 1), 64)::integer else 64 end
-	into v_free, v_free_keys, v_unused_rates, v_limit
+	select array_agg(r), array_agg(r.key),
+		case when v_check then greatest(10000 / greatest(count(*) filter (where r.free > 64), 1), 64)::integer else 64 end
+	into v_free, v_free_keys, v_limit
 	from unnest(v_capacities) r
 	where r.free > 0 and r.key <> all (v_stalled);
-	if p_check then
+	if v_check then
 		woken := pgqueue._wake_tasks(p_namespace, pgqueue._stray_tasks(p_namespace, v_capacities), false);
 	end if;
-	if p_check and v_free is not null then
-		v_others := pgqueue._tasks_for_other_workers(p_namespace, v_free, v_limit, p_now);
-		woken := woken
-			|| pgqueue._wake_tasks(p_namespace, v_others.to_requeue || pgqueue._tasks_to_requeue(p_namespace, v_free, p_now), false)
-			|| pgqueue._wake_tasks(p_namespace, v_others.to_wake, true);
+	more := woken is not null or v_stalled <> '{}';
+	if v_check and v_free is not null then
+		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, v_limit, p_now);
+		more := more or v_hidden.more or v_hidden.to_requeue is not null;
+		woken := woken || pgqueue._wake_tasks(p_namespace,
+			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);
+		woken := woken || pgqueue._wake_tasks(p_namespace, v_hidden.to_wake, true)
+			|| pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_free, p_now), true);
 	end if;
 	v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	woken := woken || v_woken;
-	more := woken is not null or v_stalled <> '{}';
-	if p_check and v_free is not null then
-		woken := woken || pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_free, p_now), true);
-		-- Claims do not keep up with these rates, so also wake the tasks that will fit before the next check.
-		woken := woken || pgqueue._wake_fitting(p_namespace, v_unused_rates, v_limit, p_now + interval '1 second');
+	more := (more or v_woken is not null) is true;
+	if v_search then -- also wake the tasks that a rate which claims do not reach will allow before the next search
+		woken := woken || pgqueue._wake_fitting(p_namespace,
+			(select array_agg(r.key) from unnest(v_free) r where r.per is not null and {{ template "is below its limit" "r" }}),
+			v_limit, p_now + interval '1 second');
 	end if;
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r

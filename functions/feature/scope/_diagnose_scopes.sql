@@ -1,8 +1,8 @@
 -- Reports the three resource keys that block the most tasks. A key qualifies only if one of its blocked tasks has been due for five
 -- minutes. The function reads at most 10,000 keys, 1,000 tasks per key and 50,000 tasks in total.
 --
--- A key that has free capacity is reported only if that is not about to change: wake_step has not run for a minute, it has failed to
--- empty the key's wait lists for five (see _tasks_to_requeue), or a woken task in a queue that is not paused has waited that long.
+-- A key that has free capacity is reported only if that is no passing state: wake_step has not run for a minute, or for five minutes claims
+-- have stayed below the limit, or have left a woken task in a queue that is not paused.
 create or replace function pgqueue._diagnose_scopes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -59,6 +59,7 @@ begin
 				else format('only %s may start within %s.', l.rate, pgqueue._format_duration(l.per)) end
 			when 'unclaimed' then format('it has free capacity, but no worker has claimed task %s, which is ahead of them, for %s.',
 				u.id, pgqueue._format_duration(p_now - u.requeued_at))
+			when 'unused' then 'it has free capacity, but workers do not take its tasks fast enough to use that.'
 			else 'it has free capacity, but its tasks have not been woken.'
 		end,
 		case c.kind
@@ -69,6 +70,7 @@ begin
 				where s.key in (b.key, pgqueue._key_class(b.key))
 			) || ' opens it.'
 			when 'unclaimed' then format('Start or add workers that run that task, in queue %s.', u.queue)
+			when 'unused' then 'Add workers for these tasks. Raising the limit would not help.'
 			when 'unswept' then format('`select pgqueue.wake_step(%L)`. Workers call it automatically. Without them, call it every second.',
 				p_namespace)
 			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.',
@@ -88,8 +90,9 @@ begin
 			when l.closed_until > p_now then 'closed'
 			when cardinality(l.holders) >= l.capacity then 'full'
 			when l.free <= 0 or l.opens_at is not null then 'rate'
-			when not v_wake_step_running or v_long_ago - l.below_limit_since >= greatest(l.per, interval '1 minute') then 'unswept'
+			when not v_wake_step_running then 'unswept'
 			when u.id is not null then 'unclaimed'
+			when l.below_limit_since <= v_long_ago then 'unused'
 		end as kind
 	) c
 	left join lateral (

@@ -1,55 +1,79 @@
--- Part of _tasks_for_other_workers. Finds the first tasks that one kind of worker takes, in the wait lists of each pair of an element of
--- p_keys and of p_queues. The next four arguments describe those workers. It skips other types by the index, and at most 10,000 tasks of a
--- group (see _wait_groups) for other reasons.
+-- Part of _tasks_for_each_worker. Finds the tasks that one kind of worker would take first from the wait lists of each pair of an element
+-- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip. The next
+-- four arguments describe the workers. It skips other types by the index, and at most 10,000 tasks of a group for other reasons.
 --
--- tasks: in the order of _wait_list_heads, as many as each key's free capacity may allow, but at most p_limit.
+-- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
+-- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns, of 100 groups (see
+-- _wait_groups) for each second that the key has been so. It also covers the starts until the next call, unless outcomes wake those tasks.
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
-	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[],
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
 	p_task_names text[], p_batch_names text[], p_batch text, p_suspects boolean, p_limit integer, p_now timestamptz,
-	out tasks pgqueue._candidate[], out backlogs text[])
+	out in_order tid[], out by_turns tid[], out backlogs text[])
 returns record
 language plpgsql
 stable
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_keys text[];
 	v_lists pgqueue._wait_list[];
+	v_limits integer[];
 	v_groups record;
-	v_wanted integer[];
+	v_tasks pgqueue._candidate[];
 begin
-	select array_agg(r.key), array_agg(l) into v_keys, v_lists
+	select array_agg(r.key), array_agg(l), array_agg(case when {{ template "is below its limit" "r" }}
+		then least(100 * date_part('epoch', p_now - r.below_limit_since), 10000)::integer else 1000 end)
+	into v_keys, v_lists, v_limits
 	from unnest(p_capacities) r cross join lateral unnest(r.wait_lists) l
 	where (r.key, l.queue) in (select * from unnest(p_keys, p_queues));
-	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, case when p_batch is null then p_task_names else array[p_batch] end);
+	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits,
+		case when p_batch is null then p_task_names else array[p_batch] end);
 	if v_groups.keys is null then
 		return;
 	end if;
-	v_wanted := array(
-		select least(r.free, p_limit)
-		from unnest(v_groups.keys) with ordinality g (key) join unnest(p_capacities) r on r.key = g.key
-		order by g.ordinality);
-	select array_agg({{ template "candidate" "false" }} order by t.queue, t.priority desc, t.run_after, t.id)
-			filter (where t.number <= t.wanted),
-		array_agg(distinct t.key) filter (where t.number > t.wanted and not t.claimable)
-	into tasks, backlogs
-	from (
-		select n.*, l.key, l.wanted, row_number() over (partition by l.key, n.queue order by n.priority desc, n.run_after, n.id) as number
-		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_wanted), unnest(v_groups.lists))
-			l (key, name, lane, wanted)
+	with wait_group as (
+		select l.*, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
+			case when {{ template "is below its limit" "r" }}
+				and (l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key)
+				then least(r.recent_starts, 2000)::integer else 0 end as extra
+		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_groups.lists)) l (key, name, lane)
+		join unnest(p_capacities) r on r.key = l.key
+		where (l.name = any (p_batch_names) and p_batch is null) is not true
+		window one_key as (partition by l.key)
+	), task as (
+		select t.*, l.key, l.below_limit, l.free,
+			l.extra + least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
+			case when l.below_limit
+				then (row_number() over (partition by l.key, t.queue, t.priority, t.lane order by t.run_after, t.id) - 1) / w.weight
+				else row_number() over (partition by l.key, t.queue order by t.run_after, t.id) end as turn
+		from wait_group l
 		cross join (select p_task_names, p_batch_names, p_batch, p_suspects) f (names, batch_names, batch, suspects)
+		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
 		cross join lateral (
 			select t.*
 			from (
 				select {{ template "candidate columns" }}, t.crash_limit is not null as suspect
 				from pgqueue.task_live t
-				where {{ template "in wait groups" }}
-					and t.name = l.name and t.lane = l.lane and (t.name = any (p_batch_names) and p_batch is null) is not true
-				order by t.run_after, t.id limit 10000
+				where {{ template "in wait groups" }} and t.name = l.name and t.lane between l.lane and l.lane
+				order by t.lane, t.run_after, t.id limit 10000
 			) t
 			where {{ template "takes" }} and not pgqueue._past_expiry(t.expires_at, p_now)
-			limit 1 + least(l.wanted, 10000 / cardinality(v_wanted))
-		) n
-	) t;
+			limit 1 + least(l.free + l.extra, greatest(w.weight, 10000 / cardinality(v_groups.keys)))
+		) t
+		window one_key as (partition by l.key)
+	)
+	select array_agg({{ template "candidate" "false" }} order by t.queue, t.priority desc, t.run_after, t.id)
+			filter (where not t.below_limit and t.number <= t.free),
+		array_agg(t.row_id) filter (where t.below_limit and t.number <= t.wanted and not t.claimable),
+		array_agg(distinct t.key) filter (where t.number > t.wanted and not t.claimable)
+	into v_tasks, by_turns, backlogs
+	from (select o.*, rank() over (partition by o.key, o.queue order by o.priority desc, o.turn) as number from task o) t;
+	in_order := (pgqueue._fitting_tasks(p_capacities, v_tasks, p_limit, p_now)).row_ids;
 end
 $$;

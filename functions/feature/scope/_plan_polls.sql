@@ -3,6 +3,7 @@
 -- such a key's wait list has a member, named after its _peer_key:
 --
 -- at: the earliest of those openings.
+-- lag: the seconds that the sweep is given to wake the tasks.
 -- spread: the seconds over which the peers spread their polls. Each further peer adds 4% of the rate's period, so the first poll comes
 -- equally soon, and the polls cost the same, in a fleet of any size.
 create or replace function pgqueue._plan_polls(p_namespace text, p_openings jsonb, p_now timestamptz)
@@ -18,7 +19,7 @@ declare
 	v_queues text[];
 	v_task_names text[];
 	v_at timestamptz;
-	v_period interval;
+	v_period float8;
 	v_plan jsonb;
 begin
 	for v_peers in
@@ -35,7 +36,7 @@ begin
 		end if;
 		v_queues := v_peers.queues;
 		v_task_names := v_peers.names;
-		select min((p_openings ->> l.key)::timestamptz), min(l.per) into v_at, v_period
+		select min((p_openings ->> l.key)::timestamptz), date_part('epoch', min(l.per)) into v_at, v_period
 		from rows from (unnest(v_keys), unnest(v_periods), unnest(v_lists)) l (key, per)
 		cross join lateral (
 			select from (
@@ -49,7 +50,8 @@ begin
 		where v_queues && array[l.queue::text, '*'];
 		continue when v_at is null;
 		v_plan := coalesce(v_plan, '{}') || jsonb_build_object(pgqueue._peer_key(v_queues, v_task_names, v_peers.batch_names),
-			jsonb_build_object('at', v_at, 'spread', (v_peers.size - 1) * 0.04 * date_part('epoch', v_period)));
+			jsonb_build_object('at', v_at, 'lag', least(greatest(v_period / 100, 0.003), 0.01),
+				'spread', least((v_peers.size - 1) * 0.04 * v_period, 86400)));
 	end loop;
 	return v_plan;
 end

@@ -24,6 +24,6 @@ begin
 	if v_plan is null or v_wait < interval '-1 second' then
 		return null;
 	end if;
-	return greatest(v_wait, -v_wait) + interval '10 ms' + make_interval(secs => random() * least((v_plan -> 'spread')::float8, 86400));
+	return greatest(v_wait, -v_wait) + make_interval(secs => (v_plan -> 'lag')::float8 + random() * (v_plan -> 'spread')::float8);
 end
 $$;

@@ -1,11 +1,13 @@
 {{- /* The stored state of the resource key that is the argument. It moves to resource_state with its eighth write (see _save_holders). For
 a row of resource_key, "writes" is capped at 7, so that a value of 8 or more says which table row_id belongs to. */ -}}
 {{- define "key state" -}}
-(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound, o.below_limit_since
+(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound,
+				o.below_limit_since, o.recent_starts, o.usable_slots
 			from pgqueue.resource_state o where o.namespace = p_namespace and o.key = {{ . }}
 			order by o.epoch desc limit 1)
 			union all
-			select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound, o.below_limit_since
+			select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, o.lines, o.rate_bound,
+				o.below_limit_since, o.recent_starts, o.usable_slots
 			from pgqueue.resource_key o where o.namespace = p_namespace and o.key = {{ . }}
 			limit 1
 {{- end -}}
@@ -29,7 +31,8 @@ declare
 	v_rated boolean;
 begin
 	for v_key in
-		select a.key, a.tasks, l.*, k.row_id, k.writes, k.first_id, k.first_until, k.fence, k.lines, k.below_limit_since, h.*,
+		select a.key, a.tasks, l.*, k.row_id, k.writes, k.first_id, k.first_until, k.fence, k.lines, k.below_limit_since,
+			k.recent_starts, h.*,
 			array(select o.id from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key) as stalls
 		from unnest(p_requests) a
 		cross join lateral (
@@ -67,8 +70,8 @@ begin
 			case when v_key.closed_until > p_now then 0 else v_key.capacity - cardinality(v_key.holders) end,
 			v_key.capacity, v_key.rate, v_key.per, v_key.closed_until, case when v_key.closed_until > p_now then v_key.closed_until end,
 			v_key.row_id, v_key.writes, v_key.fence, v_key.holders, v_key.ended,
-			coalesce(v_key.lines, '{}'), v_key.stalls, v_key.below_limit_since, case when v_key.first_until > p_now then v_key.first_id end,
-			null, null, null, null, null)::pgqueue._key_capacity);
+			coalesce(v_key.lines, '{}'), v_key.stalls, v_key.below_limit_since, v_key.recent_starts,
+			case when v_key.first_until > p_now then v_key.first_id end, null, null, null, null, null)::pgqueue._key_capacity);
 		if v_key.lines is null or v_key.writes = 0 then -- a new row may replace one that was pruned while tasks waited
 			v_unknown := array_append(v_unknown, v_key.key);
 		end if;

@@ -2,7 +2,8 @@
 				or 2 * (cardinality(r.holders) + cardinality(r.requesters)) < r.capacity)
 				and cardinality(r.holders) + cardinality(r.requesters) < r.capacity` -}}
 {{- $belowLimit := `below_limit_since = case when r.free > cardinality(r.requesters) and cardinality(r.wait_lists) > 0
-				then r.below_limit_since end` -}}
+				then r.below_limit_since end,
+			recent_starts = r.recent_starts, usable_slots = r.free + cardinality(r.holders)` -}}
 -- Adds the tasks that are starting to the holders of their resource keys, and stores their wait lists and the token p_fence. p_capacities
 -- has one element per resource key, whose field "requesters" lists those tasks. The caller has locked the keys' rows.
 --
@@ -39,8 +40,9 @@ begin
 			and (s.fence <> p_fence or s.holders <> r.requesters or cardinality(r.wait_lists) > 0);
 		if p_max_writes >= 7 then
 			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence, lines, rate_bound,
-				below_limit_since)
-			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence, k.lines, k.rate_bound, k.below_limit_since
+				below_limit_since, recent_starts, usable_slots)
+			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence, k.lines, k.rate_bound,
+				k.below_limit_since, k.recent_starts, k.usable_slots
 			from pgqueue.resource_key k
 			where k.namespace = p_namespace and k.ctid = any (array(
 				select o.row_id

@@ -16,6 +16,8 @@ declare
 	v_keys text[] := array(select o.key from jsonb_each_text(v_openings) o where o.value::timestamptz <= s.now order by o.key);
 	v_visited_at constant timestamptz := (s.cursors ->> 'keys visited')::timestamptz;
 	v_visiting constant boolean := v_keys = '{}' or s.now - v_visited_at not between interval '0' and interval '0.5 seconds';
+	v_searching constant boolean := v_visiting and s.searching
+		and (s.now - (s.cursors ->> 'lists searched')::timestamptz between interval '0' and interval '0.45 seconds') is not true;
 	v_listed text[];
 	v_batch record;
 	v_next timestamptz;
@@ -33,7 +35,8 @@ begin
 	if v_keys = '{}' and v_openings is null then
 		return s;
 	end if;
-	v_batch := pgqueue._run_batch(v_namespace, case when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
+	v_batch := pgqueue._run_batch(v_namespace,
+		case when v_searching then 'search wait lists' when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
@@ -44,6 +47,7 @@ begin
 	) o;
 	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
 		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
+		'lists searched', case when v_searching then s.now end,
 		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
 			else s.cursors -> 'polls' end));
 	s.next_due := least(s.next_due, v_next - s.now);

@@ -1,11 +1,12 @@
 {{- /* Whether claims have left free capacity for a second. The argument is the key's state. */ -}}
 {{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - interval '1 second'{{ end -}}
--- Returns p_capacities with below_limit_since as it is after a claim. The claim has reached a key's limit if one more task, as expensive as
--- any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see _save_capacities.
+-- Returns p_capacities with below_limit_since and recent_starts as they are after a claim. The claim has reached a key's limit if one more
+-- task, as expensive as any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see
+-- _save_capacities.
 create or replace function pgqueue._track_limits(p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz)
 returns pgqueue._key_capacity[]
 language plpgsql
-immutable
+stable
 parallel safe
 as $$
 declare
@@ -22,6 +23,9 @@ begin
 				+ (select coalesce(sum(pgqueue._cost(p_costs -> i::text, r.key)), 0) from unnest(r.requesters) i)
 				+ (select coalesce(max(pgqueue._cost(c.value, r.key)), 1) from jsonb_each(p_costs) c);
 		end if;
+		-- The fencing token is the time of the key's previous claim, in microseconds.
+		r.recent_starts := cardinality(r.requesters) + case when r.below_limit_since is null then 0 else r.recent_starts
+			* exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / 2) end;
 		r.below_limit_since := case when not v_reached then least(r.below_limit_since, p_now) end;
 		v_capacities := array_append(v_capacities, r);
 	end loop;

@@ -43,7 +43,7 @@ from pgqueue.task_live t
 -- p_wait_keys the keys for which they were woken, and p_task_names is its filter. Other callers pass nulls. For a claim:
 --   - No task counts while its key is below its limit (see _track_limits).
 --   - A woken task counts only if a claim like it is about to take the task.
---   - A blocked task that the claim cannot take does not count against a task that was woken past it (see _tasks_for_other_workers).
+--   - A blocked task that the claim cannot take does not count against a task that was woken past it (see _tasks_for_each_worker).
 create or replace function pgqueue._wait_list_heads(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_limit integer, p_now timestamptz, p_last pgqueue._candidate, p_picked uuid[],
 	p_task_names text[], p_wait_keys text[])

@@ -11,26 +11,41 @@ declare
 	v_lists pgqueue._wait_list[];
 	v_keys text[];
 	v_slots bigint[];
+	v_usable integer[];
+	v_capped boolean;
 	v_others text[];
 	v_queues text[];
 begin
 	for v_key in
-		select a.key, a.slots, k.lines, k.rate_bound, k.below_limit_since,
+		select a.key, a.slots, k.lines, k.rate_bound, k.usable_slots, {{ template "is below its limit" "k" }} as below_limit,
 			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
 		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
 		left join lateral (
 			{{ template "key state" "a.key" }}
 		) k on true
 	loop
-		continue when v_key.rate_bound and ({{ template "is below its limit" "v_key" }}) is not true;
+		continue when v_key.rate_bound and v_key.below_limit is not true;
 		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).proxy is null) is not true then
 			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one wait list
 		elsif cardinality(v_key.lines) = 1 then
 			v_lists := array_append(v_lists, v_key.lines[1]);
 			v_keys := array_append(v_keys, v_key.key);
 			v_slots := array_append(v_slots, v_key.slots);
+			v_usable := array_append(v_usable, case when v_key.below_limit then v_key.usable_slots end);
+			v_capped := v_capped or v_key.below_limit;
 		end if;
 	end loop;
+	-- Below the limit, tasks also start from other places than the front of the list. So wake none if the front has enough for every slot.
+	if v_capped then
+		select array_agg(case when n.claimable then 0 else l.slots end order by l.ordinality) into v_slots
+		from rows from (unnest(v_keys), unnest(v_slots), unnest(v_usable), unnest(v_lists)) with ordinality l (key, slots, usable)
+		left join lateral (
+			select t.claimable from pgqueue.task_live t
+			where l.usable > 0 and {{ template "in wait list" "l.key" }}
+				and (t.run_after, t.id) >= (l.due, l.id)
+			order by t.run_after, t.id offset l.usable - 1 limit 1
+		) n on true;
+	end if;
 	if v_lists is not null then
 		with woken as (
 			update pgqueue.task_live u
