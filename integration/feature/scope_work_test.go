@@ -263,3 +263,17 @@ func TestS22_PagesPerStart(t *testing.T) {
 		})
 	}
 }
+
+// S22: a claim that does not have to wait for its keys creates no multixact.
+func TestS22_ClaimsCreateNoMultixacts(t *testing.T) {
+	NotOnCitus(t, "the rows are on the other nodes")
+	q := newLimitEnv(t, pgtest.Alone())
+	const multixacts = "select mxid_age(datminmxid) from pg_database where datname = current_database()"
+	before := Value[int](t, q.Pool, multixacts)
+	for range 10 {
+		q.complete(q.starts(q.load(3, "'resource_keys', array['shared' || i, 'own' || gen_random_uuid()]")...))
+	}
+	if got := Value[int](t, q.Pool, multixacts) - before; got != 0 {
+		t.Errorf("10 claims created %d multixacts", got)
+	}
+}

@@ -323,7 +323,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiting tasks woken in no order",
-		Edits: []Edit{{"_wake", "order by t.run_after, t.id", "order by t.run_after desc, t.id desc"}},
+		Edits: []Edit{{"_wake", "order by t.run_after, t.id\n", "order by t.run_after desc, t.id desc\n"}},
 		Tests: "TestS3_S5_EveryEnd",
 	},
 	{

@@ -201,4 +201,9 @@ var waitLists = []Mutation{
 		Edits: []Edit{{"_wait_groups", "if not found then", "if false then"}},
 		Tests: "TestS22_SweepBeforeItsIndex",
 	},
+	{
+		Name:  "task hidden by those of a full key",
+		Edits: []Edit{{"_first_tasks_for", "where b.below_limit and", "where false and"}},
+		Tests: "TestS25_TaskBehindAnotherKey",
+	},
 }

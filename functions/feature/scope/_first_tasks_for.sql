@@ -5,6 +5,7 @@
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
 -- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns, of 100 groups (see
 -- _wait_groups) for each second that the key has been so. It also covers the starts until the next call, unless outcomes wake those tasks.
+-- If another key has blocked a task of a list, it returns as many again of the tasks that do not have that key.
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
@@ -27,10 +28,15 @@ declare
 	v_groups record;
 	v_tasks pgqueue._candidate[];
 begin
-	select array_agg(r.key), array_agg(l), array_agg(case when {{ template "is below its limit" "r" }}
-		then least(100 * date_part('epoch', p_now - r.below_limit_since), 10000)::integer else 1000 end)
+	select array_agg(r.key), array_agg(row(l.queue, l.priority, s.due, null, s.other_key, null, null, null)::pgqueue._wait_list),
+		array_agg(case when b.below_limit then least(100 * date_part('epoch', p_now - r.below_limit_since), 10000)::integer else 1000 end)
 	into v_keys, v_lists, v_limits
-	from unnest(p_capacities) r cross join lateral unnest(r.wait_lists) l
+	from unnest(p_capacities) r
+	cross join lateral (select {{ template "is below its limit" "r" }}) b (below_limit)
+	cross join lateral unnest(r.wait_lists) l
+	cross join lateral (
+		select l.due, null union all select greatest(l.due, l.other_due), l.other_key where b.below_limit and l.other_key is not null
+	) s (due, other_key)
 	where (r.key, l.queue) in (select * from unnest(p_keys, p_queues));
 	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits,
 		case when p_batch is null then p_task_names else array[p_batch] end);
@@ -47,10 +53,11 @@ begin
 		where (l.name = any (p_batch_names) and p_batch is null) is not true
 		window one_key as (partition by l.key)
 	), task as (
-		select t.*, l.key, l.below_limit, l.free,
+		select t.*, l.key, l.other_key is null as unfiltered, l.below_limit, l.free,
 			l.extra + least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
 			case when l.below_limit
-				then (row_number() over (partition by l.key, t.queue, t.priority, t.lane order by t.run_after, t.id) - 1) / w.weight
+				then (row_number() over (partition by l.key, t.queue, t.priority, t.lane, l.other_key order by t.run_after, t.id) - 1)
+					/ w.weight
 				else row_number() over (partition by l.key, t.queue order by t.run_after, t.id) end as turn
 		from wait_group l
 		cross join (select p_task_names, p_batch_names, p_batch, p_suspects) f (names, batch_names, batch, suspects)
@@ -64,6 +71,7 @@ begin
 				order by t.lane, t.run_after, t.id limit 10000
 			) t
 			where {{ template "takes" }} and not pgqueue._past_expiry(t.expires_at, p_now)
+				and (l.other_key = any (t.resource_keys)) is not true
 			limit 1 + least(l.free + l.extra, greatest(w.weight, 10000 / cardinality(v_groups.keys)))
 		) t
 		window one_key as (partition by l.key)
@@ -73,7 +81,7 @@ begin
 		array_agg(t.row_id) filter (where t.below_limit and t.number <= t.wanted and not t.claimable),
 		array_agg(distinct t.key) filter (where t.number > t.wanted and not t.claimable)
 	into v_tasks, by_turns, backlogs
-	from (select o.*, rank() over (partition by o.key, o.queue order by o.priority desc, o.turn) as number from task o) t;
+	from (select o.*, rank() over (partition by o.key, o.queue, o.unfiltered order by o.priority desc, o.turn) as number from task o) t;
 	in_order := (pgqueue._fitting_tasks(p_capacities, v_tasks, p_limit, p_now)).row_ids;
 end
 $$;

@@ -20,11 +20,12 @@ begin
 	elsif array_position(p_task_names, null) is not null then -- see "Capabilities" in functions/README.md
 		p_task_names := null;
 	end if;
-	with recursive wait_group (key, queue, priority, due, name, lane, wanted, remaining) as (
-		select l.key, l.queue, l.priority, l.due, text '' collate "C", text '' collate "C", false, l.remaining
+	with recursive wait_group (key, queue, priority, due, other_key, name, lane, wanted, remaining) as (
+		select l.key, l.queue, l.priority, l.due, l.other_key, text '' collate "C", text '' collate "C", false, l.remaining
 		from rows from (unnest(p_keys), unnest(p_limits), unnest(p_lists)) l (key, remaining)
 		union all
-		select l.key, l.queue, l.priority, l.due, n.name, n.lane, (n.name = any (p_task_names)) is not false, l.remaining - 1
+		select l.key, l.queue, l.priority, l.due, l.other_key, n.name, n.lane,
+			(n.name = any (p_task_names)) is not false, l.remaining - 1
 		from wait_group l
 		cross join lateral ( -- skip from a type that is not wanted to the next one that is
 			select l.name, l.lane where l.wanted or p_task_names is null
@@ -39,7 +40,7 @@ begin
 		) n
 		where l.remaining > 0
 	)
-	select array_agg(g.key), array_agg(row(g.queue, g.priority, g.due, null, null, null, null, null)::pgqueue._wait_list),
+	select array_agg(g.key), array_agg(row(g.queue, g.priority, g.due, null, g.other_key, null, null, null)::pgqueue._wait_list),
 		array_agg(g.name), array_agg(g.lane)
 	into keys, lists, names, lanes
 	from (select o.* from wait_group o where o.wanted limit 10000) g;

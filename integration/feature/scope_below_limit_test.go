@@ -1,0 +1,208 @@
+package feature_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// These tests cover the wait lists of a key that has free capacity. TestS5_L1_J1_ProgressModel checks the same rules on random histories.
+
+// blockAll closes the key k until claims have blocked every due task, and then reopens it.
+func (q limitEnv) blockAll() {
+	q.t.Helper()
+	Exec(q.t, q.Pool, "select pgqueue.close_scope('k', delay => '1 hour', namespace => $1::text)", q.NS)
+	lease := q.Lease(q.t, time.Hour)
+	for Value[bool](q.t, q.Pool, "select exists (select from pgqueue.task_live where namespace = $1::text and claimable)", q.NS) {
+		q.WantStarts(q.t, q.Pool, lease)
+	}
+	Exec(q.t, q.Pool, "select pgqueue.close_lease($2::uuid, namespace => $1::text)", q.NS, lease.String())
+	Exec(q.t, q.Pool, "select pgqueue.close_scope('k', delay => '0', namespace => $1::text)", q.NS)
+}
+
+// work lets a worker with one slot run a task every 0.1 seconds, for that long.
+func (q limitEnv) work(d time.Duration) {
+	q.t.Helper()
+	for range d / (100 * time.Millisecond) {
+		q.after(100 * time.Millisecond)
+		q.complete(q.ClaimMany(q.t, q.Pool, q.lease, 1))
+	}
+}
+
+// S25, J1: tenants take turns soon after claims have stopped reaching the limit, whatever the capacity, and wherever their tasks wait.
+func TestS25_TenantsTakeTurnsAgain(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, limit := range []string{"capacity => 2", "capacity => 1000", "rate => 100, per => '1 second'"} {
+		t.Run(limit, func(t *testing.T) {
+			q := newLimitEnv(t)
+			q.limit("'k', " + limit)
+			q.load(1500, onKey+", 'fairness_key', 'large'")
+			blocked := q.load(20, onKey+", 'fairness_key', 'small'")
+			q.blockAll()
+			q.work(1500 * time.Millisecond)
+			if status := q.Task(t, blocked[0]).Status; status != gen.TaskStatusSuccessful {
+				t.Errorf("the small tenant's first task is %s", status)
+			}
+			arrived := q.load(1, onKey+", 'fairness_key', 'new'")
+			q.work(300 * time.Millisecond)
+			if status := q.Task(t, arrived[0]).Status; status != gen.TaskStatusSuccessful {
+				t.Errorf("the new tenant's task is %s", status)
+			}
+			q.CheckNamespace(t)
+		})
+	}
+}
+
+// S25, J2: below the limit, tenants in a wait list get their shares of one large claim, and of many small ones between two sweeps.
+func TestS25_WeightsInAWaitList(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, c := range []struct{ capacity, size, claims int }{{100, 96, 1}, {5, 4, 10}} {
+		q := newLimitEnv(t)
+		q.limit(fmt.Sprintf("'k', capacity => %d", c.capacity))
+		Exec(t, q.Pool, "select pgqueue.set_fairness_weight('heavy', 3, $1::text)", q.NS)
+		q.load(600, onKey+", 'fairness_key', case when i < 300 then 'light' else 'heavy' end, 'payload', i >= 300")
+		q.blockAll()
+		q.after(0)
+		claim := func(size, claims int) (heavy int) {
+			for range claims {
+				tasks := q.ClaimMany(t, q.Pool, q.lease, size)
+				q.complete(tasks)
+				heavy += len(slices.DeleteFunc(tasks, func(task gen.ClaimedTask) bool { return string(task.Payload) != "true" }))
+			}
+			return heavy
+		}
+		claim(1, 1)
+		q.clock.Forward(t, time.Second)
+		claim(min(c.size, 4), c.claims)
+		q.after(0)
+		if got, want := claim(c.size, c.claims), c.size*c.claims*3/4; got < want-3 || got > want+3 {
+			t.Errorf("with capacity %d, the heavy tenant got %d starts, want %d", c.capacity, got, want)
+		}
+	}
+}
+
+// S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
+func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 3")
+	q.load(50, onKey)
+	q.blockAll()
+	q.work(1200 * time.Millisecond)
+	before := explainScope(t, q.Env, "k").Waiting
+	for range 10 {
+		q.load(1, onKey+", 'priority', 1")
+		q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+	}
+	q.wantBlocked("k", before)
+}
+
+// S22: until an upgrade has built the index of groups, the sweep does not read a wait list once for each tenant.
+func TestS22_SweepBeforeItsIndex(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the statistics of the rows are on the other nodes")
+	q := newLimitEnv(t, pgtest.Alone(), pgtest.Private())
+	Exec(t, q.Pool, "drop index pgqueue.task_wait_group_idx")
+	q.limit("'k', capacity => 3")
+	q.load(500, onKey+", 'fairness_key', 'f' || i % 20")
+	q.blockAll()
+	q.work(100 * time.Millisecond)
+	q.clock.Forward(t, 2*time.Second)
+	conn := q.Session(t, ReadCommitted)
+	if read := EntriesRead(t, conn, "task_wait_idx", func() { Exec(t, conn, "select pgqueue.wake_step($1::text)", q.NS) }); read > 100 {
+		t.Errorf("the sweep read %d index entries", read)
+	}
+}
+
+// S8, S22: while claims reach the limit, its wait list keeps its order and is not rewritten, although the sweep sees free capacity.
+func TestS22_ReachedLimitKeepsItsWaitList(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, c := range map[string]struct{ limit, fields string }{
+		"capacity": {"capacity => 2", ""},
+		"rate":     {"rate => 2, per => '1 second'", ""},
+		"costs":    {"rate => 25, per => '1 second'", `, 'resource_costs', '{"k": 10}'::jsonb`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := newLimitEnv(t)
+			q.limit("'k', " + c.limit)
+			ids := q.load(40, onKey+", 'fairness_key', 'f' || i / 20"+c.fields)
+			q.blockAll()
+			for first := 0; first < 8; first += 2 {
+				q.after(1100 * time.Millisecond)
+				q.after(1100 * time.Millisecond)
+				if got := explainScope(t, q.Env, "k").Waiting; got < int64(37-first) {
+					t.Fatalf("after %d starts, only %d tasks are blocked", first, got)
+				}
+				q.complete(q.starts(ids[first : first+2]...))
+			}
+		})
+	}
+}
+
+// S22, S25: a wait list stays through short pauses of its limit. After a minute it is emptied, slowly at first.
+func TestS25_WaitListIsEmptied(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 4")
+	q.load(121, onKey)
+	q.blockAll()
+	q.work(100 * time.Millisecond)
+	q.after(59 * time.Second)
+	q.wantBlocked("k", 116)
+	q.after(time.Second)
+	q.wantBlocked("k", 110)
+	q.after(20 * time.Minute)
+	q.wantBlocked("k", 0)
+}
+
+// S22: a key that is below its limit between closures has about as many tasks rewritten as start, not its tenants' backlogs.
+func TestS22_LimitThatIsReachedNowAndThen(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newCountingEnv(t)
+	q.limit("'k', capacity => 10")
+	q.load(2000, onKey+", 'fairness_key', 'f' || i / 400")
+	q.blockAll()
+	q.updates()
+	for range 2 {
+		q.work(4 * time.Second)
+		q.blockAll()
+	}
+	if total, _ := q.updates(); total > 80*5 {
+		t.Errorf("80 starts took %d updates", total)
+	}
+}
+
+// S25, L1: the largest claim finds every task that fits, although smaller claims and time have changed how many do.
+func TestS25_LargeClaimKeepsPriorities(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, limit := range []string{"capacity => 200", "rate => 200, per => '1 second'", "capacity => 200, rate => 100000, per => '1 minute'"} {
+		t.Run(limit, func(t *testing.T) {
+			q := newLimitEnv(t)
+			q.limit("'k', " + limit)
+			q.load(400, onKey+", 'priority', 9")
+			q.blockAll()
+			q.work(1500 * time.Millisecond)
+			q.complete(q.ClaimMany(t, q.Pool, q.lease, 3))
+			q.clock.Forward(t, 500*time.Millisecond)
+			q.load(50, "'priority', 0")
+			free := 200 - Value[int](t, q.Pool, `select count(*) from pgqueue.task_view
+				where namespace = $1::text and started_at > pgqueue._now() - interval '1 second' and $2::boolean`, q.NS, limit[0] == 'r')
+			got := q.ClaimMany(t, q.Pool, q.lease, free)
+			if low := slices.IndexFunc(got, func(task gen.ClaimedTask) bool { return task.Priority < 9 }); low >= 0 || len(got) != free {
+				t.Errorf("a claim of %d got %d tasks, and those from %d on have a lower priority", free, len(got), low)
+			}
+		})
+	}
+}
