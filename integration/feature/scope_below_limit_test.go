@@ -197,8 +197,9 @@ func TestS25_LargeClaimKeepsPriorities(t *testing.T) {
 			q.complete(q.ClaimMany(t, q.Pool, q.lease, 3))
 			q.clock.Forward(t, 500*time.Millisecond)
 			q.load(50, "'priority', 0")
+			since := Value[time.Time](t, q.Pool, "select pgqueue._now() - interval '1 second'")
 			free := 200 - Value[int](t, q.Pool, `select count(*) from pgqueue.task_view
-				where namespace = $1::text and started_at > pgqueue._now() - interval '1 second' and $2::boolean`, q.NS, limit[0] == 'r')
+				where namespace = $1::text and started_at > $2::timestamptz and $3::boolean`, q.NS, since, limit[0] == 'r')
 			got := q.ClaimMany(t, q.Pool, q.lease, free)
 			if low := slices.IndexFunc(got, func(task gen.ClaimedTask) bool { return task.Priority < 9 }); low >= 0 || len(got) != free {
 				t.Errorf("a claim of %d got %d tasks, and those from %d on have a lower priority", free, len(got), low)
