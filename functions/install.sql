@@ -563,6 +563,7 @@ $$;
 {{ template "feature/scope/_tasks_for_each_worker.sql" . }}
 {{ template "feature/scope/_tasks_to_requeue.sql" . }}
 {{ template "feature/scope/_track_limits.sql" . }}
+{{ template "feature/scope/_mark_unvisited_keys.sql" . }}
 {{ template "feature/scope/_plan_polls.sql" . }}
 {{ template "feature/scope/_poll_for_opening.sql" . }}
 {{ template "feature/scope/_next_opening.sql" . }}

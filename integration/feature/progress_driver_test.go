@@ -73,7 +73,7 @@ func newProgressRun(t *testing.T, history *progressHistory, rng *rand.Rand) *pro
 	e, clock := NewClockEnv(t)
 	r := &progressRun{t: t, e: e, clock: clock, history: history, rng: rng, conn: e.Session(t, ReadCommitted), reported: map[string]bool{}}
 	r.progressChecker = progressChecker{
-		progressLedger: &progressLedger{tasks: map[uuid.UUID]*progressTask{}, keys: map[string]*progressKey{}},
+		progressLedger: &progressLedger{tasks: map[uuid.UUID]*progressTask{}, keys: map[string]*progressKey{}, workers: history.workers},
 		weights:        history.weights, rotations: map[progressRotationID]*progressRotation{}, applied: map[string]int{}, report: r.violated,
 	}
 	return r

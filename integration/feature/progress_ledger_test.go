@@ -60,6 +60,7 @@ type progressLedger struct {
 	tasks   map[uuid.UUID]*progressTask
 	pending []*progressTask
 	keys    map[string]*progressKey
+	workers []progressWorkerPlan
 }
 
 // observe updates freeSince of each key. It must be called before and after each change, and as time passes.
@@ -121,7 +122,22 @@ func (l *progressLedger) startableSince(task *progressTask) time.Duration {
 	if task.crashed {
 		return l.now
 	}
-	return min(max(task.since, l.keysFreeSince(task)), l.now)
+	return min(max(task.since, l.keysFreeSince(task), l.servedSince(task)), l.now)
+}
+
+// servedSince returns when the oldest of the running workers for a task with resource keys started. Maintenance wakes tasks from the
+// middle of a wait list only for the workers that it knows.
+func (l *progressLedger) servedSince(task *progressTask) time.Duration {
+	if len(task.keys) == 0 {
+		return 0
+	}
+	since := l.now
+	for i := range l.workers {
+		if w := &l.workers[i]; w.starts < since && (w.ends == 0 || w.ends >= l.now) && w.canRun(task.progressKind) {
+			since = w.starts
+		}
+	}
+	return since
 }
 
 // start records the starts of one poll.

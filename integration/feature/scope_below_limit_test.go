@@ -60,6 +60,20 @@ func TestS25_TenantsTakeTurnsAgain(t *testing.T) {
 	}
 }
 
+// S25, J1: a tenant gets its turn although the key's woken task is far back in another tenant's backlog, so that no claim reaches the key.
+func TestS25_KeyThatNoClaimReaches(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.load(5, onKey+", 'fairness_key', 'large'")
+	small := q.load(1, onKey+", 'fairness_key', 'small'")
+	q.blockAll()
+	q.load(100, "'fairness_key', 'large', 'run_after', pgqueue._now() - interval '1 hour'")
+	q.work(2 * time.Second)
+	if status := q.Task(t, small[0]).Status; status != gen.TaskStatusSuccessful {
+		t.Errorf("the small tenant's task is %s", status)
+	}
+}
+
 // S25, J2: below the limit, tenants in a wait list get their shares of one large claim, and of many small ones between two sweeps.
 func TestS25_WeightsInAWaitList(t *testing.T) {
 	slow.Test(t)

@@ -75,6 +75,20 @@ func TestS25_TaskBehindAnotherType(t *testing.T) {
 	}
 }
 
+// S25: a new task takes the slot that a woken one has left unused for a second, instead of joining the wait list.
+func TestS25_NewTaskTakesUnusedSlot(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.load(3, onKey+", 'task_name', 'export'")
+	q.blockAll()
+	q.after(0)
+	q.clock.Forward(t, time.Second)
+	mail := q.load(1, onKey+", 'task_name', 'mail'")
+	if got := q.pollFor(q.workerFor("{mail}"), 1); !slices.Equal(got, mail) {
+		t.Errorf("the mailer got %v, want %v", got, mail)
+	}
+}
+
 // S8: a woken task keeps its slot while a worker that takes it is idle, although a worker of the next task is idle too.
 func TestS8_OtherTypeWaitsForAnIdleWorker(t *testing.T) {
 	t.Parallel()

@@ -168,7 +168,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "tenants woken only for the next claim",
-		Edits: []Edit{{"_first_tasks_for", "least(r.recent_starts, 2000)", "0"}},
+		Edits: []Edit{{"_first_tasks_for", "coalesce(r.recent_starts, 0)", "0"}},
 		Tests: "TestS25_Weights",
 	},
 	{
@@ -205,5 +205,15 @@ var waitLists = []Mutation{
 		Name:  "task hidden by those of a full key",
 		Edits: []Edit{{"_first_tasks_for", "where b.below_limit and", "where false and"}},
 		Tests: "TestS25_TaskBehindAnotherKey",
+	},
+	{
+		Name:  "key that only a claim can find unused",
+		Edits: []Edit{{"_mark_unvisited_keys", "if v_since is null", "if true"}},
+		Tests: "TestS25_KeyThatNoClaim",
+	},
+	{
+		Name:  "new task behind an unclaimed one",
+		Edits: []Edit{{"_wait_list_heads", "if p_picked is not null and v_lists", "if false and v_lists"}},
+		Tests: "TestS25_NewTaskTakes",
 	},
 }

@@ -47,7 +47,7 @@ begin
 		select l.*, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
 			case when {{ template "is below its limit" "r" }}
 				and (l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key)
-				then least(r.recent_starts, 2000)::integer else 0 end as extra
+				then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end as extra
 		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_groups.lists)) l (key, name, lane)
 		join unnest(p_capacities) r on r.key = l.key
 		where (l.name = any (p_batch_names) and p_batch is null) is not true

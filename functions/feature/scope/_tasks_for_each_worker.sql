@@ -22,14 +22,17 @@ stable
 as $$
 declare
 	v_heads constant pgqueue._candidate[] := pgqueue._wait_list_heads(p_namespace, p_capacities, 32, p_now, null, null, null, null);
-	v_below_limit constant text[] := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
+	v_below_limit text[];
 	v_kind record;
 	v_first record;
 	v_abandoned tid[];
 begin
 	if v_heads is null then
 		return;
+	elsif p_by_turns then
+		p_capacities := pgqueue._mark_unvisited_keys(p_namespace, p_capacities, v_heads, p_now);
 	end if;
+	v_below_limit := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
 	for v_kind in
 		with fleet as materialized ( -- a lease is one kind of worker for single tasks, and one for each batch type
 			select row_number() over () as kind, l.queues, coalesce(l.claim_filter, l.task_names) as names, l.batch_names, b.name as batch,

@@ -18,7 +18,8 @@ select array_agg({{ template "candidate" "false" }} order by t.queue, t.priority
 		from rows from (unnest(v_keys), unnest(v_limits), unnest(v_lists)) l (key, wanted)
 {{- end -}}
 {{- define "takes precedence" -}}
-(l.key = any (p_wait_keys)) is not true or (t.name = any (p_task_names)) is not false and pgqueue._is_capable(p_task_names, t.policy)
+(l.key = any (v_unused)) is not true and ((l.key = any (p_wait_keys)) is not true
+			or (t.name = any (p_task_names)) is not false and pgqueue._is_capable(p_task_names, t.policy))
 {{- end -}}
 {{- define "scan wait list" -}}
 from pgqueue.task_live t
@@ -41,7 +42,7 @@ from pgqueue.task_live t
 --
 -- A claim asks only for the tasks that take precedence over its own. p_last is the last of those in claim order, p_picked has their IDs,
 -- p_wait_keys the keys for which they were woken, and p_task_names is its filter. Other callers pass nulls. For a claim:
---   - No task counts while its key is below its limit (see _track_limits).
+--   - No task counts while its key is below its limit (see _track_limits), or its first task was woken over a second ago.
 --   - A woken task counts only if a claim like it is about to take the task.
 --   - A blocked task that the claim cannot take does not count against a task that was woken past it (see _tasks_for_each_worker).
 create or replace function pgqueue._wait_list_heads(
@@ -62,6 +63,7 @@ declare
 	v_keys text[];
 	v_limits integer[];
 	v_proxies boolean;
+	v_unused text[];
 	v_heads pgqueue._candidate[];
 begin
 	foreach v_capacity in array p_capacities loop
@@ -82,6 +84,17 @@ begin
 			v_limits := array_append(v_limits, least(v_capacity.free, p_limit));
 		end loop;
 	end loop;
+	if p_picked is not null and v_lists is not null then
+		select array_agg(l.key) into v_unused
+		from rows from (unnest(v_keys), unnest(v_lists)) l (key)
+		cross join lateral (
+			select t.claimable, t.requeued_at from pgqueue.task_live t
+			where {{ template "in wait list" "l.key" }}
+				and (t.run_after, t.id) >= (l.due, l.id) and t.id <> all (p_picked)
+			order by t.run_after, t.id limit 1
+		) t
+		where t.claimable and t.requeued_at <= v_recent;
+	end if;
 	if v_proxies then
 		{{ template "collect heads" }}
 		cross join lateral (
