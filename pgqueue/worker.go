@@ -119,8 +119,7 @@ type Worker struct {
 	jobs     *jobBoard
 	claimNow signal // makes the fetch loop claim immediately
 	called   signal // a task has woken this worker and no other, so the worker must claim it or pass it on
-	// limitsNotify means that tasks with resource keys have reached the worker by a notification, and not since by a periodic poll.
-	limitsNotify atomic.Bool
+	handoff  slotHandoff
 
 	prefetchSize  func(a *prefetcher, more bool) int // how many tasks to prefetch; tests replace it, as the default depends on timing
 	tasksPerLease int                                // how many tasks to claim before replacing a lease; tests lower it
@@ -148,7 +147,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.DrainTimeout = cmp.Or(config.DrainTimeout, defaultDrainTimeout)
 	config.Logger = cmp.Or(config.Logger, client.log)
 	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), claimNow: newSignal()}
-	w.called, w.jobs = newSignal(), newJobBoard()
+	w.called, w.jobs, w.handoff.wake = newSignal(), newJobBoard(), w.claimNow
 	w.queueSlots = newQueueSlots(config, w.claimNow)
 	w.prefetchSize, w.tasksPerLease = (*prefetcher).nextSize, tasksPerLease
 	w.abandoned, w.abandon = context.WithCancel(context.Background())

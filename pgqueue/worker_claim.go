@@ -112,15 +112,5 @@ func nextPollAt(last gen.PollResult) time.Time {
 // keys that no other claim is about to use, or may return the task to the queue. It also should if the task may have been running in a
 // worker that crashed: only a limited number of such tasks run together, so others may be waiting for this one to end.
 func (w *Worker) affectsClaims(r *run) bool {
-	return r.hasResourceKeys() && !w.leavesSlotToPeers(r) || r.err != nil || r.handedBack || r.mayHaveCrashed()
-}
-
-// longLimitedTask is how long a task must hold its resource keys for the few milliseconds of a notification not to matter.
-const longLimitedTask = 100 * time.Millisecond
-
-// leavesSlotToPeers reports whether the worker relies on the notification that a run's outcome sends for the next task with its resource
-// keys. A claim of its own would only compete with the notified worker's. It needs evidence that such notifications arrive, which the
-// setting pgqueue.notify can prevent, and so can a transaction of the handler.
-func (w *Worker) leavesSlotToPeers(r *run) bool {
-	return w.limitsNotify.Load() && r.lease.listening() && !r.completed && time.Since(r.claimedAt) >= longLimitedTask
+	return r.err != nil || r.handedBack || r.mayHaveCrashed() || r.hasResourceKeys() && !w.handoff.leave(r)
 }

@@ -107,25 +107,3 @@ func TestPaceStreamsLimitedTasksLater(t *testing.T) {
 		}
 	})
 }
-
-func TestClaimAfterLimitedTask(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		change func(w *Worker, r *run)
-		claims bool
-	}{
-		"left to the notified worker": {func(*Worker, *run) {}, false},
-		"short task":                  {func(_ *Worker, r *run) { r.claimedAt = time.Now().Add(time.Hour) }, true},
-		"no notification has arrived": {func(w *Worker, _ *run) { w.limitsNotify.Store(false) }, true},
-		"not listening":               {func(_ *Worker, r *run) { r.lease.listeners.Store(0) }, true},
-		"completed by its handler":    {func(_ *Worker, r *run) { r.completed = true }, true},
-	} {
-		w, r := &Worker{}, &run{lease: &lease{}, claimedAt: time.Now().Add(-longLimitedTask)}
-		r.ResourceKeys, r.Attempt = []string{"k"}, 1
-		r.lease.listeners.Store(1)
-		w.limitsNotify.Store(true)
-		if c.change(w, r); w.affectsClaims(r) != c.claims {
-			t.Errorf("%s: the worker claims again: %v, want %v", name, !c.claims, c.claims)
-		}
-	}
-}

@@ -48,10 +48,13 @@ func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.busy = f.w.leases.busy()
 	f.w.claimNow.reset()
 	called := f.w.called.reset()
+	if f.w.handoff.beginClaim() && !called {
+		f.pacer.routine = true
+	}
 	start := time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
 	if f.last.limited && (called || f.pacer.routine) && !f.w.config.ExitWhenEmpty {
-		f.w.limitsNotify.Store(called)
+		f.w.handoff.found(called)
 	}
 	f.pacer.limited = f.last.limited
 	f.pacer.record(start, f.last.nextPoll)

@@ -74,6 +74,47 @@ func TestS25_KeyThatNoClaimReaches(t *testing.T) {
 	}
 }
 
+// S25, J1, S22: more tenants than the sweep wakes at a time get one turn each, and few tasks are woken ahead of their turns.
+func TestS25_ManyTenantsInAWaitList(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 11")
+	q.load(1200, onKey+", 'fairness_key', to_char(i / 4, 'FM000'), 'payload', i / 4")
+	q.blockAll()
+	q.work(1500 * time.Millisecond)
+	served := map[string]bool{}
+	for range 25 {
+		q.after(500 * time.Millisecond)
+		tasks := q.ClaimMany(t, q.Pool, q.lease, 10)
+		for _, task := range tasks {
+			served[string(task.Payload)] = true
+		}
+		q.complete(tasks)
+	}
+	if woken := 1200 - 265 - explainScope(t, q.Env, "k").Waiting; len(served) != 250 || woken > 200 {
+		t.Errorf("250 starts served %d tenants, and %d tasks are woken", len(served), woken)
+	}
+}
+
+// S9: claims that lock a key for hours without starting one of its tasks keep working.
+func TestS9_ClaimsThatStartNothing(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 3")
+	q.limit("'z', capacity => 0")
+	q.load(5, onKey+", 'task_name', 'other'")
+	q.blockAll()
+	q.lease = q.workerFor("{work}")
+	q.starts(q.load(1, onKey+", 'priority', 1")...)
+	for range 30 {
+		q.clock.Forward(t, time.Minute)
+		q.load(1, "'resource_keys', array['k', 'z']")
+		q.starts()
+	}
+}
+
 // S25, J2: below the limit, tenants in a wait list get their shares of one large claim, and of many small ones between two sweeps.
 func TestS25_WeightsInAWaitList(t *testing.T) {
 	slow.Test(t)

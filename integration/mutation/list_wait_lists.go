@@ -163,12 +163,12 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "tenants woken without their weights",
-		Edits: []Edit{{"_first_tasks_for", "/ w.weight", "/ 1"}},
+		Edits: []Edit{{"_first_tasks_for", "/ l.weight", "/ 1"}},
 		Tests: "TestS25_Weights",
 	},
 	{
 		Name:  "tenants woken only for the next claim",
-		Edits: []Edit{{"_first_tasks_for", "coalesce(r.recent_starts, 0)", "0"}},
+		Edits: []Edit{{"_first_tasks_for", "then e.starts else 0", "then 0 else 0"}},
 		Tests: "TestS25_Weights",
 	},
 	{
@@ -203,7 +203,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "task hidden by those of a full key",
-		Edits: []Edit{{"_first_tasks_for", "where b.below_limit and", "where false and"}},
+		Edits: []Edit{{"_first_tasks_for", "where l.other_key is not null", "where false"}},
 		Tests: "TestS25_TaskBehindAnotherKey",
 	},
 	{
@@ -215,5 +215,15 @@ var waitLists = []Mutation{
 		Name:  "new task behind an unclaimed one",
 		Edits: []Edit{{"_wait_list_heads", "if p_picked is not null and v_lists", "if false and v_lists"}},
 		Tests: "TestS25_NewTaskTakes",
+	},
+	{
+		Name:  "turns that always begin with the first tenant",
+		Edits: []Edit{{"_wait_groups", "and o.slot = 0", "and false"}},
+		Tests: "TestS25_ManyTenants",
+	},
+	{
+		Name:  "count of recent starts that underflows",
+		Edits: []Edit{{"_track_limits", " or r.recent_starts < 0.01", ""}},
+		Tests: "TestS9_ClaimsThatStart",
 	},
 }

@@ -39,7 +39,7 @@ begin
 	end if;
 	more := woken is not null or v_stalled <> '{}';
 	if v_check and v_free is not null then
-		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, v_limit, p_now);
+		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, p_now);
 		more := more or v_hidden.more or v_hidden.to_requeue is not null;
 		woken := woken || pgqueue._wake_tasks(p_namespace,
 			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);

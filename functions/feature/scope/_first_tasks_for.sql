@@ -1,11 +1,15 @@
+{{- /* The starts that the _key_capacity r can be expected to have before the next search, if it is below its limit. */ -}}
+{{- define "expected starts" -}}
+case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end
+{{- end -}}
 -- Part of _tasks_for_each_worker. Finds the tasks that one kind of worker would take first from the wait lists of each pair of an element
 -- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip. The next
--- four arguments describe the workers. It skips other types by the index, and at most 10,000 tasks of a group for other reasons.
+-- four arguments describe the workers. It skips other types by the index, and about 10,000 tasks at most for other reasons.
 --
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
--- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns, of 100 groups (see
--- _wait_groups) for each second that the key has been so. It also covers the starts until the next call, unless outcomes wake those tasks.
--- If another key has blocked a task of a list, it returns as many again of the tasks that do not have that key.
+-- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of at least the next 100
+-- groups (see _wait_groups). It also covers the starts until the next search, unless outcomes wake those tasks. If another key has blocked
+-- a task of a list, it has as many again of the tasks without that key.
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
@@ -29,50 +33,54 @@ declare
 	v_tasks pgqueue._candidate[];
 begin
 	select array_agg(r.key), array_agg(row(l.queue, l.priority, s.due, null, s.other_key, null, null, null)::pgqueue._wait_list),
-		array_agg(case when b.below_limit then least(100 * date_part('epoch', p_now - r.below_limit_since), 10000)::integer else 1000 end)
+		array_agg(100 + {{ template "expected starts" }})
 	into v_keys, v_lists, v_limits
 	from unnest(p_capacities) r
-	cross join lateral (select {{ template "is below its limit" "r" }}) b (below_limit)
 	cross join lateral unnest(r.wait_lists) l
 	cross join lateral (
-		select l.due, null union all select greatest(l.due, l.other_due), l.other_key where b.below_limit and l.other_key is not null
+		select l.due, null
+		union all
+		select greatest(l.due, l.other_due), l.other_key where l.other_key is not null and {{ template "is below its limit" "r" }}
 	) s (due, other_key)
 	where (r.key, l.queue) in (select * from unnest(p_keys, p_queues));
-	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits,
-		case when p_batch is null then p_task_names else array[p_batch] end);
+	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits, case when p_batch_names is null then p_task_names else array(
+		select n from unnest(p_task_names) n -- the filter of these workers' claims; a capability has a tab
+		where case when p_batch is null then n <> all (p_batch_names) else n = p_batch or strpos(n, E'\t') > 0 end is not false) end);
 	if v_groups.keys is null then
 		return;
 	end if;
 	with wait_group as (
-		select l.*, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
-			case when {{ template "is below its limit" "r" }}
-				and (l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key)
-				then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end as extra
+		select l.*, w.weight, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
+			case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key then e.starts else 0 end as extra,
+			-- Reading three times a group's share allows for other groups that are short. If some were left out, each gets one turn.
+			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= 100 + e.starts then 0
+				else 3.0 * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
 		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_groups.lists)) l (key, name, lane)
 		join unnest(p_capacities) r on r.key = l.key
-		where (l.name = any (p_batch_names) and p_batch is null) is not true
+		cross join lateral (select {{ template "expected starts" }}) e (starts)
+		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
 		window one_key as (partition by l.key)
 	), task as (
 		select t.*, l.key, l.other_key is null as unfiltered, l.below_limit, l.free,
 			l.extra + least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
 			case when l.below_limit
 				then (row_number() over (partition by l.key, t.queue, t.priority, t.lane, l.other_key order by t.run_after, t.id) - 1)
-					/ w.weight
+					/ l.weight
 				else row_number() over (partition by l.key, t.queue order by t.run_after, t.id) end as turn
 		from wait_group l
 		cross join (select p_task_names, p_batch_names, p_batch, p_suspects) f (names, batch_names, batch, suspects)
-		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
+		cross join lateral (select l.weight + ceil(least(l.share, 1) * (l.free + l.extra))::integer) q (quota)
 		cross join lateral (
 			select t.*
 			from (
 				select {{ template "candidate columns" }}, t.crash_limit is not null as suspect
 				from pgqueue.task_live t
 				where {{ template "in wait groups" }} and t.name = l.name and t.lane between l.lane and l.lane
-				order by t.lane, t.run_after, t.id limit 10000
+				order by t.lane, t.run_after, t.id limit q.quota + 10000 / cardinality(v_groups.keys)
 			) t
 			where {{ template "takes" }} and not pgqueue._past_expiry(t.expires_at, p_now)
 				and (l.other_key = any (t.resource_keys)) is not true
-			limit 1 + least(l.free + l.extra, greatest(w.weight, 10000 / cardinality(v_groups.keys)))
+			limit q.quota
 		) t
 		window one_key as (partition by l.key)
 	)

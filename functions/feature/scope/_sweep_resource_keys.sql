@@ -4,6 +4,7 @@
 -- _wake_step saves in the row 'search' of the table chore. For the 1000 keys that reopen soonest, the cursor "openings" has that time. A
 -- step that runs because of such a time visits only the keys that are due, so a rate costs the same however many other keys have wait
 -- lists.
+-- Searches of the wait lists (see _check_wait_lists) take at most 5% of the time, because other keys' openings wait for them.
 create or replace function pgqueue._sweep_resource_keys(p_sweep pgqueue._sweep)
 returns pgqueue._sweep
 language plpgsql
@@ -16,8 +17,9 @@ declare
 	v_keys text[] := array(select o.key from jsonb_each_text(v_openings) o where o.value::timestamptz <= s.now order by o.key);
 	v_visited_at constant timestamptz := (s.cursors ->> 'keys visited')::timestamptz;
 	v_visiting constant boolean := v_keys = '{}' or s.now - v_visited_at not between interval '0' and interval '0.5 seconds';
-	v_searching constant boolean := v_visiting and s.searching
-		and (s.now - (s.cursors ->> 'lists searched')::timestamptz between interval '0' and interval '0.45 seconds') is not true;
+	v_pause constant interval := (s.cursors ->> 'next list search')::timestamptz - s.now;
+	v_searching constant boolean := v_visiting and s.searching and (v_pause > interval '0' and v_pause < interval '1 minute') is not true;
+	v_began constant timestamptz := pgqueue._now();
 	v_listed text[];
 	v_batch record;
 	v_next timestamptz;
@@ -47,7 +49,8 @@ begin
 	) o;
 	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
 		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
-		'lists searched', case when v_searching then s.now end,
+		'next list search', case when v_searching
+			then s.now + least(greatest(20 * (pgqueue._now() - v_began), interval '0.45 seconds'), interval '30 seconds') end,
 		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
 			else s.cursors -> 'polls' end));
 	s.next_due := least(s.next_due, v_next - s.now);

@@ -14,7 +14,7 @@
 -- to_requeue: skipped tasks that should leave their lists, so that outcomes reach the tasks behind them. These are the ones that keep a
 -- backlog from an idle worker, and those whose workers seem to be gone. The latter leave with up to 1000 of their type.
 create or replace function pgqueue._tasks_for_each_worker(
-	p_namespace text, p_capacities pgqueue._key_capacity[], p_by_turns boolean, p_limit integer, p_now timestamptz,
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_by_turns boolean, p_now timestamptz,
 	out to_wake tid[], out more boolean, out to_requeue tid[])
 returns record
 language plpgsql
@@ -73,7 +73,10 @@ begin
 				and (t.below_limit and p_by_turns or p.skips and (not p.notified or t.waited >= interval '1 second'))
 			group by 1, 2, 3
 		)
-		select f.names, f.batch_names, f.batch, f.suspects, f.idle, o.*
+		select f.names, f.batch_names, f.batch, f.suspects, f.idle, o.*, ( -- the offers of large capacities share 2000 tasks
+				select greatest(2000 / greatest(count(*), 1), 64)::integer from offer n
+				where n.wait_key in (select r.key from unnest(p_capacities) r where r.free > 64)
+			) as task_limit
 		from (
 			select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
 				array_agg(n.wait_key) filter (where n.skips) as skipping, array_agg(n.obstacle) as obstacles,
@@ -83,7 +86,7 @@ begin
 		join fleet f on f.kind = o.kind
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
-			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, p_limit, p_now);
+			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, v_kind.task_limit, p_now);
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;

@@ -24,8 +24,8 @@ begin
 				+ (select coalesce(max(pgqueue._cost(c.value, r.key)), 1) from jsonb_each(p_costs) c);
 		end if;
 		-- The fencing token is the time of the key's previous claim, in microseconds.
-		r.recent_starts := cardinality(r.requesters) + case when r.below_limit_since is null then 0 else r.recent_starts
-			* exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / 2) end;
+		r.recent_starts := cardinality(r.requesters) + case when r.below_limit_since is null or r.recent_starts < 0.01 then 0
+			else r.recent_starts * exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / 2) end;
 		r.below_limit_since := case when not v_reached then least(r.below_limit_since, p_now) end;
 		v_capacities := array_append(v_capacities, r);
 	end loop;
