@@ -3,8 +3,8 @@
 -- README.md):
 --
 --   wake               nothing
---   check wait lists   it serves the workers that skip woken tasks
---   search wait lists  it also serves the keys that are below their limit, which takes more reads
+--   check wait lists   it serves the idle workers that skip woken tasks
+--   search wait lists  it also serves busy ones, and the keys that are below their limit, which takes more reads
 --
 -- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
 create or replace function pgqueue._check_wait_lists(

@@ -4,17 +4,18 @@
 				and coalesce(t.name = f.batch, (t.name = any (f.batch_names)) is not true) and not (f.suspects and t.suspect))
 {{- end -}}
 -- Offers the free capacity of p_capacities to each kind of worker from which the front of a wait list may be hiding tasks. That is:
---   - Every kind, if the key is below its limit and p_by_turns is true.
+--   - Every kind, if the key is below its limit.
 --   - Otherwise a kind that skips a woken task, because of its type, a capability, a batch or a crash. It gets the offer unless an idle
 --     worker that takes the task was notified of it less than a second ago.
--- Idle workers that skip a task always get their offers. For the others, each call chooses keys at random, for about 500 offers.
+-- Idle workers that skip a task always get their offers. The others get them only if p_search is true, for about 500 offers, whose keys
+-- are chosen at random.
 --
 -- to_wake: the blocked tasks among those that each kind would take first (see _first_tasks_for). They stay in their lists, so repeating the
 -- call wakes no further task. more: whether one of them is for an idle worker that skips another task.
 -- to_requeue: skipped tasks that should leave their lists, so that outcomes reach the tasks behind them. These are the ones that keep a
 -- backlog from an idle worker, and those whose workers seem to be gone. The latter leave with up to 1000 of their type.
 create or replace function pgqueue._tasks_for_each_worker(
-	p_namespace text, p_capacities pgqueue._key_capacity[], p_by_turns boolean, p_now timestamptz,
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_search boolean, p_now timestamptz,
 	out to_wake tid[], out more boolean, out to_requeue tid[])
 returns record
 language plpgsql
@@ -29,7 +30,7 @@ declare
 begin
 	if v_heads is null then
 		return;
-	elsif p_by_turns then
+	elsif p_search then
 		p_capacities := pgqueue._mark_unvisited_keys(p_namespace, p_capacities, v_heads, p_now);
 	end if;
 	v_below_limit := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
@@ -69,8 +70,8 @@ begin
 				min(t.row_id) filter (where p.skips and (not p.has_worker or p.has_idle_worker and t.waited > interval '10 seconds'))
 					as abandoned
 			from woken t join pair p on p.type = t.type
-			where (t.chosen or p.skips and p.idle)
-				and (t.below_limit and p_by_turns or p.skips and (not p.notified or t.waited >= interval '1 second'))
+			where (t.chosen and p_search or p.skips and (p.idle or not p.has_worker))
+				and (t.below_limit and p_search or p.skips and (not p.notified or t.waited >= interval '1 second'))
 			group by 1, 2, 3
 		)
 		select f.names, f.batch_names, f.batch, f.suspects, f.idle, o.*, ( -- the offers of large capacities share 2000 tasks
@@ -86,7 +87,7 @@ begin
 		join fleet f on f.kind = o.kind
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
-			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, v_kind.task_limit, p_now);
+			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, case when p_search then v_kind.task_limit else 64 end, p_now);
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;
