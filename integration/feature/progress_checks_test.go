@@ -48,7 +48,7 @@ func (c *progressChecker) bound() time.Duration {
 func (c *progressChecker) overdue(w *progressWorkerPlan, since time.Duration) []*progressTask {
 	var tasks []*progressTask
 	for _, task := range c.pending {
-		if c.startableSince(task) <= since && w.canRun(task.progressKind) {
+		if w.canRun(task.progressKind) && c.startableSince(w, task) <= since {
 			tasks = append(tasks, task)
 		}
 	}
@@ -76,7 +76,7 @@ func (c *progressChecker) checkLimits(w *progressWorkerPlan, started []*progress
 func (c *progressChecker) checkProgress(w *progressWorkerPlan, unused int) {
 	c.applied["progress"]++
 	if left := c.overdue(w, c.now-c.bound()); len(left) > 0 {
-		c.report("progress", fmt.Sprintf("%s leaves %d of its %d slots unused beside %s", w.name, unused, w.slots, c.describe(left)))
+		c.report("progress", fmt.Sprintf("%s leaves %d of its %d slots unused beside %s", w.name, unused, w.slots, c.describe(w, left)))
 	}
 }
 
@@ -106,7 +106,7 @@ func (c *progressChecker) checkPriority(w *progressWorkerPlan, started []*progre
 			property = "priority within a claim"
 		}
 		c.report(property, fmt.Sprintf("%s starts %d tasks in %s, %d of them of a lower priority than %s",
-			w.name, len(priorities), queue, lower, c.describe(left)))
+			w.name, len(priorities), queue, lower, c.describe(w, left)))
 	}
 }
 
@@ -147,7 +147,7 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 	for _, task := range c.pending {
 		switch {
 		case task.queue != id.queue || task.priority != id.priority || !w.canRun(task.progressKind):
-		case c.startableSince(task) < cutoff:
+		case c.startableSince(w, task) < cutoff:
 			left[task.tenant] = append(left[task.tenant], task)
 		case len(task.keys) > 0 && c.keysFreeSince(task) >= cutoff:
 			limited[task.tenant]++
@@ -171,7 +171,7 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 			lag.turns[other] = max(lag.turns[other]-turns(tenant), 0)
 			if allowed := progressTurns + lag.limited; lag.turns[other] > float64(allowed) {
 				c.report("shares", fmt.Sprintf("after a poll of %s, tenant %q is %.1f turns ahead of %q (at most %d), which has %s",
-					w.name, other, lag.turns[other], tenant, allowed, c.describe(left[tenant])))
+					w.name, other, lag.turns[other], tenant, allowed, c.describe(w, left[tenant])))
 			}
 		}
 	}
@@ -186,10 +186,10 @@ func (c *progressChecker) forgetLags() {
 }
 
 // describe describes overdue tasks by the first of them, and the state of its keys.
-func (c *progressChecker) describe(tasks []*progressTask) string {
+func (c *progressChecker) describe(w *progressWorkerPlan, tasks []*progressTask) string {
 	task := tasks[0]
 	text := fmt.Sprintf("%d overdue tasks. The first (%v, tenant %q) has been startable for %v; B is %v",
-		len(tasks), task.progressKind, task.tenant, c.now-c.startableSince(task), c.bound())
+		len(tasks), task.progressKind, task.tenant, c.now-c.startableSince(w, task), c.bound())
 	for _, key := range task.keys {
 		k, ahead := c.keys[key], map[string]int{}
 		for _, other := range c.pending[:slices.Index(c.pending, task)] {

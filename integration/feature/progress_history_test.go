@@ -62,6 +62,11 @@ func (w *progressWorkerPlan) canRun(k *progressKind) bool {
 	return slices.Contains(w.queues, k.queue) && (w.names == nil || slices.Contains(w.names, k.name))
 }
 
+func (w *progressWorkerPlan) runsTypesOf(other *progressWorkerPlan) bool {
+	lacks := func(name string) bool { return !slices.Contains(w.names, name) }
+	return w.names == nil || other.names != nil && !slices.ContainsFunc(other.names, lacks)
+}
+
 // types describes the worker's types, whatever their order.
 func (w *progressWorkerPlan) types() string {
 	if w.names == nil {

@@ -117,24 +117,25 @@ func (l *progressLedger) keysFreeSince(task *progressTask) time.Duration {
 	return since
 }
 
-// startableSince returns the time since which nothing has entitled a claim to skip the task. It is now if something does.
-func (l *progressLedger) startableSince(task *progressTask) time.Duration {
+// startableSince returns the time since which nothing has entitled a claim of w to skip the task. It is now if something does.
+func (l *progressLedger) startableSince(w *progressWorkerPlan, task *progressTask) time.Duration {
 	if task.crashed {
 		return l.now
 	}
-	return min(max(task.since, l.keysFreeSince(task), l.servedSince(task)), l.now)
+	return min(max(task.since, l.keysFreeSince(task), l.servedSince(w, task)), l.now)
 }
 
-// servedSince returns when the oldest of the running workers for a task with resource keys started. Maintenance wakes tasks from the
-// middle of a wait list only for the workers that it knows.
-func (l *progressLedger) servedSince(task *progressTask) time.Duration {
+// servedSince returns since when a task with resource keys has had a worker that runs no type which w does not. Maintenance wakes tasks
+// from the middle of a wait list only for the kinds of worker that it knows.
+func (l *progressLedger) servedSince(w *progressWorkerPlan, task *progressTask) time.Duration {
 	if len(task.keys) == 0 {
 		return 0
 	}
 	since := l.now
 	for i := range l.workers {
-		if w := &l.workers[i]; w.starts < since && (w.ends == 0 || w.ends >= l.now) && w.canRun(task.progressKind) {
-			since = w.starts
+		o := &l.workers[i]
+		if o.starts < since && (o.ends == 0 || o.ends >= l.now) && o.canRun(task.progressKind) && w.runsTypesOf(o) {
+			since = o.starts
 		}
 	}
 	return since

@@ -9,7 +9,7 @@ import (
 )
 
 // A limit holds tasks back only while it is reached. The test simulates random histories of workers, backlogs and incidents, and checks
-// each poll against its own ledger. A task is overdue once it has been due and had a worker, and all its keys have had free capacity,
+// each poll against its own ledger. A task is overdue once it has been due and had a worker of that kind, and all its keys have had free capacity,
 // for B: 3 seconds, and one more for each 5,000 pending tasks.
 //
 //   - Progress: no poll leaves a slot unused beside an overdue task that its worker can run, unless it returns a next_poll of 0.

@@ -74,7 +74,7 @@ func TestS25_KeyThatNoClaimReaches(t *testing.T) {
 	}
 }
 
-// S25, J1, S22: more tenants than the sweep wakes at a time get one turn each, and few tasks are woken ahead of their turns.
+// S25, J1, S22: more tenants than the sweep wakes at a time get one turn each, and beyond those it wakes at most one task for each start.
 func TestS25_ManyTenantsInAWaitList(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -92,7 +92,7 @@ func TestS25_ManyTenantsInAWaitList(t *testing.T) {
 		}
 		q.complete(tasks)
 	}
-	if woken := 1200 - 265 - explainScope(t, q.Env, "k").Waiting; len(served) != 250 || woken > 200 {
+	if woken := 1200 - 265 - explainScope(t, q.Env, "k").Waiting; len(served) != 250 || woken > 100+265 {
 		t.Errorf("250 starts served %d tenants, and %d tasks are woken", len(served), woken)
 	}
 }

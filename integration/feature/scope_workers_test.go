@@ -176,10 +176,16 @@ func TestS25_BacklogWithoutWorkersLeaves(t *testing.T) {
 func TestS25_TaskBehindAnotherKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
+	for _, priority := range []string{"0", "5"} {
+		t.Run("of priority "+priority, func(t *testing.T) { taskBehindAnotherKey(t, priority) })
+	}
+}
+
+func taskBehindAnotherKey(t *testing.T, priority string) {
 	q := newLimitEnv(t)
 	q.limit("'k', capacity => 5")
 	q.load(5, onKey+", 'task_name', 'export', 'priority', 9")
-	q.load(600, "'resource_keys', array['k', 'z'], 'task_name', 'mail'")
+	q.load(600, "'resource_keys', array['k', 'z'], 'task_name', 'mail', 'priority', "+priority)
 	want := q.load(1, onKey+", 'task_name', 'mail'")
 	q.blockAll()
 	q.limit("'z', capacity => 0")

@@ -114,7 +114,7 @@ var waitLists = []Mutation{
 	{
 		Name:  "limit that always counts as reached",
 		Edits: []Edit{{"_track_limits", "when not v_reached", "when false"}},
-		Tests: "TestS5_L1_J1_",
+		Tests: "TestS25_",
 	},
 	{
 		Name:  "costs that never reach a rate",
@@ -168,7 +168,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "tenants woken only for the next claim",
-		Edits: []Edit{{"_first_tasks_for", "then e.starts else 0", "then 0 else 0"}},
+		Edits: []Edit{{"_successors", "if v_keys is null", "if true"}},
 		Tests: "TestS25_Weights",
 	},
 	{
@@ -198,12 +198,12 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "groups searched without their index",
-		Edits: []Edit{{"_wait_groups", "if not found then", "if false then"}},
+		Edits: []Edit{{"_wait_groups_indexed", "return found", "return true"}},
 		Tests: "TestS22_SweepBeforeItsIndex",
 	},
 	{
 		Name:  "task hidden by those of a full key",
-		Edits: []Edit{{"_first_tasks_for", "where l.other_key is not null", "where false"}},
+		Edits: []Edit{{"_first_tasks_for", "where o.other_key is not null", "where false"}},
 		Tests: "TestS25_TaskBehindAnotherKey",
 	},
 	{

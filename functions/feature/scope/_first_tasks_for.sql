@@ -3,16 +3,16 @@
 case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end
 {{- end -}}
 -- Part of _tasks_for_each_worker. Finds the tasks that one kind of worker would take first from the wait lists of each pair of an element
--- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip. The next
--- four arguments describe the workers. It skips other types by the index, and about 10,000 tasks at most for other reasons.
+-- of p_keys and of p_queues: as many as fit, but about p_limit at most. The four arguments after those describe the workers. It skips other
+-- types by the index, and about 10,000 tasks at most for other reasons.
 --
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
--- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of at least the next 100
--- groups (see _wait_groups). It also covers the starts until the next search, unless outcomes wake those tasks. If another key has blocked
--- a task of a list, it has as many again of the tasks without that key.
+-- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next 100 groups
+-- (see _wait_groups), and of one more for each expected start. If another key has blocked a task of a list or of a higher priority, it has
+-- as many again of the tasks without that key.
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
-	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[],
 	p_task_names text[], p_batch_names text[], p_batch text, p_suspects boolean, p_limit integer, p_now timestamptz,
 	out in_order tid[], out by_turns tid[], out backlogs text[])
 returns record
@@ -40,7 +40,9 @@ begin
 	cross join lateral (
 		select l.due, null
 		union all
-		select greatest(l.due, l.other_due), l.other_key where l.other_key is not null and {{ template "is below its limit" "r" }}
+		(select greatest(l.due, case when o.priority = l.priority then o.other_due end), o.other_key from unnest(r.wait_lists) o
+		where o.other_key is not null and o.queue = l.queue and o.priority >= l.priority and {{ template "is below its limit" "r" }}
+		order by o.priority limit 1)
 	) s (due, other_key)
 	where (r.key, l.queue) in (select * from unnest(p_keys, p_queues));
 	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits, case when p_batch_names is null then p_task_names else array(
@@ -51,7 +53,6 @@ begin
 	end if;
 	with wait_group as (
 		select l.*, w.weight, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
-			case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key then e.starts else 0 end as extra,
 			-- Reading three times a group's share allows for other groups that are short. If some were left out, each gets one turn.
 			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= 100 + e.starts then 0
 				else 3.0 * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
@@ -59,17 +60,16 @@ begin
 		join unnest(p_capacities) r on r.key = l.key
 		cross join lateral (select {{ template "expected starts" }}) e (starts)
 		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
-		window one_key as (partition by l.key)
 	), task as (
 		select t.*, l.key, l.other_key is null as unfiltered, l.below_limit, l.free,
-			l.extra + least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
+			least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
 			case when l.below_limit
 				then (row_number() over (partition by l.key, t.queue, t.priority, t.lane, l.other_key order by t.run_after, t.id) - 1)
 					/ l.weight
 				else row_number() over (partition by l.key, t.queue order by t.run_after, t.id) end as turn
 		from wait_group l
 		cross join (select p_task_names, p_batch_names, p_batch, p_suspects) f (names, batch_names, batch, suspects)
-		cross join lateral (select l.weight + ceil(least(l.share, 1) * (l.free + l.extra))::integer) q (quota)
+		cross join lateral (select l.weight + ceil(least(l.share, 1) * l.free)::integer) q (quota)
 		cross join lateral (
 			select t.*
 			from (

@@ -28,6 +28,8 @@ declare
 	v_stalled text[];
 	v_chosen boolean; -- the fencing tokens exceed those in resource_key
 	v_contended boolean;
+	v_tracked record;
+	v_below_limit boolean; -- a key with wait lists is below its limit
 	v_lists boolean;
 	v_in_turn boolean := true; -- each task was woken as one of the first in the only wait list of its only key
 	v_ahead pgqueue._candidate[];
@@ -109,16 +111,21 @@ begin
 	if v_lists then
 		foreach v_capacity in array capacities loop
 			continue when v_capacity.free <= cardinality(v_capacity.requesters);
-			capacities := pgqueue._track_limits(capacities, v_costs, v_now);
+			v_tracked := pgqueue._track_limits(capacities, v_costs, v_now);
+			capacities := v_tracked.capacities;
+			v_below_limit := v_tracked.below_limit;
 			exit;
 		end loop;
 	end if;
 	capacities := pgqueue._save_capacities(v_namespace, capacities, started, v_costs, fence + cardinality(p_tasks), v_now);
+	if v_below_limit then
+		woken := pgqueue._wake_tasks(v_namespace, pgqueue._successors(v_namespace, capacities, p_tasks, started, v_now), true);
+	end if;
 	if v_costs is not null or blocked is not null then
 		if v_costs is not null or exists (select from unnest(blocked) t where cardinality(t.keys) > 1) then
 			perform pgqueue._reserve_slots(v_namespace, v_asked, array(select t.id from unnest(p_tasks) t except select unnest(v_ids)),
 				v_waits, v_now);
-			woken := pgqueue._wake_fitting(v_namespace,
+			woken := woken || pgqueue._wake_fitting(v_namespace,
 				array(select r.key from unnest(capacities) r where cardinality(r.wait_lists) > 0), v_read, v_now);
 			return;
 		end if;
@@ -133,7 +140,7 @@ begin
 		v_spare := v_spare || v_capacity;
 	end loop;
 	if v_spare is not null then
-		woken := pgqueue._wake_tasks(v_namespace, pgqueue._tasks_to_wake(v_namespace, v_spare, v_read, v_now), true);
+		woken := woken || pgqueue._wake_tasks(v_namespace, pgqueue._tasks_to_wake(v_namespace, v_spare, v_read, v_now), true);
 	end if;
 end
 $$;

@@ -3,14 +3,15 @@
 -- Returns p_capacities with below_limit_since and recent_starts as they are after a claim. The claim has reached a key's limit if one more
 -- task, as expensive as any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see
 -- _save_capacities.
-create or replace function pgqueue._track_limits(p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz)
-returns pgqueue._key_capacity[]
+-- below_limit: whether one of the keys is below its limit.
+create or replace function pgqueue._track_limits(
+	p_capacities pgqueue._key_capacity[], p_costs jsonb, p_now timestamptz, out capacities pgqueue._key_capacity[], out below_limit boolean)
+returns record
 language plpgsql
 stable
 parallel safe
 as $$
 declare
-	v_capacities pgqueue._key_capacity[] := array[]::pgqueue._key_capacity[];
 	r pgqueue._key_capacity;
 	v_reserved boolean;
 	v_reached boolean;
@@ -27,8 +28,8 @@ begin
 		r.recent_starts := cardinality(r.requesters) + case when r.below_limit_since is null or r.recent_starts < 0.01 then 0
 			else r.recent_starts * exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / 2) end;
 		r.below_limit_since := case when not v_reached then least(r.below_limit_since, p_now) end;
-		v_capacities := array_append(v_capacities, r);
+		capacities := array_append(capacities, r);
+		below_limit := below_limit or {{ template "is below its limit" "r" }};
 	end loop;
-	return v_capacities;
 end
 $$;

@@ -18,8 +18,7 @@ as $$
 declare
 	v_hash bigint := 0::bigint;
 begin
-	perform from pg_catalog.pg_index i where i.indexrelid = pg_catalog.to_regclass('pgqueue.task_wait_group_idx') and i.indisvalid;
-	if not found then
+	if not pgqueue._wait_groups_indexed() then
 		return;
 	end if;
 	{{ template "compute the rotation's hash" }}

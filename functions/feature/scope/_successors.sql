@@ -1,0 +1,51 @@
+-- Returns the rows of the tasks that a claim wakes in place of those that it has started, p_started, or null. p_tasks: all that it picked.
+--
+-- This concerns the keys of p_capacities that are below their limit, and the groups (see _wait_groups) that are not at the front of their
+-- wait list, where outcomes wake the next tasks. So each group keeps as many woken tasks as the sweep has given it.
+create or replace function pgqueue._successors(
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_tasks pgqueue._candidate[], p_started pgqueue.claimed_task[],
+	p_now timestamptz)
+returns tid[]
+language plpgsql
+stable
+as $$
+declare
+	v_keys text[];
+	v_names text[];
+	v_lanes text[];
+	v_counts bigint[];
+	v_lists pgqueue._wait_list[];
+	v_rows tid[];
+begin
+	select array_agg(l.key), array_agg(g.name), array_agg(g.lane), array_agg(g.tasks),
+		array_agg(row(l.queue, l.priority, g.due, null, null, null, null, null)::pgqueue._wait_list)
+	into v_keys, v_names, v_lanes, v_counts, v_lists
+	from (
+		select t.wait_key, t.queue, t.priority, s.name, t.lane, count(*) as tasks, min(t.run_after) as due
+		from unnest(p_tasks) t join unnest(p_started) s on s.id = t.id
+		group by 1, 2, 3, 4, 5
+	) g
+	join (
+		select r.key, w.* from unnest(p_capacities) r cross join lateral unnest(r.wait_lists) w
+		where {{ template "is below its limit" "r" }}
+	) l on l.key = g.wait_key and l.queue = g.queue and l.priority = g.priority
+	cross join lateral (
+		select t.name, t.lane from pgqueue.task_live t
+		where {{ template "in wait list" "l.key" }} and (t.run_after, t.id) >= (l.due, l.id)
+		order by t.run_after, t.id limit 1
+	) front
+	where (front.name, front.lane) <> (g.name, g.lane);
+	if v_keys is null or not pgqueue._wait_groups_indexed() then
+		return null;
+	end if;
+	select array_agg(n.row_id) into v_rows
+	from rows from (unnest(v_keys), unnest(v_names), unnest(v_lanes), unnest(v_counts), unnest(v_lists)) l (key, name, lane, tasks)
+	cross join lateral (
+		select t.ctid as row_id from pgqueue.task_live t
+		where {{ template "in wait groups" }} and t.name = l.name and t.lane between l.lane and l.lane
+			and not t.claimable
+		order by t.lane, t.run_after, t.id limit l.tasks
+	) n;
+	return v_rows;
+end
+$$;
