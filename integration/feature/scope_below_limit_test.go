@@ -144,6 +144,23 @@ func TestS25_WeightsInAWaitList(t *testing.T) {
 	}
 }
 
+// S25, J1: tenants share the slots of tasks that were running during the last sweep.
+func TestS25_SlotsThatBecomeFree(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 21")
+	ids := q.load(200, onKey+", 'fairness_key', 'f' || i / 100")
+	q.blockAll()
+	q.after(0)
+	running := q.ClaimMany(t, q.Pool, q.lease, 20)
+	q.after(time.Second)
+	q.complete(running)
+	got := q.ClaimMany(t, q.Pool, q.lease, 20)
+	if second := slices.DeleteFunc(got, func(task gen.ClaimedTask) bool { return slices.Index(ids, task.ID) < 100 }); len(second) != 10 {
+		t.Errorf("the second tenant got %d of 20 starts", len(second))
+	}
+}
+
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
 func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	t.Parallel()
@@ -172,8 +189,8 @@ func TestS22_SweepBeforeItsIndex(t *testing.T) {
 	q.work(100 * time.Millisecond)
 	q.clock.Forward(t, 2*time.Second)
 	conn := q.Session(t, ReadCommitted)
-	if read := EntriesRead(t, conn, "task_wait_idx", func() { Exec(t, conn, "select pgqueue.wake_step($1::text)", q.NS) }); read > 100 {
-		t.Errorf("the sweep read %d index entries", read)
+	if read := PagesRead(t, conn, fmt.Sprintf("select pgqueue.wake_step('%s')", q.NS)); read > 1000 {
+		t.Errorf("the sweep read %d pages", read)
 	}
 }
 

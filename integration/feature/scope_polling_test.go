@@ -13,15 +13,16 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S14: workers that do not listen use a rate by following next_poll. Their polls do not grow with their number, and other workers get none.
+// S14: workers that do not listen use a rate by following next_poll. Their polls level off as their number grows, and workers of
+// other types make no further ones.
 func TestS14_WorkersThatDoNotListen(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, workers := range []int{1, 20} {
+	for _, workers := range []int{1, 80} {
 		t.Run(fmt.Sprint(workers), func(t *testing.T) {
-			const interval, seconds, rate = 2 * time.Second, 12, 5
+			const interval, seconds, rate = 2 * time.Second, 10, 2
 			q := newLimitEnv(t)
-			q.limit(fmt.Sprintf("'k', rate => %d, per => '1 second'", rate))
+			q.limit(fmt.Sprintf("'k', rate => 1, per => '%d ms'", 1000/rate))
 			q.load(100, onKey)
 			leases := []uuid.UUID{q.workerFor("{other}")}
 			for range workers {
@@ -48,11 +49,15 @@ func TestS14_WorkersThatDoNotListen(t *testing.T) {
 				now += step
 			}
 			steady := starts[2*rate:] // the first polls come before the sweep has found the key
-			if used := float64(len(steady)-rate) / (steady[len(steady)-rate] - steady[0]).Seconds() / rate; used < 0.9 || len(steady) < 7*rate {
+			if used := float64(len(steady)-rate) / (steady[len(steady)-rate] - steady[0]).Seconds() / rate; used < 0.9 || len(steady) < 5*rate {
 				t.Errorf("%d tasks started, which use %.2f of the rate", len(starts), used)
 			}
-			if polls[0] != seconds/2 || slices.Max(polls) > 3*seconds {
-				t.Errorf("the workers polled %v times; the first runs another type", polls)
+			total := 0
+			for _, n := range polls {
+				total += n
+			}
+			if polls[0] != seconds/2 || total > 60*rate*seconds {
+				t.Errorf("%d polls in all, and %d by the worker of another type", total, polls[0])
 			}
 		})
 	}

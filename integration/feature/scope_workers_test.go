@@ -63,7 +63,7 @@ func TestS25_TaskBehindAnotherType(t *testing.T) {
 			q.pollFor(mailer, c.mailSlots)
 			q.updates()
 			for range 5 {
-				q.after(time.Second)
+				q.after(150 * time.Millisecond)
 			}
 			if got := q.pollFor(mailer, 1); !slices.Equal(got, mail) {
 				t.Errorf("the mailer got %v, want %v", got, mail)
@@ -184,7 +184,7 @@ func TestS25_TaskBehindAnotherKey(t *testing.T) {
 func taskBehindAnotherKey(t *testing.T, priority string) {
 	q := newLimitEnv(t)
 	q.limit("'k', capacity => 5")
-	q.load(5, onKey+", 'task_name', 'export', 'priority', 9")
+	q.load(200, onKey+", 'task_name', 'export', 'priority', 9")
 	q.load(600, "'resource_keys', array['k', 'z'], 'task_name', 'mail', 'priority', "+priority)
 	want := q.load(1, onKey+", 'task_name', 'mail'")
 	q.blockAll()

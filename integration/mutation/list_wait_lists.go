@@ -226,4 +226,9 @@ var waitLists = []Mutation{
 		Edits: []Edit{{"_track_limits", " or r.recent_starts < 0.01", ""}},
 		Tests: "TestS9_ClaimsThatStart",
 	},
+	{
+		Name:  "freed slots that only the first tenant gets",
+		Edits: []Edit{{"_first_tasks_for", "least(cardinality(r.holders), e.starts)", "0"}},
+		Tests: "TestS25_SlotsThatBecome",
+	},
 }

@@ -3,8 +3,8 @@
 case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end
 {{- end -}}
 -- Part of _tasks_for_each_worker. Finds the tasks that one kind of worker would take first from the wait lists of each pair of an element
--- of p_keys and of p_queues: as many as fit, but about p_limit at most. The four arguments after those describe the workers. It skips other
--- types by the index, and about 10,000 tasks at most for other reasons.
+-- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip. The next
+-- four arguments describe the workers. It skips other types by the index, and about 10,000 tasks at most for other reasons.
 --
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
 -- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next 100 groups
@@ -12,7 +12,7 @@ case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_s
 -- as many again of the tasks without that key.
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
-	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[],
+	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
 	p_task_names text[], p_batch_names text[], p_batch text, p_suspects boolean, p_limit integer, p_now timestamptz,
 	out in_order tid[], out by_turns tid[], out backlogs text[])
 returns record
@@ -52,7 +52,10 @@ begin
 		return;
 	end if;
 	with wait_group as (
-		select l.*, w.weight, least(r.free, p_limit) as free, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
+		select l.*, w.weight, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
+			-- Outcomes wake only the front of a list, so other groups also get the slots that are likely to become free.
+			least(p_limit, r.free + case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
+				then least(cardinality(r.holders), e.starts) else 0 end) as free,
 			-- Reading three times a group's share allows for other groups that are short. If some were left out, each gets one turn.
 			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= 100 + e.starts then 0
 				else 3.0 * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
@@ -60,6 +63,7 @@ begin
 		join unnest(p_capacities) r on r.key = l.key
 		cross join lateral (select {{ template "expected starts" }}) e (starts)
 		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
+		window one_key as (partition by l.key)
 	), task as (
 		select t.*, l.key, l.other_key is null as unfiltered, l.below_limit, l.free,
 			least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,

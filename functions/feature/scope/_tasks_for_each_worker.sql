@@ -65,7 +65,7 @@ begin
 			cross join lateral (select {{ template "takes" }}) w (takes)
 			window one_type as (partition by t.type)
 		), offer as (
-			select p.kind, t.wait_key, t.queue,
+			select p.kind, t.wait_key, t.queue, bool_or(p.skips) as skips,
 				min(t.row_id) filter (where p.skips and p.idle) as obstacle,
 				min(t.row_id) filter (where p.skips and (not p.has_worker or p.has_idle_worker and t.waited > interval '10 seconds'))
 					as abandoned
@@ -80,13 +80,13 @@ begin
 			) as task_limit
 		from (
 			select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
-				array_agg(n.obstacle) as obstacles,
+				array_agg(n.wait_key) filter (where n.skips) as skipping, array_agg(n.obstacle) as obstacles,
 				array_agg(n.abandoned) filter (where n.abandoned is not null) as abandoned
 			from offer n group by n.kind
 		) o
 		join fleet f on f.kind = o.kind
 	loop
-		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues,
+		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
 			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, case when p_search then v_kind.task_limit else 64 end, p_now);
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
