@@ -2,14 +2,14 @@
 --
 -- For a rate, the time is rounded up to 2% of its period, but at most to 0.1 seconds, so that one step of the sweep serves many tasks and
 -- keys. While most of the rate is unused and the sweep finds no task to wake (p_woke), it is at least 0.1 seconds away.
-create or replace function pgqueue._next_opening(p_room pgqueue._key_capacity, p_woke boolean, p_now timestamptz)
+create or replace function pgqueue._next_opening(p_capacity pgqueue._key_capacity, p_woke boolean, p_now timestamptz)
 returns timestamptz
 language plpgsql
 stable
 parallel safe
 as $$
 declare
-	r alias for p_room;
+	r alias for p_capacity;
 	v_step interval;
 	v_at timestamptz;
 begin
