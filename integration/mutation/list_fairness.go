@@ -19,7 +19,7 @@ var fairness = []Mutation{
 	},
 	{
 		Name:  "one rotation for all task types",
-		Edits: []Edit{{"_take_rotation", "if p_task_names is not null then", "if false then"}},
+		Edits: []Edit{{"_take_rotation", "when p_task_names is null then 0", "when true then 0"}},
 		Tests: "TestJ3_",
 	},
 	{

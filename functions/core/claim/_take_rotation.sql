@@ -1,13 +1,9 @@
-{{- /* Changes v_hash from 0 to the value of rotation.task_names_hash for p_task_names. */ -}}
-{{- define "compute the rotation's hash" -}}
-if p_task_names is not null then
-		select coalesce(sum(hashtext(n)), 1) into v_hash from unnest(p_task_names) n;
-	end if;
-	if current_setting('citus.version', true) is not null then
-		-- On Citus, an advisory lock covers only one node, so nodes must not share cursors. Adding this server's start time to the hash
-		-- gives each node its own rows.
-		v_hash := v_hash + (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint;
-	end if;
+{{- /* The value of rotation.task_names_hash for p_task_names. On Citus, an advisory lock covers only one node, so nodes must not share
+cursors. Adding this server's start time to the hash gives each node its own rows. */ -}}
+{{- define "rotation hash" -}}
+case when p_task_names is null then 0 else (select coalesce(sum(hashtext(n)), 1) from unnest(p_task_names) n) end
+		+ case when current_setting('citus.version', true) is null then 0
+			else (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint end
 {{- end -}}
 -- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
 -- row of the table pgqueue.rotation that records from which lane (see _lane) a task was last claimed. If no such row exists, the result is
@@ -25,14 +21,13 @@ language plpgsql
 volatile
 as $$
 declare
-	v_hash bigint := 0::bigint;
+	v_hash constant bigint := {{ template "rotation hash" }};
 	v_slot integer := 0;
 	v_cursor pgqueue.rotation;
 begin
 	while not pg_try_advisory_xact_lock(hashtextextended('pgqueue rotation ' || p_namespace, v_slot * 64 + (hashtext(p_queue) & 63))) loop
 		v_slot := v_slot + 1;
 	end loop;
-	{{ template "compute the rotation's hash" }}
 	select o.* into v_cursor
 	from pgqueue.rotation o
 	where o.namespace = p_namespace and o.queue = p_queue and o.priority = p_priority and o.task_names_hash = v_hash and o.slot = v_slot

@@ -64,7 +64,7 @@ begin
 		cross join lateral (select {{ template "expected starts" }}) e (starts)
 		cross join lateral (select {{ template "fairness weight" "substr(l.lane, 2)" }} offset 0) w (weight)
 		window one_key as (partition by l.key)
-	), task as (
+	), candidate as (
 		select t.*, l.key, l.other_key is null as unfiltered, l.below_limit, l.free,
 			least(l.free, floor(l.budget / avg(pgqueue._cost(t.policy -> 'resource_costs', l.key)) over one_key) + 1) as wanted,
 			case when l.below_limit
@@ -93,7 +93,8 @@ begin
 		array_agg(t.row_id) filter (where t.below_limit and t.number <= t.wanted and not t.claimable),
 		array_agg(distinct t.key) filter (where t.number > t.wanted and not t.claimable)
 	into v_tasks, by_turns, backlogs
-	from (select o.*, rank() over (partition by o.key, o.queue, o.unfiltered order by o.priority desc, o.turn) as number from task o) t;
+	from (select o.*, rank() over (partition by o.key, o.queue, o.unfiltered order by o.priority desc, o.turn) as number
+		from candidate o) t;
 	in_order := (pgqueue._fitting_tasks(p_capacities, v_tasks, p_limit, p_now)).row_ids;
 end
 $$;

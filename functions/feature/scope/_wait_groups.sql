@@ -16,12 +16,11 @@ language plpgsql
 stable
 as $$
 declare
-	v_hash bigint := 0::bigint;
+	v_hash constant bigint := {{ template "rotation hash" }};
 begin
 	if not pgqueue._wait_groups_indexed() then
 		return;
 	end if;
-	{{ template "compute the rotation's hash" }}
 	if array_position(p_task_names, null) is not null then -- see "Capabilities" in functions/README.md
 		p_task_names := null;
 	end if;
