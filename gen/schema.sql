@@ -3754,7 +3754,9 @@ create table pgqueue.task_type ( -- table
 	-- The name with which the type's keys are hashed, if it is not its own; see share_keys.
 	key_name text,
 	active_key_template text,
-	window_key_template text
+	window_key_template text,
+	-- The earlier templates and selectors of the type's keys; see _former_keys.
+	former_keys jsonb
 );
 
 -- Active keys. The primary key guarantees that each key has at most one holder. A row whose task is settled or deleted is stale: the key is

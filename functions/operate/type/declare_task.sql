@@ -133,7 +133,7 @@ begin
 			perform pgqueue._announce_declaration(v_namespace, 'type', declare_task.task_name);
 		end if;
 		perform pgqueue._audit(v_namespace, 'declare_task',
-			(to_jsonb(v_new) - '{namespace,name,key_name,policy,declared_at,protected_settings}'::text[])
+			(to_jsonb(v_new) - '{namespace,name,key_name,policy,declared_at,protected_settings,former_keys}'::text[])
 				|| jsonb_build_object('task_name', v_new.name));
 	end if;
 end
