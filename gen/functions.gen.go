@@ -3911,7 +3911,8 @@ type ExplainKeyParams struct {
 // ExplainKey calls pgqueue.explain_key.
 //
 // Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no
-// row lock. active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
+// row lock. If a key could name two tasks (see declare_task), the explanation starts by naming both. active_key: an explicit
+// key, or one derived by unique_key. namespace: default 'default'.
 func ExplainKey(ctx context.Context, db DB, p ExplainKeyParams) ([]KeyExplanation, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -4182,10 +4183,10 @@ type FindTasksParams struct {
 // tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 //
 // statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does,
-// and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. With active_key,
-// task_name also matches the types that share its keys (see share_keys). explain_key finds a key's holder faster. resource_key,
-// fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are
-// suspended until this signal arrives, or any signal for *.
+// and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. active_key may be
+// a derived key, or either spelling of a template's. With it, task_name also matches the types that share its keys (see
+// share_keys). explain_key finds a key's holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a
+// class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
 //
 // workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call
 // reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out
@@ -4202,7 +4203,8 @@ type FindTasksParams struct {
 // batch took over a second to enqueue may count as created earlier, but not before the call began.
 //
 // max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page's next_id. namespace:
-// default 'default'. Errors: 22023 bad argument.
+// default 'default'. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values that have not
+// succeeded.
 func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) {
 	var a args
 	optionalSlice(&a, "statuses", "text[]", p.Statuses)
@@ -4283,6 +4285,7 @@ type ForgetWindowParams struct {
 	WindowKey string
 
 	Namespace *string
+	TaskID    *uuid.UUID
 }
 
 // ForgetWindow calls pgqueue.forget_window.
@@ -4290,13 +4293,16 @@ type ForgetWindowParams struct {
 // Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the
 // window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.
 //
-// Errors: 40001 above READ COMMITTED, if the window was opened or changed after the transaction's snapshot (retry the
-// transaction).
+// task_id: if given, only a window that returns this task is expired. namespace: default 'default'.
+//
+// Errors: PQ009 the key could name two windows (see declare_task) and task_id is not given, 40001 above READ COMMITTED, if the
+// window was opened or changed after the transaction's snapshot (retry the transaction).
 func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
 	a.add("window_key", "text", p.WindowKey)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "task_id", "uuid", p.TaskID)
 	return one(ctx, db, "r", "pgqueue.forget_window", &a, value[bool])
 }
 
@@ -6643,8 +6649,8 @@ type SendSignalParams struct {
 // total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default
 // 'default'.
 //
-// Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its
-// timeout was committed after the snapshot.
+// Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, PQ009 the key could name two tasks, 40001 above READ
+// COMMITTED if the same signal or its timeout was committed after the snapshot.
 func SendSignal(ctx context.Context, db DB, p SendSignalParams) (SignalReceipt, error) {
 	var a args
 	a.add("name", "text", p.Name)

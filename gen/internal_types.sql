@@ -303,7 +303,9 @@ create type pgqueue._request as (
 	window_key_only boolean,
 	-- For a request made by a schedule, the scheduled time of the run. expires_after is measured from this time plus delay.
 	tick timestamptz,
-	resource_costs jsonb
+	resource_costs jsonb,
+	-- Set by _resolve if it has changed the spelling of a key: the request's own active key and window key; see _respell_keys.
+	own_spellings text[]
 );
 
 -- Tasks that a claim wants to start, by resource key.

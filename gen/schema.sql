@@ -1825,8 +1825,9 @@ create function pgqueue.explain_edits(
 	merge_patch jsonb default null
 ) returns setof pgqueue.edit_explanation;
 
--- Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock.
--- active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
+-- Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock. If
+-- a key could name two tasks (see declare_task), the explanation starts by naming both. active_key: an explicit key, or one derived by
+-- unique_key. namespace: default 'default'.
 create function pgqueue.explain_key(
 	task_name text,
 	active_key text default null,
@@ -1950,7 +1951,12 @@ create function pgqueue.fingerprint(
 
 -- Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed.
 -- If an uncommitted enqueue has opened the window, the call waits for that transaction.
-create function pgqueue.forget_window(task_name text, window_key text, namespace text default null) returns boolean;
+create function pgqueue.forget_window(
+	task_name text,
+	window_key text,
+	namespace text default null,
+	task_id uuid default null
+) returns boolean;
 
 -- Returns how long audit entries are kept; see set_audit_retention. namespace: default 'default'.
 create function pgqueue.get_audit_retention(namespace text default null) returns interval;

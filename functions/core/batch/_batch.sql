@@ -33,6 +33,7 @@ declare
 	v_lock_keys uuid[];
 	v_windows uuid[];
 	v_sequenced boolean := false;
+	v_respelled boolean;
 	v_sequence_waits text[];
 	v_error_receipts pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
@@ -55,10 +56,10 @@ begin
 	if not v_resolved.plain then
 		select case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
 			case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
-			count(i.sequence_key) > 0
-		into v_windows, v_error_receipts, v_grouped, v_sequenced
+			count(i.sequence_key) > 0, count(i.own_spellings) > 0
+		into v_windows, v_error_receipts, v_grouped, v_sequenced, v_respelled
 		from (
-			select (u.r).ordinal, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key
+			select (u.r).ordinal, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key, (u.r).own_spellings
 			from (select unnest(p_requests)) u (r)
 			offset 0
 		) i;
@@ -85,10 +86,10 @@ begin
 	-- deleted the key's row, which blocks the insert. A duplicate request must not wait for that transaction. Step 1 finds the holder
 	-- without waiting.
 	--
-	-- The fast path is not tried with window keys, sequence keys or invalid requests, above READ COMMITTED, or if the first request's key
-	-- already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the SQLSTATE that the exception handler
-	-- needs.
-	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
+	-- The fast path is not tried with window keys, sequence keys, respelled keys or invalid requests, above READ COMMITTED, or if the first
+	-- request's key already exists. Nor is it tried on Citus, which would run the insert as COPY and so hide the SQLSTATE that the
+	-- exception handler needs.
+	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced and v_respelled is not true
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
 		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between v_lock_keys[1] and v_lock_keys[1]
@@ -111,6 +112,15 @@ begin
 				select k.* into v_receipts, v_creates, v_busy, v_now
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_linkable, v_may_create,
 					v_skip_busy, v_sequenced) k;
+				if v_respelled then
+					v_resolved := pgqueue._batch_own_spellings(p_namespace, p_requests, v_creates);
+					if v_resolved.requests is not null then
+						p_requests := v_resolved.requests;
+						v_lock_keys := v_resolved.lock_keys;
+						v_windows := v_resolved.windows;
+						raise sqlstate 'PQP01';
+					end if;
+				end if;
 				if v_fixed_snapshot then
 					v_receipts := v_error_receipts;
 				elsif v_grouped then -- existing tasks that join a group must not be deleted before this transaction ends
@@ -137,7 +147,7 @@ begin
 			end if;
 			exit;
 		exception when sqlstate 'PQP01' then
-			continue; -- an existing task was deleted before _pin_tasks could lock it, so look up the keys again
+			continue; -- a key's spelling has changed, or a task was deleted before _pin_tasks could lock it, so look up the keys again
 		when lock_not_available or serialization_failure or unique_violation then
 			get stacked diagnostics v_context = pg_exception_context;
 			v_receipts := v_error_receipts;

@@ -12,9 +12,15 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('pending_holder', pending_holder.namespace);
-	v_key_name constant text := pgqueue._key_name(v_namespace, pending_holder.task_name);
-	v_id constant uuid := pgqueue._key_holder(v_namespace, pgqueue._lock_key(v_key_name, pending_holder.active_key), pgqueue._now());
+	v_now constant timestamptz := pgqueue._now();
+	v_key record;
+	v_id uuid;
 begin
+	v_key := pgqueue._find_key(v_namespace, pending_holder.task_name, 'active_key', pending_holder.active_key, v_now);
+	if (v_key.ambiguity).error_code is not null then
+		perform pgqueue._raise(v_key.ambiguity);
+	end if;
+	v_id := pgqueue._key_holder(v_namespace, v_key.hashes[1], v_now);
 	if v_id is not null then
 		return query
 		select (row(1, t.id, {{ template "reuse of holder" "t" }})::pgqueue.receipt).*
@@ -24,4 +30,5 @@ end
 $$;
 comment on function pgqueue.pending_holder is
 'Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
-active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.';
+active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.
+Errors: PQ009 the key could name two tasks (see declare_task).';

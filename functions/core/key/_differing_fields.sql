@@ -10,6 +10,7 @@ stable
 as $$
 declare
 	r alias for p_request;
+	y pgqueue.task_type;
 	v_first pgqueue._request;
 	v_task record;
 	v_delay interval;
@@ -24,7 +25,11 @@ begin
 		return null;
 	end if;
 	v_stored := to_jsonb(v_task) - '{scheduled_at,created_at}'::text[];
-	r.task_name := pgqueue._key_name(p_namespace, r.task_name);
+	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+	if v_task.active_key = any (pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) then
+		r := pgqueue._with_spellings(p_namespace, r, array[v_task.active_key]);
+	end if;
+	r.task_name := coalesce(y.key_name, r.task_name);
 	v_first := jsonb_populate_record(r, v_stored);
 	v_delay := v_task.scheduled_at - v_task.created_at;
 	-- The task does not record whether its start was requested as run_after, as a delay or not at all, and a delay of '1 day' gives a

@@ -1,10 +1,11 @@
--- Returns true if p_fingerprint, which is stored for a window key, differs from p_request's only because of an older release.
--- p_task_id: the window's task. The function hashes the request again in these forms:
+-- Returns true if p_fingerprint, which is stored for a window key, differs from p_request's only because of an older release or
+-- declaration. p_task_id: the window's task. The function hashes the request again in these forms:
 --
 -- - With the first request's trace context. A client built for schema 35 or earlier does not list the members that its propagator adds to
 --   the metadata, so they are hashed. Either request may come from such a client.
 -- - With its resource keys in the old order. Schemas up to 13 did not sort them if the task type declared resource keys of its own. It
 --   first tries the order from _legacy_resource_key_order, and then the order stored in the task.
+-- - With its active key in each other spelling (see core/spelling/README.md).
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
 returns boolean
@@ -13,14 +14,15 @@ stable
 as $$
 declare
 	r alias for p_request;
-	v_declared text[];
+	y pgqueue.task_type;
+	v_key text;
 	v_stored text[];
 	v_metadata jsonb;
 	v_fields text;
 begin
 	select t.resource_keys, t.metadata into v_stored, v_metadata from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id;
-	select y.resource_keys into v_declared from pgqueue.task_type y where y.namespace = p_namespace and y.name = r.task_name;
-	r.task_name := pgqueue._key_name(p_namespace, r.task_name);
+	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+	r.task_name := coalesce(y.key_name, r.task_name);
 	v_fields := coalesce(r.metadata ->> {{ template "trace fields" }}, v_metadata ->> {{ template "trace fields" }});
 	if v_fields is not null then
 		if v_metadata is not null and pgqueue._without_trace(r.metadata, v_fields)::text
@@ -30,12 +32,18 @@ begin
 			r.metadata := pgqueue._without_trace(r.metadata, null);
 		end if;
 	end if;
-	if v_declared is not null and pgqueue._fingerprint(r) <> p_fingerprint then
-		r.resource_keys := pgqueue._legacy_resource_key_order(v_declared, r);
+	if y.resource_keys is not null and pgqueue._fingerprint(r) <> p_fingerprint then
+		r.resource_keys := pgqueue._legacy_resource_key_order(y.resource_keys, r);
 		if pgqueue._fingerprint(r) <> p_fingerprint and v_stored @> r.resource_keys and v_stored <@ r.resource_keys then
 			r.resource_keys := v_stored;
 		end if;
 	end if;
-	return pgqueue._fingerprint(r) = p_fingerprint;
+	foreach v_key in array array_prepend(r.active_key, pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) loop
+		r.active_key := v_key;
+		if pgqueue._fingerprint(r) = p_fingerprint then
+			return true;
+		end if;
+	end loop;
+	return false;
 end
 $$;

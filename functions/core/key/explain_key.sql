@@ -19,13 +19,19 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('explain_key', explain_key.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_key_name constant text := pgqueue._key_name(v_namespace, explain_key.task_name);
-	v_lock constant uuid := pgqueue._lock_key(v_key_name, explain_key.active_key);
+	v_key record;
+	v_lock uuid;
+	v_locks uuid[];
 	v_holder uuid;
 	v_row record;
 	v_result pgqueue.key_explanation;
 begin
 	if explain_key.active_key is not null then
+		v_key := pgqueue._find_key(v_namespace, explain_key.task_name, 'active_key', explain_key.active_key, v_now);
+		v_lock := v_key.hashes[1];
+		v_locks := array(
+			select pgqueue._lock_key(v_key.key_name, k) from unnest(v_key.spellings) k where length(k) > length(explain_key.active_key))
+			|| v_lock;
 		v_holder := pgqueue._key_holder(v_namespace, v_lock, v_now);
 		select l.task_id, t.status, t.created_at, t.run_after, t.finished_at, t.attempt, t.max_attempts, s.worker, s.expires_at,
 			t.expires_at as task_expires_at
@@ -39,7 +45,7 @@ begin
 				(
 					select n.id
 					from (select h.id, h.lock_key from pgqueue.task h where h.namespace = v_namespace order by h.id desc limit 5000) n
-					where n.lock_key = v_lock
+					where n.lock_key = any (v_locks)
 					limit 1
 				)) as task_id
 		) l
@@ -73,14 +79,17 @@ begin
 				coalesce(date_trunc('second', v_row.expires_at)::text, 'an unknown time'))
 		end || coalesce(case when v_result.held then
 			' The task expires at ' || date_trunc('second', v_row.task_expires_at) || ', which also releases it.' end, '');
+		v_result.explanation := concat('Warning, ' || (v_key.ambiguity).error_message || '. ', v_result.explanation);
 		return next v_result;
 	end if;
 	if explain_key.window_key is not null then
 		v_result := null;
+		v_key := pgqueue._find_key(v_namespace, explain_key.task_name, 'window_key', explain_key.window_key, v_now);
+		v_lock := v_key.hashes[1];
 		select w.task_id, w.accepted_at, w.expires_at, t.status into v_row
 		from pgqueue.unique_window w
 		left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = w.task_id limit 1) t on true
-		where w.namespace = v_namespace and w.key = pgqueue._window_key(v_key_name, explain_key.window_key);
+		where w.namespace = v_namespace and w.key = v_lock;
 		v_result.kind := 'WINDOW';
 		v_result.task_id := v_row.task_id;
 		v_result.status := v_row.status;
@@ -97,9 +106,10 @@ begin
 				date_trunc('second', v_row.accepted_at), v_row.task_id, coalesce(v_row.status::text, 'pruned'),
 				date_trunc('second', v_row.expires_at))
 		end;
+		v_result.explanation := concat('Warning, ' || (v_key.ambiguity).error_message || '. ', v_result.explanation);
 		return next v_result;
 	end if;
 end
 $$;
 comment on function pgqueue.explain_key is
-'Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock. active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.';
+'Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock. If a key could name two tasks (see declare_task), the explanation starts by naming both. active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.';

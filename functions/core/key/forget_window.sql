@@ -1,7 +1,8 @@
 create or replace function pgqueue.forget_window(
 	task_name text,
 	window_key text,
-	namespace text default null)
+	namespace text default null,
+	task_id uuid default null)
 returns boolean
 language plpgsql
 volatile
@@ -12,21 +13,38 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('forget_window', forget_window.namespace);
-	v_key constant uuid := pgqueue._window_key(pgqueue._key_name(v_namespace, forget_window.task_name), forget_window.window_key);
-	v_existed boolean;
+	v_now constant timestamptz := pgqueue._now();
+	v_found record;
+	v_key uuid;
+	v_existed boolean := false;
 begin
-	if v_key is null then
+	if num_nulls(forget_window.task_name, forget_window.window_key) > 0 then
 		return false;
 	end if;
-	-- A delete does not see the row of an uncommitted enqueue, whose task may be a holder that has already ended. An insert waits for that
-	-- row. So insert a placeholder, or lock the row that exists, and then delete whichever is there. The condition of the update is false
-	-- for every real window.
-	insert into pgqueue.unique_window as w (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
-		expires_at)
-	values (v_namespace, v_key, v_key, '', '', '', '', '-infinity', '-infinity')
-	on conflict on constraint unique_window_pkey do update set task_id = w.task_id where w.accepted_at = excluded.accepted_at;
-	v_existed := not found;
-	delete from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key;
+	-- A query does not see the row of an uncommitted enqueue, whose task may be a holder that has already ended. An insert waits for that
+	-- row. So for each spelling, insert a placeholder or lock the row that exists. The condition of the update is false for every real
+	-- window.
+	v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);
+	for v_key in
+		select distinct pgqueue._window_key(v_found.key_name, k) from unnest(v_found.spellings || forget_window.window_key) k order by 1
+	loop
+		insert into pgqueue.unique_window as w (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
+			expires_at)
+		values (v_namespace, v_key, v_key, '', '', '', '', '-infinity', '-infinity')
+		on conflict on constraint unique_window_pkey do update set task_id = w.task_id where w.accepted_at = excluded.accepted_at;
+		if found then
+			delete from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key;
+		end if;
+	end loop;
+	v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);
+	if (v_found.ambiguity).error_code is not null and forget_window.task_id is null then
+		perform pgqueue._raise(v_found.ambiguity);
+	end if;
+	foreach v_key in array v_found.hashes loop
+		delete from pgqueue.unique_window w
+		where w.namespace = v_namespace and w.key = v_key and (w.task_id <> forget_window.task_id) is not true;
+		v_existed := v_existed or found;
+	end loop;
 	if not v_existed then
 		return false;
 	end if;
@@ -37,4 +55,5 @@ end
 $$;
 comment on function pgqueue.forget_window is
 'Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed. If an uncommitted enqueue has opened the window, the call waits for that transaction.
-Errors: 40001 above READ COMMITTED, if the window was opened or changed after the transaction''s snapshot (retry the transaction).';
+task_id: if given, only a window that returns this task is expired. namespace: default ''default''.
+Errors: PQ009 the key could name two windows (see declare_task) and task_id is not given, 40001 above READ COMMITTED, if the window was opened or changed after the transaction''s snapshot (retry the transaction).';

@@ -1,7 +1,7 @@
 -- Resolves each request of a batch (see _resolve). Most batches have one task type, so it reads that of the first request. If another is
 -- needed, it reads all types of the batch in one statement.
 -- OUT requests: the resolved requests. OUT lock_keys: the hash of each one's active key.
--- OUT plain: true if every request is valid, and none has a window key or a sequence key, or joins a group.
+-- OUT plain: true if every request is valid, and none has a window key, a sequence key or a respelled key, or joins a group.
 --
 -- This is a loop rather than a query, because starting a query costs as much as resolving several requests.
 create or replace function pgqueue._resolve_all(
@@ -30,7 +30,8 @@ begin
 		r := pgqueue._resolve(p_namespace, r, y);
 		requests := array_append(requests, r);
 		lock_keys := array_append(lock_keys, r.lock_key);
-		plain := plain is not false and num_nonnulls(r.refusal, r.window_hash, r.sequence_key) = 0 and r.grouped is not true;
+		plain := plain is not false and num_nonnulls(r.refusal, r.window_hash, r.sequence_key, r.own_spellings) = 0
+			and r.grouped is not true;
 	end loop;
 end
 $$;

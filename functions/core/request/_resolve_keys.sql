@@ -14,10 +14,17 @@ declare
 	r alias for p_request;
 	y alias for p_type;
 	v_given text := r.active_key;
-	v_derive boolean := y.active_selector::text = '$';
+	v_derive boolean;
+	v_respell boolean; -- whether a key may be in use in another spelling
 	v_derived text;
 	v_declared record;
+	v_hash uuid;
 begin
+	if y.former_keys ? 'affects_enqueues' then
+		y := pgqueue._type_for_request(y, r);
+		v_respell := true;
+	end if;
+	v_derive := y.active_selector::text = '$';
 	if pgqueue._duration_ms(r.window_length) = 0 then
 		r.refusal := pgqueue._error_receipt('PQ007', 'invalid_window: ' || pgqueue._duration_error('window_length', r.window_length));
 		return r;
@@ -26,6 +33,11 @@ begin
 			v_declared := pgqueue._declared_key(r.task_name, 'active_key', y.active_selector, r.payload, r.active_key);
 		else
 			v_declared := pgqueue._template_key(r.task_name, 'active_key', y.active_key_template, r.payload, r.active_key);
+			if v_declared.key <> v_declared.plain then
+				v_hash := pgqueue._lock_key(coalesce(y.key_name, r.task_name), v_declared.plain);
+				perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_hash;
+				v_respell := v_respell or found;
+			end if;
 		end if;
 		r.active_key := v_declared.key;
 		r.refusal := v_declared.refusal;
@@ -35,6 +47,11 @@ begin
 			v_declared := pgqueue._declared_key(r.task_name, 'window_key', y.window_selector, r.payload, r.window_key);
 		else
 			v_declared := pgqueue._template_key(r.task_name, 'window_key', y.window_key_template, r.payload, r.window_key);
+			if v_declared.key <> v_declared.plain then
+				v_hash := pgqueue._window_key(coalesce(y.key_name, r.task_name), v_declared.plain);
+				perform from pgqueue.unique_window w where w.namespace = p_namespace and w.key = v_hash;
+				v_respell := v_respell or found;
+			end if;
 		end if;
 		r.window_key := v_declared.key;
 		r.refusal := v_declared.refusal;
@@ -55,10 +72,16 @@ begin
 			r.refusal := coalesce(r.refusal, pgqueue._mismatch_error(r.task_name, 'active_key', r.active_key, v_derived));
 		end if;
 		r.active_key := null;
+		r.lock_key := pgqueue._lock_key(coalesce(y.key_name, r.task_name), v_derived);
 	end if;
-	r.refusal := coalesce(r.refusal, pgqueue._key_error('active_key', r.active_key), pgqueue._key_error('window_key', r.window_key));
-	if coalesce(r.active_key, v_derived) is not null then
-		r.lock_key := pgqueue._lock_key(coalesce(y.key_name, r.task_name), coalesce(r.active_key, v_derived));
+	if r.active_key is not null then
+		if not pgqueue._valid_key(r.active_key) then
+			r.refusal := coalesce(r.refusal, pgqueue._key_error('active_key', r.active_key));
+		end if;
+		r.lock_key := pgqueue._lock_key(coalesce(y.key_name, r.task_name), r.active_key);
+	end if;
+	if r.window_key is not null then
+		r.refusal := coalesce(r.refusal, pgqueue._key_error('window_key', r.window_key));
 	end if;
 	if p_given_on_duplicate = 'LATEST' and r.lock_key is null or p_given_on_duplicate = 'BY_PAYLOAD' and v_given is not null
 			or num_nonnulls(r.window_key, r.window_length) = 1 then
@@ -76,6 +99,9 @@ begin
 		r.fingerprint := pgqueue._fingerprint(r);
 		r.task_name := coalesce(y.name, r.task_name);
 		r.policy_hash := pgqueue._policy_hash(r.max_attempts, r.policy);
+	end if;
+	if v_respell then
+		r := pgqueue._respell_keys(p_namespace, r, y);
 	end if;
 	return r;
 end

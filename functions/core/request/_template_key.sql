@@ -1,17 +1,17 @@
 -- _declared_key for a template, such as order:{$.shop}:{$.id}. Each path is replaced by the string, number or boolean that it selects.
 --
 -- The values ("a:b", "c") and ("a", "b:c") must not give one key. So in each value but the last, a backslash is put before any backslash,
--- and before the character that follows the path in the template. A producer that formats the key itself need not know that rule: p_given
--- may be the key with or without the backslashes. Both results are null if p_template is.
+-- and before the character that follows the path in the template. `plain` is the key without those backslashes, as a producer would format
+-- it, and p_given may be either (see core/spelling/README.md). All results are null if p_template is.
 create or replace function pgqueue._template_key(
-	p_task_name text, p_what text, p_template text, p_payload jsonb, p_given text, out key text, out refusal pgqueue.receipt)
+	p_task_name text, p_what text, p_template text, p_payload jsonb, p_given text,
+	out key text, out refusal pgqueue.receipt, out plain text)
 returns record
 language plpgsql
 stable
 as $$
 declare
-	v_parts constant text[] := string_to_array(replace(p_template, '}', '{'), '{'); -- text, path, text, ..., text
-	v_unescaped text;
+	v_parts constant text[] := {{ template "parts of template" }};
 	v_found jsonb;
 	v_value text;
 	v_values text;
@@ -31,18 +31,16 @@ begin
 		end if;
 		v_values := concat(v_values, v_value);
 		v_text := v_parts[i + 1];
-		if p_given is not null then
-			v_unescaped := coalesce(v_unescaped, v_parts[1]) || v_value || v_text;
-		end if;
+		plain := coalesce(plain, v_parts[1]) || v_value || v_text;
 		if v_parts[i + 2] is not null then
-			v_value := replace(replace(v_value, E'\\', E'\\\\'), left(v_text, 1), E'\\' || left(v_text, 1));
+			v_value := pgqueue._escape_value(v_value, left(v_text, 1));
 		end if;
 		key := coalesce(key, v_parts[1]) || v_value || v_text;
 	end loop;
 	if v_values = '' then
 		key := null;
 		refusal := pgqueue._selection_error(p_task_name, p_what, p_template, 'at least one of its values must not be empty');
-	elsif p_given not in (key, v_unescaped) then
+	elsif p_given not in (key, plain) then
 		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);
 	end if;
 end

@@ -25,6 +25,7 @@ declare
 		when num_nonnulls(send_signal.task_name, send_signal.active_key) <> 2 * num_nulls(v_id)
 			then 'pass either task_id, or task_name and active_key' end);
 	v_error_receipt pgqueue.receipt := pgqueue._key_error('active_key', send_signal.active_key);
+	v_key record;
 	v_task record;
 	v_wait record;
 	v_total record;
@@ -37,8 +38,11 @@ begin
 	elsif v_error_receipt.error_code is not null then
 		perform pgqueue._raise(v_error_receipt);
 	elsif v_id is null then
-		v_id := pgqueue._signalled_holder(v_namespace,
-			pgqueue._lock_key(pgqueue._key_name(v_namespace, send_signal.task_name), send_signal.active_key), v_now);
+		v_key := pgqueue._find_key(v_namespace, send_signal.task_name, 'active_key', send_signal.active_key, v_now);
+		if (v_key.ambiguity).error_code is not null then
+			perform pgqueue._raise(v_key.ambiguity);
+		end if;
+		v_id := pgqueue._signalled_holder(v_namespace, v_key.hashes[1], v_now);
 		if v_id is null then
 			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 		end if;
@@ -97,4 +101,4 @@ comment on function pgqueue.send_signal is
 'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for another signal; explain_signal returns the same facts.
 The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait. Workers are not blocked.
 name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default ''default''.
-Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';
+Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, PQ009 the key could name two tasks, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';

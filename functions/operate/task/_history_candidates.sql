@@ -3,9 +3,9 @@
 -- from the index on queue, type and status.
 -- For a larger set the function returns null, and find_tasks scans the history in ID order instead. The reason is that neither index is in
 -- ID order, so using one means reading all its matches again for every page of results.
--- p_lock_key: the hash of p_task_name and p_active_key, if both are given. It also matches the types that share that key.
+-- p_lock_keys: the hashes of p_active_key from _search_spellings. They also match the types that share that key.
 create or replace function pgqueue._history_candidates(
-	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text, p_lock_key uuid)
+	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text, p_lock_keys uuid[])
 returns uuid[]
 language plpgsql
 stable
@@ -33,13 +33,13 @@ begin
 			p_active_key) as key
 	) k
 	where c.namespace = p_namespace and c.status::text = any (p_statuses)
-		and (c.name = coalesce(p_task_name, c.name) or p_lock_key is not null and k.key = p_lock_key)
+		and (c.name = coalesce(p_task_name, c.name) or k.key = any (p_lock_keys))
 		and c.queue = coalesce(p_queue, c.queue);
 	if p_active_key is not null then
 		select coalesce(array_agg(f.id order by f.id desc), '{}') into v_ids
 		from (
 			select h.id
-			from unnest(v_keys) k (key)
+			from (select distinct unnest(v_keys || p_lock_keys)) k (key)
 			cross join lateral (
 				select t.id from pgqueue.task_history t where t.namespace = p_namespace and t.lock_key between k.key and k.key
 				order by t.lock_key

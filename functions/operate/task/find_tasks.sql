@@ -63,7 +63,9 @@ declare
 	v_before uuid := least(find_tasks.before, pgqueue._min_id_at(v_until + interval '1 millisecond'));
 	v_error text := pgqueue._search_error(v_max, v_statuses, v_known, v_search_text, find_tasks.cause, v_limit, find_tasks.discard_reason,
 		find_tasks.fairness_key, find_tasks.sequence_key, find_tasks.awaited_signal, find_tasks.workflow, find_tasks.failure_tasks);
-	v_lock_key uuid;
+	v_key record;
+	v_lock_keys uuid[];
+	v_bare_key constant text := replace(find_tasks.active_key, E'\\', '');
 	v_workflow uuid[];
 	v_candidates uuid[];
 	v_live uuid[];
@@ -81,15 +83,16 @@ begin
 	if find_tasks.awaited_signal is not null then
 		v_statuses := array(select s from unnest(v_statuses) s where s in ('READY', 'RETRYING', 'SCHEDULED', 'BLOCKED'));
 	end if;
-	if find_tasks.task_name is not null and find_tasks.active_key is not null then -- other names may share the key; see share_keys
-		v_lock_key := pgqueue._lock_key(pgqueue._key_name(v_namespace, find_tasks.task_name), find_tasks.active_key);
+	if find_tasks.active_key is not null then
+		v_key := pgqueue._search_spellings(v_namespace, find_tasks.task_name, find_tasks.active_key);
+		v_lock_keys := v_key.hashes;
 	end if;
 	if find_tasks.workflow is not null then
 		v_workflow := pgqueue._workflow_tasks(v_namespace, find_tasks.workflow, find_tasks.failure_tasks is not false);
 	elsif v_statuses <> '{HALTING}' then
 		v_candidates := pgqueue._history_candidates(v_namespace,
 			v_statuses || case when 'HALTING' = any (v_statuses) then array['FAILED', 'LOST', 'DISCARDED'] end,
-			find_tasks.task_name, find_tasks.queue, find_tasks.active_key, v_lock_key);
+			find_tasks.task_name, find_tasks.queue, find_tasks.active_key, v_lock_keys);
 	end if;
 	loop
 		if 'HALTING' = any (v_statuses) then
@@ -137,9 +140,16 @@ begin
 		where (pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for,
 			c.suspended_in = c.lease_number, v_now) or c.id = any (v_halting))
 			and (c.id >= v_inner_from or c.created_at >= v_since) and (c.id < v_inner_before or c.created_at < v_until)
-			and (c.name = coalesce(find_tasks.task_name, c.name) or c.lock_key = v_lock_key)
 			and c.queue = coalesce(find_tasks.queue, c.queue)
-			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
+			and case
+				when find_tasks.active_key is null then c.name = coalesce(find_tasks.task_name, c.name)
+				when c.active_key = find_tasks.active_key and c.name = coalesce(find_tasks.task_name, c.name) then true
+				-- The hashes match other spellings, which differ only in backslashes, and the types that share the key.
+				when c.active_key is not null then replace(c.active_key, E'\\', '') = v_bare_key and c.lock_key = any (v_lock_keys)
+				-- A derived key has 64 digits, and is stored only as a hash.
+				else length(find_tasks.active_key) = 64 and c.lock_key is not null and (c.lock_key = any (v_lock_keys)
+					or find_tasks.task_name is null and c.lock_key = pgqueue._lock_key(c.name, find_tasks.active_key))
+			end
 			and (find_tasks.payload is null or position(find_tasks.payload in c.payload::text) > 0
 				and (not c.payload ? {{ template "envelope mark" }} or pgqueue._envelope_key(c.payload) is null))
 			and (find_tasks.payload_contains is null or c.payload @> find_tasks.payload_contains)
@@ -165,6 +175,12 @@ begin
 				order by h.lease_number desc
 				limit 1));
 		v_page.task_ids := v_page.task_ids || v_found;
+		if v_found is not null and v_lock_keys is not null then
+			if v_key.respelled then
+				v_page.task_ids := pgqueue._tasks_of_key(v_namespace, find_tasks.active_key, v_lock_keys, v_key.task_names, v_page.task_ids,
+					v_statuses);
+			end if;
+		end if;
 		if cardinality(v_page.task_ids) >= v_max then
 			v_page.task_ids := v_page.task_ids[:v_max];
 			v_page.next_id := v_page.task_ids[v_max];
@@ -178,9 +194,9 @@ end
 $$;
 comment on function pgqueue.find_tasks is
 'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
-statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. With active_key, task_name also matches the types that share its keys (see share_keys). explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
+statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. active_key may be a derived key, or either spelling of a template''s. With it, task_name also matches the types that share its keys (see share_keys). explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
 workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out the workflow''s failure tasks and their descendants, as a cancellation should; default true.
 discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or needed a member that did not succeed: expired, superseded, replaced or member.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
 payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text, unless a codec has encoded it. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.
-max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument.';
+max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values that have not succeeded.';

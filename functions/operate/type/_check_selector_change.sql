@@ -1,26 +1,36 @@
 -- Raises an error if a declaration would change the active_key_selector or active_key_template of a type that has pending tasks with active
 -- keys. Pending tasks keep their old keys. The new declaration could build an equal key from other fields, and two unrelated tasks would
 -- then count as duplicates. Removing both, or changing to the selector '$' (a hash of the whole payload), is always allowed.
-create or replace function pgqueue._check_selector_change(p_namespace text, p_task_name text, p_selector jsonpath, p_template text)
+--
+-- In a rollout, where the old declaration stays accepted (see _former_keys), only the keys that start with the new prefix count, unless
+-- the new template gives their tasks the same ones. Going back to the declaration that is still accepted adds no new kind of key.
+-- p_new: the new row, with its former_keys.
+create or replace function pgqueue._check_selector_change(p_namespace text, p_old pgqueue.task_type, p_new pgqueue.task_type)
 returns void
 language plpgsql
 stable
 as $$
 declare
-	v_setting text;
+	v_declared constant text := coalesce(p_new.active_selector::text, p_new.active_key_template);
+	v_accepted constant jsonb := p_old.former_keys -> 'active_key' -> 0;
+	v_template constant text := case when p_new.former_keys -> 'active_key' -> 0 ? 'release' then p_new.active_key_template end;
+	v_prefix constant text := pgqueue._key_prefix(v_template);
+	v_name constant text := p_old.name;
 begin
-	select case when y.active_key_template is null then 'active_key_selector' else 'active_key_template' end into v_setting
-	from pgqueue.task_type y
-	where y.namespace = p_namespace and y.name = p_task_name
-		and coalesce(p_selector::text, p_template) <> all (array['$', coalesce(y.active_selector::text, y.active_key_template)])
-		and exists (
-			select from pgqueue.task_live t
-			where t.namespace = p_namespace and t.name = y.name and t.status in ('READY', 'RUNNING') and t.active_key is not null);
+	if (v_declared <> all (array['$', coalesce(p_old.active_selector::text, p_old.active_key_template)])) is not true
+			or v_accepted ? 'release' and v_declared in (v_accepted ->> 'template', v_accepted ->> 'selector') then
+		return;
+	end if;
+	perform from pgqueue.task_live t
+	where t.namespace = p_namespace and t.name = v_name and t.status in ('READY', 'RUNNING') and starts_with(t.active_key, v_prefix)
+		and (pgqueue._template_key(v_name, 'active_key', v_template, t.payload, null)).key is distinct from t.active_key
+	limit 1;
 	if found then
 		raise exception using errcode = 'PQ009',
-			message = format('pending tasks %s have keys from a different %s, which could collide with new keys',
-				to_jsonb(p_task_name), v_setting),
-			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
+			message = format('pending tasks %s have keys from a different %s, which could collide with new keys', to_jsonb(v_name),
+				case when p_old.active_key_template is null then 'active_key_selector' else 'active_key_template' end),
+			hint = 'Declare a template with a prefix that none of their keys has, and a release number. '
+				'Or stop enqueuing these tasks, and wait until they have ended.';
 	end if;
 end
 $$;

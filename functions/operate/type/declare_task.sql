@@ -96,7 +96,6 @@ begin
 	if not pgqueue._accept_declaration(v_namespace, 'type', declare_task.task_name, declare_task.release, v_arguments) then
 		return;
 	end if;
-	perform pgqueue._check_selector_change(v_namespace, declare_task.task_name, v_active_selector, declare_task.active_key_template);
 	if declare_task.on_failure <> '' then
 		perform pgqueue._check_on_failure(v_namespace, declare_task.task_name, declare_task.on_failure);
 	end if;
@@ -111,6 +110,8 @@ begin
 		exit when found;
 	end loop;
 	v_new := pgqueue._declared_type(v_arguments || jsonb_build_object('release', declare_task.release), v_old);
+	v_new.former_keys := pgqueue._former_keys(v_old, v_new, declare_task.release, pgqueue._now());
+	perform pgqueue._check_selector_change(v_namespace, v_old, v_new);
 	v_error_receipt := case when v_new.encoded then pgqueue._encoded_type_error(v_new) end;
 	if v_error_receipt.error_code is not null then
 		perform pgqueue._raise(v_error_receipt);
@@ -125,9 +126,10 @@ begin
 		on_duplicate = v_new.on_duplicate, on_failure = v_new.on_failure, on_failure_discarded = v_new.on_failure_discarded,
 		expires_after = v_new.expires_after, window_key_only = v_new.window_key_only, policy = v_new.policy,
 		resource_costs = v_new.resource_costs, protected_settings = v_new.protected_settings,
-		active_key_template = v_new.active_key_template, window_key_template = v_new.window_key_template
+		active_key_template = v_new.active_key_template, window_key_template = v_new.window_key_template, former_keys = v_new.former_keys
 	where y.namespace = v_namespace and y.name = declare_task.task_name;
 	v_old.protected_settings := v_new.protected_settings; -- the same values from another program are no change
+	v_old.former_keys := v_new.former_keys;
 	if v_created or v_old *<> v_new then -- the operator *<> compares the rows' bytes, because jsonpath has no equality operator
 		if not v_created then
 			perform pgqueue._announce_declaration(v_namespace, 'type', declare_task.task_name);

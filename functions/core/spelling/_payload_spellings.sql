@@ -1,0 +1,24 @@
+-- Returns the spellings of p_key that the type's templates take from p_payload: the escaped one first, and the plain one last. Returns null
+-- if none of them gives that key.
+create or replace function pgqueue._payload_spellings(p_type pgqueue.task_type, p_what text, p_key text, p_payload jsonb)
+returns text[]
+language plpgsql
+stable
+as $$
+declare
+	v_template text;
+	v_found record;
+	v_escaped text[];
+	v_plain text;
+begin
+	foreach v_template in array pgqueue._key_templates(p_type, p_what) loop
+		continue when not starts_with(p_key, split_part(v_template, '{', 1));
+		v_found := pgqueue._template_key(p_type.name, p_what, v_template, p_payload, null);
+		if v_found.key is not null and coalesce(v_found.plain = v_plain, p_key in (v_found.key, v_found.plain)) then
+			v_escaped := v_escaped || v_found.key;
+			v_plain := v_found.plain;
+		end if;
+	end loop;
+	return case when v_plain is not null then v_escaped || v_plain end;
+end
+$$;
