@@ -249,6 +249,7 @@ $$;
 {{ template "core/request/_template_key.sql" . }}
 {{ template "core/request/_declared_key.sql" . }}
 {{ template "core/request/_accepts_key.sql" . }}
+{{ template "core/request/_accepted_former_key.sql" . }}
 {{ template "core/request/_type_for_request.sql" . }}
 {{ template "core/request/_resolve_keys.sql" . }}
 {{ template "core/request/_resolve.sql" . }}

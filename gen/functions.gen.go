@@ -3104,7 +3104,12 @@ type DeclareTaskParams struct {
 // active_key_template: in place of a selector, text with one or more paths in braces, such as 'order:{$.shop}:{$.id}'. Each
 // must select one string, number or boolean, with the errors of a selector. In each value but the last, a backslash is put
 // before a backslash and before the character that follows the path, so that values cannot run together. A key that a caller
-// passes must match, with or without those backslashes, or the enqueue raises PQ003.
+// passes must match, with or without those backslashes, or the enqueue raises PQ003. Every call that finds a task by its key
+// accepts both spellings, and keys that were taken before the template was declared or removed keep matching. Different values
+// can have the same plain spelling: while tasks of both exist, a call that would have to choose raises PQ009.
+//
+// If a call with release gives a template a new prefix, enqueues that it rejects can still use the former template or selector,
+// until a higher release declares the type.
 //
 // window_key_required, window_key_selector, window_key_template: the same for the window key; they require window_length.
 // max_payload_bytes: the size limit for the payload's JSON text; default 1 MiB.
@@ -3146,7 +3151,7 @@ type DeclareTaskParams struct {
 //
 // Errors: 22023 and 22004 bad argument, selector or template, or an on_failure that is not declared or would form a loop, PQ006
 // bad text in a key, PQ007 bad window, PQ009 active_key_selector or active_key_template changed while pending tasks have keys
-// from the old one.
+// from the old one, except in that way.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -5770,6 +5775,8 @@ type PendingHolderParams struct {
 // key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 //
 // active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
+//
+// Errors: PQ009 the key could name two tasks (see declare_task).
 func PendingHolder(ctx context.Context, db DB, p PendingHolderParams) ([]Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)

@@ -241,7 +241,8 @@ type TaskOptions[T any] struct {
 	Window        time.Duration
 	// ActiveKeyTemplate and WindowKeyTemplate, such as "order:{$.shop}:{$.id}", describe the keys that UniqueWhileActive and UniqueRequest
 	// return, with JSON paths into the payload. After Client.Register, the database builds the same keys for producers that pass none, and
-	// rejects other keys with ErrKeyMismatch. They cannot be used with a Codec.
+	// rejects other keys with ErrKeyMismatch. To change one in a rolling deploy, give it a new prefix and set Config.Release. They cannot be
+	// used with a Codec.
 	ActiveKeyTemplate, WindowKeyTemplate string
 	// WindowKeyOnly compares requests only by the key that UniqueRequest returns. A different request with the same key then returns the
 	// first request's task instead of ErrConflict.

@@ -78,14 +78,14 @@ var keyRaces = []Mutation{
 	},
 	{
 		Name: "forget_window that misses an uncommitted window",
-		Edits: []Edit{{"forget_window", "if v_key is null then",
-			"if not exists (select from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key) then"}},
+		Edits: []Edit{{"forget_window", "if num_nulls(forget_window.task_name, forget_window.window_key) > 0 then",
+			"if not exists (select from pgqueue.unique_window w where w.namespace = v_namespace) then"}},
 		Tests: "TestW8_ForgetWaitsForAnUncommittedWindow",
 	},
 	{
 		Name: "forget_window that misses a window opened after its snapshot",
-		Edits: []Edit{{"forget_window", "if v_key is null then",
-			"if not exists (select from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key) then"}},
+		Edits: []Edit{{"forget_window", "if num_nulls(forget_window.task_name, forget_window.window_key) > 0 then",
+			"if not exists (select from pgqueue.unique_window w where w.namespace = v_namespace) then"}},
 		Tests: "TestW8_ForgetFailsForAWindowOpenedAfterItsSnapshot",
 	},
 	{

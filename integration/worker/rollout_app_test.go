@@ -5,6 +5,7 @@ package worker_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -40,6 +41,7 @@ func newShop(release int) shop {
 		"key added": {}, "key removed": {UniqueWhileActive: key}, "key changed": {UniqueWhileActive: key},
 		"window changed": {UniqueRequest: key, Window: time.Hour}, "old name": {UniqueRequest: key, Window: 24 * time.Hour},
 	}
+	options["template changed"] = templated("{$.n}:{$.euros}", func(o shopOrder) string { return fmt.Sprintf("%d:%d", o.N, o.Euros) })
 	s := shop{release, map[string]*pgqueue.TaskType[shopOrder]{}, []string{"default", "images"}}
 	if release >= prepared {
 		options["added"], options["window changed"] = shopOptions{}, shopOptions{}
@@ -50,6 +52,7 @@ func newShop(release int) shop {
 		options["moved"] = shopOptions{Queue: "media"}
 		options["key added"], options["key removed"] = shopOptions{UniqueWhileActive: key}, shopOptions{}
 		options["key changed"] = shopOptions{UniqueWhileActive: func(o shopOrder) string { return "order:" + key(o) }}
+		options["template changed"] = templated("v2:{$.n}:{$.cents}", func(o shopOrder) string { return fmt.Sprintf("v2:%d:%d", o.N, o.Cents) })
 	}
 	if release >= cleaned {
 		delete(options, "retired")
@@ -62,6 +65,10 @@ func newShop(release int) shop {
 		s.types[name] = pgqueue.Define(name, o)
 	}
 	return s
+}
+
+func templated(template string, key func(shopOrder) string) shopOptions {
+	return shopOptions{UniqueWhileActive: key, ActiveKeyTemplate: template, UniqueRequest: key, WindowKeyTemplate: template, Window: time.Hour}
 }
 
 // scheduledType is the type that a release schedules besides its report.
@@ -107,9 +114,12 @@ func (s shop) requests(n int) []pgqueue.Request {
 		options["window changed"] = []pgqueue.EnqueueOption{pgqueue.WithWindowKey(strconv.Itoa(n), window)}
 	}
 	requests := []pgqueue.Request{{TaskName: "moved", Payload: []byte(`{"n": -1}`)}} // like an SQL producer, it relies on the declared queue
-	for _, name := range []string{"moved", "reshaped", "key added", "key removed", "key changed", "window changed", scheduledType(s.release)} {
+	for _, name := range []string{
+		"moved", "reshaped", "key added", "key removed", "key changed", "template changed", "window changed", scheduledType(s.release),
+	} {
 		requests = append(requests, s.types[name].Request(order, options[name]...))
 	}
+	requests = append(requests, pgqueue.Request{TaskName: "template changed", Payload: s.types["reshaped"].Request(order).Payload}) // no keys
 	renamed := s.types["old name"]
 	if s.release >= switched {
 		renamed = s.types["new name"]

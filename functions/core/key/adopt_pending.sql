@@ -20,6 +20,8 @@ declare
 	v_errors text[];
 	v_taken uuid[];
 	v_adopted uuid[];
+	v_ordinal integer;
+	v_request pgqueue._request;
 begin
 	select y.* into v_type
 	from pgqueue.task_type y
@@ -47,6 +49,16 @@ begin
 		offset 0
 	) k
 	cross join lateral (select coalesce((k.refusal).error_message, (pgqueue._key_error('active_key', k.key)).error_message) as error) e;
+	-- A task from before the template may hold a key in another spelling.
+	for v_ordinal, v_request.active_key, v_request.payload in
+		select k.ordinal::integer, k.key, t.payload
+		from unnest(v_ids, v_keys, v_lock_keys) with ordinality k (id, key, lock_key, ordinal)
+		cross join lateral (select o.payload from pgqueue.task_live o where o.namespace = v_namespace and o.id = k.id limit 1) t
+		where k.lock_key is not null and strpos(k.key, E'\\') > 0
+	loop
+		v_keys[v_ordinal] := coalesce(pgqueue._spelling_in_use(v_namespace, v_request, v_type, 'active_key'), v_request.active_key);
+		v_lock_keys[v_ordinal] := pgqueue._lock_key(v_key_name, v_keys[v_ordinal]);
+	end loop;
 	-- If several tasks have the same key, _take_keys assigns it to the oldest one.
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
 	with adopted as (

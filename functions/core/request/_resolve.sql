@@ -67,7 +67,7 @@ begin
 				and (r.delay_at_most is null or (r.delay <= r.delay_at_most and r.on_duplicate = 'LATEST') is true);
 		end if;
 		v_resolve_keys := num_nonnulls(r.window_key, r.window_length, r.refusal,
-				y.window_length, y.active_selector, y.active_key_template, y.key_name, y.former_keys) > 0
+				y.window_length, y.active_selector, y.active_key_template, y.key_name, y.former_keys -> 'affects_enqueues') > 0
 			or v_given_on_duplicate is not null and (r.active_key is null or v_given_on_duplicate = 'BY_PAYLOAD');
 	end if;
 	if num_nonnulls(r.sequence_key, r.continue_sequence, r.fairness_key, r.resource_keys, r.expires_at, r.expires_after, r.window_key_only,

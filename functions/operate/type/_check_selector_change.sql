@@ -3,7 +3,7 @@
 -- then count as duplicates. Removing both, or changing to the selector '$' (a hash of the whole payload), is always allowed.
 --
 -- In a rollout, where the old declaration stays accepted (see _former_keys), only the keys that start with the new prefix count, unless
--- the new template gives their tasks the same ones. Going back to the declaration that is still accepted adds no new kind of key.
+-- the new template gives their tasks the same ones. Going back to a declaration that is still accepted adds no new kind of key.
 -- p_new: the new row, with its former_keys.
 create or replace function pgqueue._check_selector_change(p_namespace text, p_old pgqueue.task_type, p_new pgqueue.task_type)
 returns void
@@ -12,13 +12,14 @@ stable
 as $$
 declare
 	v_declared constant text := coalesce(p_new.active_selector::text, p_new.active_key_template);
-	v_accepted constant jsonb := p_old.former_keys -> 'active_key' -> 0;
-	v_template constant text := case when p_new.former_keys -> 'active_key' -> 0 ? 'release' then p_new.active_key_template end;
+	v_rollout constant boolean := p_new.former_keys -> 'active_key' -> 0 ? 'accepted';
+	v_template constant text := case when v_rollout then p_new.active_key_template end;
 	v_prefix constant text := pgqueue._key_prefix(v_template);
 	v_name constant text := p_old.name;
 begin
 	if (v_declared <> all (array['$', coalesce(p_old.active_selector::text, p_old.active_key_template)])) is not true
-			or v_accepted ? 'release' and v_declared in (v_accepted ->> 'template', v_accepted ->> 'selector') then
+			or v_rollout and p_old.former_keys -> 'active_key' @> jsonb_build_array(jsonb_strip_nulls(jsonb_build_object(
+				'template', p_new.active_key_template, 'selector', p_new.active_selector::text, 'accepted', true))) then
 		return;
 	end if;
 	perform from pgqueue.task_live t

@@ -1,23 +1,26 @@
 -- Returns task_type.former_keys for a declaration that turns p_old into p_new. It has these members, or is null if it has none:
 --
--- active_key, window_key: that key's earlier declarations, newest first, each with its template or selector. One stays for either reason:
---   - Enqueues still accept it. Only the first can be such a one. It then has the number of the release that replaced it, as `release`, and
---     a higher release ends that. A change needs a new prefix for this, which keeps the old keys and the new ones apart.
---   - It is a template with several paths, so stored keys may have its escapes. The last five are kept.
--- since: for each key with such a template, when it was declared. Schema 38 did not record that.
--- affects_enqueues: present if an enqueue needs the earlier declarations. Lookups always do.
+-- active_key, window_key: up to five earlier declarations of that key, newest first. Each has a template or a selector, and may have:
+--   release: the number of the release that replaced it. Without one, only a template with several paths is kept, because stored keys may
+--     have its escapes.
+--   accepted: true while that release is in force, so enqueues may still come from the other one. It needs another prefix than the
+--     declared template, which keeps the old keys and the new ones apart.
+-- since: for each key whose template has several paths, when that was declared. Schema 38 did not record it.
+-- affects_enqueues: true if an enqueue needs the earlier declarations. Lookups always do.
 create or replace function pgqueue._former_keys(p_old pgqueue.task_type, p_new pgqueue.task_type, p_release bigint, p_now timestamptz)
 returns jsonb
 language plpgsql
 stable
 as $$
 declare
-	v_result jsonb := '{}';
-	v_since jsonb := '{}';
+	v_several_paths constant text := '[}].*[{]';
+	v_result jsonb := '{}'::jsonb;
+	v_since jsonb := '{}'::jsonb;
 	v_key record;
 	v_changed boolean;
 	v_prefix text;
 	v_former jsonb;
+	v_affects boolean;
 begin
 	for v_key in
 		select k.what, k.template, jsonb_strip_nulls(jsonb_build_object('template', k.template, 'selector', k.selector::text)) as new,
@@ -30,29 +33,26 @@ begin
 		v_changed := v_key.new <> v_key.old;
 		v_prefix := pgqueue._key_prefix(v_key.template);
 		v_former := coalesce(p_old.former_keys -> v_key.what, '[]');
-		if v_changed or p_release > (v_former -> 0 ->> 'release')::bigint then
-			v_former := v_former #- '{0,release}';
-		end if;
 		if v_changed and v_key.old <> '{}' then
-			v_former := (v_key.old || case when p_release is not null and v_prefix <> pgqueue._key_prefix(v_key.old ->> 'template')
-				then jsonb_build_object('release', p_release) else '{}' end)
-				|| jsonb_path_query_array(v_former, '$[*] ? (@.template != $template)', jsonb_build_object('template',
-					coalesce(v_key.template, '')));
+			v_former := (v_key.old || jsonb_strip_nulls(jsonb_build_object('release', p_release))) || v_former;
 		end if;
-		v_former := jsonb_path_query_array(jsonb_path_query_array(v_former,
-			'$[*] ? (exists (@.release) || @.template like_regex "[}].*[{]" && @.template != $template)',
-			jsonb_build_object('template', coalesce(v_key.template, ''))), '$[0 to 4]');
-		if v_former <> '[]' then
-			v_result := v_result || jsonb_build_object(v_key.what, v_former);
-		end if;
-		if exists (
-			select from jsonb_array_elements(v_former) f
-			cross join lateral pgqueue._key_prefix(f ->> 'template') p
-			where f ? 'release' or starts_with(p, v_prefix) or starts_with(v_prefix, p)) then
-			v_result := v_result || '{"affects_enqueues": true}';
-		end if;
-		if v_key.template ~ '[}].*[{]' then
-			v_since := jsonb_strip_nulls(v_since || jsonb_build_object(v_key.what,
+		select jsonb_agg(f.entry || case when f.accepted then jsonb '{"accepted": true}' else '{}' end order by f.ordinal),
+			bool_or(f.accepted or f.escapes and (starts_with(f.prefix, v_prefix) or starts_with(v_prefix, f.prefix)))
+		into v_former, v_affects
+		from (
+			select e.entry - 'accepted' as entry, e.ordinal, p.prefix, e.entry ->> 'template' ~ v_several_paths as escapes,
+				-- A call without a number, such as an operator's, ends no rollout unless it changes the key.
+				p.prefix <> v_prefix
+					and coalesce((e.entry ->> 'release')::bigint = p_release, e.entry ? 'accepted' and not v_changed) as accepted
+			from jsonb_array_elements(v_former) with ordinality e (entry, ordinal)
+			cross join lateral pgqueue._key_prefix(e.entry ->> 'template') p (prefix)
+			where e.entry - '{release,accepted}'::text[] <> v_key.new and (e.entry ? 'release' or e.entry ->> 'template' ~ v_several_paths)
+			order by e.ordinal
+			limit 5
+		) f;
+		v_result := v_result || jsonb_strip_nulls(jsonb_build_object(v_key.what, v_former, 'affects_enqueues', nullif(v_affects, false)));
+		if v_key.template ~ v_several_paths then
+			v_since := v_since || jsonb_strip_nulls(jsonb_build_object(v_key.what,
 				case when v_changed then to_jsonb(p_now) else p_old.former_keys -> 'since' -> v_key.what end));
 		end if;
 	end loop;
