@@ -26,8 +26,9 @@ type taskData struct {
 	*pgqueue.TaskInfo
 	obstacles
 
-	Events []event
-	Key    *pgqueue.KeyExplanation
+	Events  []event
+	Key     *pgqueue.KeyExplanation
+	Windows []pgqueue.OpenWindow
 	// Reasons lists everything that a READY task waits for.
 	Reasons      []waits.Reason
 	SupersededBy *pgqueue.TaskID
@@ -95,7 +96,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	// The order matters. loadTimeline and loadObstacles use the results of loadWaits. loadTimeline also uses the result of loadSequence, to
 	// choose which actions the page offers. loadDependencies uses the results of loadTimeline and loadRelatives.
 	for _, load := range []func(context.Context, *taskData) error{
-		s.loadWaits, s.loadSequence, s.loadTimeline, s.loadLogs, s.loadObstacles, s.loadRelatives, s.loadDependencies, s.loadKeyHolder,
+		s.loadWaits, s.loadSequence, s.loadTimeline, s.loadLogs, s.loadObstacles, s.loadRelatives, s.loadDependencies, s.loadKeys,
 	} {
 		if err := load(r.Context(), &data); err != nil {
 			return view{}, err
@@ -237,10 +238,10 @@ func (s *Handler) loadRelatives(ctx context.Context, data *taskData) error {
 	return err
 }
 
-// loadKeyHolder loads which task holds the task's active key.
-func (s *Handler) loadKeyHolder(ctx context.Context, data *taskData) error {
-	if data.ActiveKey == nil {
-		return nil
+// loadKeys loads the task's open windows, and which task holds its active key.
+func (s *Handler) loadKeys(ctx context.Context, data *taskData) (err error) {
+	if data.Windows, err = s.client.TaskWindows(ctx, data.ID); err != nil || data.ActiveKey == nil {
+		return err
 	}
 	keys, err := s.client.ExplainKey(ctx, data.Name, *data.ActiveKey, "")
 	if err != nil {
