@@ -1,12 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/pgqueue/pgqueue/internal/jsonedit"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -20,8 +20,9 @@ its sequence and links to other tasks. The old payload is not kept. Without
 --status, a filter selects FAILED, LOST and RETRYING tasks.
 
 --merge changes the members that it names, at any depth, and null removes one.
-Arrays are replaced whole. The preview shows one payload before and after, and
-names the members that any task would lose.
+Arrays are replaced whole, and a patch that is not an object replaces the whole
+payload. The preview shows one payload before and after, and names the members
+that any task would lose.
 
 An edit is refused if it would change a key that the database took from the
 payload. Keys that the producer computed stay as they are. To change a key, use
@@ -81,7 +82,7 @@ func (a *app) objectFlag(cmd *cobra.Command, name string) (json.RawMessage, erro
 		return nil, nil
 	}
 	value, err := a.jsonArgument("--"+name, cmd.Flag(name).Value.String())
-	if err == nil && bytes.TrimSpace(value)[0] != '{' {
+	if err == nil && !jsonedit.IsObject(value) {
 		err = usagef("--%s must be a JSON object", name)
 	}
 	return value, err
@@ -91,6 +92,8 @@ func describeEdit(edit pgqueue.PayloadEdit) string {
 	switch {
 	case edit.Payload != nil:
 		return "the payload " + excerpt(edit.Payload)
+	case jsonedit.Replaces(edit.MergePatch):
+		return "the payload " + excerpt(edit.MergePatch)
 	case edit.MergePatch != nil:
 		return "its payload merged with " + excerpt(edit.MergePatch)
 	case edit.Patch != nil:

@@ -184,10 +184,13 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 	if err != nil {
 		return err
 	}
-	// Without a preview, only the losses of --patch can come as a surprise.
-	if ask || s.dryRun || cmd.Flags().Changed("patch") {
+	// Without a preview, the losses of --set-payload are no surprise.
+	if ask || s.dryRun || !cmd.Flags().Changed("set-payload") {
 		if s.change, err = action.PayloadChange(ctx, c, ids); err != nil {
-			return err
+			if ask || s.dryRun || ctx.Err() != nil {
+				return err
+			}
+			s.app.note("warning: could not check all payloads for losses: " + err.Error()) // the database may still be able to edit them
 		}
 	}
 	if s.dryRun && s.app.json {

@@ -1,6 +1,7 @@
 package operate_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -37,6 +38,47 @@ func cliAddress(t *testing.T, bin string) {
 		WantInOutput(t, reader.Run(t, "", strings.Fields(command+" --status READY --dry-run")...), "40 tasks to")
 	}
 	reader.Fails(t, 1, "", "edit_task", "edit", "--merge", "1", "--status", "READY", "--yes")
+}
+
+// Q37: every way to merge reports a scalar that it replaces, and a patch that is no object. The result is still that of the RFC.
+func cliMergeLosses(t *testing.T, bin string) {
+	s, e := NewCLIEnv(t, bin)
+	const fix, whole = `{"to":{"country":"GB"}}`, "--merge is not a JSON object"
+	for i, c := range []struct{ payload, merge, want string }{
+		{`{"to":"Mill Lane"}`, fix, "1 payload will lose members: to"},
+		{`"Mill Lane"`, fix, "1 payload will lose members: (the whole value)"},
+		{`["Mill Lane"]`, fix, "1 payload will lose members: [0:]"},
+		{`{"order":4}`, `[{"op":"remove","path":"/note"}]`, whole},
+		{`[1]`, `[2]`, whole},
+		{`1`, `null`, whole},
+		{`{}`, `"{}"`, whole},
+	} {
+		for _, command := range []string{"edit", "copy"} {
+			for j, byID := range []bool{true, false} {
+				name := fmt.Sprintf("%s_%d_%d", command, i, j)
+				id := Value[string](t, e.Pool, "select task_id::text from pgqueue.enqueue($1, $2::text::jsonb)", name, c.payload)
+				args := []string{command, "--merge", c.merge, "--status", "READY", "--name", name}
+				if byID {
+					args = append(args[:3], id)
+					WantInOutput(t, onNarrowTerminal(t, s, append(args, "--dry-run")...), c.want)
+				}
+				for _, flags := range []string{"--dry-run --json", "--yes"} {
+					p := s.Start(t, "", append(args, strings.Fields(flags)...)...)
+					if code := p.Wait(t); code != 0 || !strings.Contains(p.Stderr.String(), "warning: "+c.want) {
+						t.Errorf("%s %s: exit code %d and %s", args, flags, code, &p.Stderr)
+					}
+				}
+				const merged = "select payload = $2::text::jsonb from pgqueue.task_view where name = $1 and status = 'READY'"
+				if !Value[bool](t, e.Pool, merged, name, c.merge) {
+					t.Errorf("%s has not replaced the payload", args)
+				}
+			}
+		}
+	}
+	// PostgreSQL can merge into a payload that is too deep for Go to compare.
+	id := Value[string](t, e.Pool, `select task_id::text
+		from pgqueue.enqueue('deep', ('{"a":' || repeat('[', 10001) || repeat(']', 10001) || '}')::jsonb)`)
+	prints(t, s, 0, `edit --merge {"b":1} `+id, "EDITED "+id+"\n", "warning: could not check")
 }
 
 // Q14: the newest exported payload wins, but not over one that was pending.

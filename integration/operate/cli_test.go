@@ -14,6 +14,7 @@ func TestCommandLine(t *testing.T) {
 	bin := CLIBinary(t)
 	for name, test := range map[string]func(t *testing.T, bin string){
 		"address":        cliAddress,
+		"merge losses":   cliMergeLosses,
 		"import latest":  cliImportLatest,
 		"parent":         cliParent,
 		"adopt":          cliAdopt,

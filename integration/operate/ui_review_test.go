@@ -122,3 +122,46 @@ func TestQ37_FormAsksBeforeALoss(t *testing.T) {
 	}
 	repairCases(t, map[string]func(*testing.T, repairEnv){"shown": asks(false), "hidden": asks(true)})
 }
+
+// Q37: the web UI asks again before a merge replaces a scalar, or a whole payload even if that has no members to lose.
+func TestQ37_FormAsksBeforeAMergeReplaces(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cases := map[string]func(*testing.T, repairEnv){}
+	for _, action := range []string{"edit", "copy"} {
+		for _, hidden := range []bool{false, true} {
+			cases[fmt.Sprint(action, " ", hidden)] = func(t *testing.T, q repairEnv) {
+				ui := q.UI(t, pgqueueui.Options{AllowWrite: true, HidePayloads: hidden})
+				first, last := q.One(t, `"payload": null`), q.One(t, `"payload": "Mill Lane"`)
+				page := ui.Get(t, fmt.Sprintf("/operate?do=%s&id=%s&id=%s", action, first, last), http.StatusOK)
+				page = submitPage(t, ui, "/operate", page, "merge", `{"country": "GB"}`).Text
+				WantInOutput(t, page, "1 task will lose members", "2 tasks anyway")
+				if strings.Contains(page, "Mill Lane") == hidden {
+					t.Errorf("the page is wrong about the payload:\n%s", page)
+				}
+				page = submitPage(t, ui, "/operate", page, "merge", `"GB"`).Text
+				WantInOutput(t, page, "Nothing was changed yet. The patch is not a JSON object", "2 tasks anyway")
+				q.wantAudit(t)
+				submitPage(t, ui, "/operate", page, "merge", `"GB"`).WantText(t, "2 done")
+			}
+		}
+	}
+	repairCases(t, cases)
+}
+
+// A task's page shows each of its window keys, and no other task's. Keys are not among the hidden values.
+func TestTaskPageShowsWindowKeys(t *testing.T) {
+	t.Parallel()
+	repairCases(t, map[string]func(*testing.T, repairEnv){"hidden": func(t *testing.T, q repairEnv) {
+		const request = `"active_key": "a", "window_length": "1 day", "window_key": `
+		id := q.One(t, request+`"<b>&first"`)
+		q.run(t, q.Pool, `select pgqueue.enqueue(name, active_key => 'a', window_key => 'second', window_length => '1 day', namespace => $1)
+			from pgqueue.get_task($2, $1)`, id)
+		q.One(t, `"window_length": "1 day", "window_key": "unrelated"`)
+		page := q.UI(t, pgqueueui.Options{HidePayloads: true}).Get(t, "/tasks/"+id.String(), http.StatusOK)
+		WantInOutput(t, page, `window=%3cb%3e%26first"><code>&lt;b&gt;&amp;first</code>`, "<code>second</code>")
+		if strings.Contains(page, "unrelated") {
+			t.Errorf("the page has another task's key:\n%s", page)
+		}
+	}})
+}

@@ -1,6 +1,7 @@
 package jsonedit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -24,7 +25,8 @@ func Compare(before, after json.RawMessage) (c Comparison, err error) {
 func (c Comparison) Changed() bool { return !reflect.DeepEqual(c.before, c.after) }
 
 // Lost returns the sorted paths of what the edit removes, such as address.street. Arrays are compared by position: items[].sku is a member
-// of some elements, and items[2:] the elements from the third on.
+// of some elements, and items[2:] the elements from the third on. A string, number or boolean is lost if an object or array takes its
+// place, and only changed if another scalar does.
 func (c Comparison) Lost() []string {
 	paths := map[string]bool{}
 	addLost(paths, "", c.before, c.after)
@@ -49,6 +51,11 @@ func addLost(paths map[string]bool, path string, before, after any) {
 		}
 		if len(old) > len(elements) {
 			paths[path+"["+strconv.Itoa(len(elements))+":]"] = true
+		}
+	case string, json.Number, bool:
+		switch after.(type) {
+		case object, []any:
+			paths[cmp.Or(path, "(the whole value)")] = true
 		}
 	}
 }

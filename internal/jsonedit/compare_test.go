@@ -14,6 +14,10 @@ func TestLost(t *testing.T) {
 		{`{"items":[{"n":1},{"n":2},3]}`, `{"items":[{},{}]}`, "items[2:] items[].n"},
 		{`{"a.b":1,"":2}`, `null`, `"" "a.b"`},
 		{`[1]`, `{}`, "[0:]"},
+		{`{"a":"x","b":1,"c":false,"d":null,"e":"x"}`, `{"a":{},"b":[1],"c":{"x":1},"d":{},"e":2}`, "a b c"},
+		{`{"items":["x"]}`, `{"items":[{}]}`, "items[]"},
+		{`7`, `{"n":7}`, "(the whole value)"},
+		{`null`, `{"n":7}`, ""},
 	} {
 		compared, err := jsonedit.Compare([]byte(c[0]), []byte(c[1]))
 		if got := strings.Join(compared.Lost(), " "); err != nil || got != c[2] {

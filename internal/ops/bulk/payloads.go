@@ -33,6 +33,8 @@ type PayloadChange struct {
 	Losing int
 	// Encoded counts the tasks whose payloads the client cannot read.
 	Encoded int
+	// Replaces means that the merge patch is not an object, so it becomes the whole payload of every task.
+	Replaces bool
 
 	lost        map[string]int
 	moreLost    bool
@@ -64,10 +66,12 @@ func (a Action) editBytes() int {
 }
 
 // PayloadChange applies the action's edit, in memory, to every task whose status it accepts. It returns nil unless [Action.EditsPayloads].
+// With an error, it returns what it has found so far.
 func (a Action) PayloadChange(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (*PayloadChange, error) {
 	if !a.EditsPayloads() {
 		return nil, nil
 	}
+	change := &PayloadChange{Replaces: jsonedit.Replaces(a.edit.MergePatch), lost: map[string]int{}}
 	var accepted []pgqueue.TaskID
 	err := Summaries(ctx, c, ids, func(tasks []pgqueue.TaskSummary) error {
 		for _, t := range tasks {
@@ -78,17 +82,16 @@ func (a Action) PayloadChange(ctx context.Context, c *pgqueue.Client, ids []pgqu
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return change, err
 	}
-	change := &PayloadChange{lost: map[string]int{}}
 	for page := range slices.Chunk(accepted, exportPageSize) {
 		tasks, err := c.Payloads(ctx, page, false)
 		if err != nil {
-			return nil, err
+			return change, err
 		}
 		for _, t := range tasks {
 			if err := change.add(t, *a.edit); err != nil {
-				return nil, fmt.Errorf("preview the payload of task %s: %w", t.TaskID, err)
+				return change, fmt.Errorf("preview the payload of task %s: %w", t.TaskID, err)
 			}
 		}
 	}
