@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -12,6 +13,8 @@ import (
 type TaskType[T any] struct {
 	name    string
 	options TaskOptions[T]
+	// problems are those that every request of the type has.
+	problems []keyProblem
 }
 
 // Define creates a task type. Call it once per type, at startup. It panics if name is empty or the options conflict.
@@ -22,10 +25,14 @@ func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	if conflict := options.conflict(); conflict != "" {
 		panic(fmt.Sprintf("pgqueue: Define(%q): %s", name, conflict))
 	}
+	problems := windowProblems(options.Window)
+	if options.UniquePayload {
+		problems = append(problems, droppedFieldProblems(reflect.TypeFor[T]())...)
+	}
 	for _, d := range []*time.Duration{&options.Backoff, &options.MaxBackoff, &options.Timeout, &options.Lease, &options.Window, &options.ExpiresAfter} {
 		*d = wholeMilliseconds(*d)
 	}
-	return &TaskType[T]{name: name, options: options}
+	return &TaskType[T]{name: name, options: options, problems: problems}
 }
 
 // wholeMilliseconds rounds a positive duration to whole milliseconds, the resolution of durations in pgqueue's SQL, but never to 0. It
@@ -77,7 +84,10 @@ func emptyKey(name, what string) error {
 type Definition interface {
 	declaration() gen.DeclareTaskParams
 	failureType() Definition
+	keyProblems() []keyProblem
 }
+
+func (t *TaskType[T]) keyProblems() []keyProblem { return t.problems }
 
 // knownSettings are the settings that a zero value in TaskOptions resets. The database keeps all others, unless Register passes them.
 var knownSettings = []string{
@@ -154,6 +164,7 @@ func (c *Client) Register(ctx context.Context, types ...Definition) error {
 			}
 		}
 		p := t.declaration()
+		c.warnOfProblems(ctx, p.TaskName, t.keyProblems())
 		p.Namespace, p.Release, p.Encoded = &c.namespace, c.release, c.codec.declared()
 		if err := c.declare(ctx, c.declared("type", p.TaskName), func(db gen.DB) error { return gen.DeclareTask(ctx, db, p) }); err != nil {
 			return err

@@ -57,6 +57,9 @@ func (t *TaskType[T]) encode(args T) (payload json.RawMessage, problems []keyPro
 			problems = append(problems, lossyPayload(fmt.Sprintf("%s has only unexported fields: %s", lost, remedy)))
 		}
 	}
+	if o.UniquePayload && reflect.TypeFor[T]().Kind() == reflect.Interface { // Define could not know the type
+		problems = append(problems, droppedFieldProblems(reflect.TypeOf(args))...)
+	}
 	// encoding/json writes \ufffd for invalid UTF-8. A valid json.RawMessage can contain that escape too, so if the payload has it, check
 	// whether args really contains invalid UTF-8.
 	if bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {

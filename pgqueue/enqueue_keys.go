@@ -6,15 +6,17 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 )
 
-// keyProblem is a flaw in a request that a client with StrictKeys rejects, and any other logs. A request is built without a client, so it
-// carries its problems until it is sent.
+// keyProblem is a flaw in a request, which a client logs or, with StrictKeys, rejects. A request is built without a client, so it carries
+// its problems until it is sent.
 type keyProblem struct {
 	what    string // the argument, by its SQL name
 	message string
-	code    string
-	kind    error
+	// code and kind describe the rejection. A problem without them is only logged, because released programs with StrictKeys may have it.
+	code string
+	kind error
 }
 
 func emptyOption(what string) keyProblem {
@@ -31,7 +33,20 @@ func lossyPayload(cause string) keyProblem {
 	return keyProblem{"payload", "different arguments can become the same JSON, because " + cause, codeInvalidArgument, ErrInvalidArgument}
 }
 
-func (r *Request) note(p keyProblem) { r.problems = append(slices.Clip(r.problems), p) } // copies of a request share the slice
+// windowProblems returns the problem of a window that wholeMilliseconds would round up to its minimum. It is probably a number of seconds.
+func windowProblems(window time.Duration) []keyProblem {
+	if window <= 0 || window >= time.Millisecond {
+		return nil
+	}
+	return []keyProblem{{
+		what: "window_length", message: "a window below 1 ms counts as 1 ms, so it deduplicates almost nothing: give it a unit, such as time.Second",
+	}}
+}
+
+// note adds problems to a new slice, because copies of a request, and the requests of a type, share the old one.
+func (r *Request) note(problems ...keyProblem) {
+	r.problems = append(slices.Clip(r.problems), problems...)
+}
 
 // applyOptions applies an enqueue's options to the request that its type has built, and notes where they contradict the type.
 func (r *Request) applyOptions(options []EnqueueOption) {
@@ -51,22 +66,28 @@ func (r *Request) applyOptions(options []EnqueueOption) {
 
 // strictError returns the error with which StrictKeys rejects r, or nil.
 func (c *Client) strictError(r *Request) error {
-	if !c.strictKeys || len(r.problems) == 0 {
-		return nil
+	for _, p := range r.problems {
+		if c.strictKeys && p.kind != nil {
+			return &Error{Code: p.code, Message: fmt.Sprintf("%s of task %q: %s", p.what, r.TaskName, p.message), err: p.kind}
+		}
 	}
-	p := r.problems[0]
-	return &Error{Code: p.code, Message: fmt.Sprintf("%s of task %q: %s", p.what, r.TaskName, p.message), err: p.kind}
+	return nil
 }
 
-// checkKeys logs the problems of r or, with StrictKeys, makes r invalid.
+// checkKeys makes r invalid if StrictKeys rejects it, and otherwise logs its problems.
 func (c *Client) checkKeys(ctx context.Context, r *Request) {
 	if err := c.strictError(r); err != nil {
 		r.err = err
 		return
 	}
-	for _, p := range r.problems {
-		if c.firstWarning(r.TaskName, p.what+": "+p.message) {
-			c.log.WarnContext(ctx, p.message, "name", r.TaskName, "key", p.what)
+	c.warnOfProblems(ctx, r.TaskName, r.problems)
+}
+
+// warnOfProblems logs each problem once per task type.
+func (c *Client) warnOfProblems(ctx context.Context, taskName string, problems []keyProblem) {
+	for _, p := range problems {
+		if c.firstWarning(taskName, p.what, p.message) {
+			c.log.WarnContext(ctx, p.message, "name", taskName, "key", p.what)
 		}
 	}
 }
@@ -90,7 +111,7 @@ func (c *Client) warnOfOwnTask(ctx context.Context, receipt *Receipt) {
 		return
 	}
 	r, _ := ctx.Value(runKey{}).(*run)
-	if r == nil || r.ID != receipt.TaskID && !r.sharesBatchWith(receipt.TaskID) || !c.firstWarning(r.Name, "own task") {
+	if r == nil || r.ID != receipt.TaskID && !r.sharesBatchWith(receipt.TaskID) || !c.firstWarning(r.Name, "own task", "") {
 		return
 	}
 	remedy := "set Latest, or call CompleteTx first in the same transaction"

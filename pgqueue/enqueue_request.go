@@ -233,10 +233,11 @@ type TaskOptions[T any] struct {
 	UniqueWhileActive func(args T) string
 	// UniquePayload derives the active key from the task name, queue and payload. It cannot be combined with UniqueWhileActive. If it is
 	// set, an enqueue rejects arguments that contain invalid UTF-8. JSON encoding replaces all invalid bytes with U+FFFD, so different
-	// arguments could otherwise get the same key.
+	// arguments could otherwise get the same key. The client warns if JSON drops a field of T that is not tagged `json:"-"`.
 	UniquePayload bool
 	// UniqueRequest returns the window key, an idempotency key. For the duration Window after the first request is accepted, repeating that
-	// request returns the same task, and a different request with that key fails with ErrConflict.
+	// request returns the same task, and a different request with that key fails with ErrConflict. Window is rounded to milliseconds, with
+	// a warning if it is below 1 ms.
 	UniqueRequest func(args T) string
 	Window        time.Duration
 	// ActiveKeyTemplate and WindowKeyTemplate, such as "order:{$.shop}:{$.id}", describe the keys that UniqueWhileActive and UniqueRequest
@@ -318,8 +319,9 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
 		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost, ContinueSequence: o.ContinueSequence,
-		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly, problems: problems,
+		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly, problems: t.problems,
 	}
+	r.note(problems...)
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
 			*r = Request{err: emptyKey(t.name, "active_key")}
@@ -407,13 +409,14 @@ func WithActiveKey(key string) EnqueueOption {
 	}
 }
 
-// WithWindowKey sets the window key. The window is rounded to milliseconds. If the key is empty, or either differs from the type's, see
-// [Config.StrictKeys].
+// WithWindowKey sets the window key. The window is rounded to milliseconds, with a warning if it is below 1 ms. If the key is empty, or
+// either differs from the type's, see [Config.StrictKeys].
 func WithWindowKey(key string, window time.Duration) EnqueueOption {
 	return func(r *Request) {
 		if r.WindowKey, r.Window = key, wholeMilliseconds(window); key == "" {
 			r.note(emptyOption("window_key"))
 		}
+		r.note(windowProblems(window)...)
 	}
 }
 

@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -10,9 +9,14 @@ import (
 
 // This file warns of calls that succeed, but probably do not do what their author meant.
 
-// firstWarning reports whether the client has yet to warn about this subject for a task type.
-func (c *Client) firstWarning(taskName, subject string) bool {
-	_, warned := c.warned.LoadOrStore([2]string{taskName, subject}, true)
+// firstWarning reports whether the client has yet to warn about this subject for a task type. It allocates only the first time, because a
+// type can have a problem in every request.
+func (c *Client) firstWarning(taskName, subject, detail string) bool {
+	key := [3]string{taskName, subject, detail}
+	_, warned := c.warned.Load(key)
+	if !warned {
+		_, warned = c.warned.LoadOrStore(key, true)
+	}
 	return !warned
 }
 
@@ -23,7 +27,7 @@ func (s *runSteps) encodeResult(step string, result any) (json.RawMessage, error
 		return text, err
 	}
 	lost := emptiedStruct(reflect.ValueOf(result), map[reflect.Value]bool{})
-	if w := s.run.worker; lost != nil && (w == nil || w.client.firstWarning(s.run.Name, lost.String())) {
+	if w := s.run.worker; lost != nil && (w == nil || w.client.firstWarning(s.run.Name, "result", lost.String())) {
 		s.warn("a struct in the step's result has no exported fields, so the handler gets it back empty: export them or implement json.Marshaler",
 			"step", step, "type", lost.String())
 	}
@@ -73,5 +77,5 @@ func marshalsItself(v reflect.Value) bool {
 	if v.CanAddr() && v.Kind() != reflect.Pointer {
 		v = v.Addr()
 	}
-	return v.Type().Implements(reflect.TypeFor[json.Marshaler]()) || v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	return marshalerOf(v.Type()) != nil
 }

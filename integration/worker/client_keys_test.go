@@ -3,6 +3,8 @@ package worker_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"reflect"
 	"strings"
 	"testing"
@@ -79,6 +81,69 @@ func TestD15_KeyProblems(t *testing.T) {
 	}
 	if got := Value[string](t, e.Pool, "select active_key from pgqueue.task_view where name = 'active_single'"); got != "other" {
 		t.Errorf("the option's key was stored as %q", got)
+	}
+}
+
+// D15: a window below 1 ms, and a field that UniquePayload cannot see, log one warning per type. StrictKeys accepts them too.
+func TestD15_WarningsThatNeverReject(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, ctx, log := NewEnv(t), t.Context(), &SyncBuffer{}
+	type event struct {
+		time.Time
+		Order int
+	}
+	type options = pgqueue.TaskOptions[event]
+	key, none := func(event) string { return "key" }, func(*pgqueue.Request) {}
+	for _, strict := range []bool{false, true} {
+		client, err := pgqueue.NewClient(ctx, e.Pool,
+			pgqueue.Config{Namespace: e.NS, StrictKeys: strict, Logger: slog.New(slog.NewTextHandler(log, nil))})
+		NoError(t, err)
+		wantWarnings := func(name string, want int) {
+			t.Helper()
+			if got := strings.Count(log.String(), "name="+name+" "); got != want {
+				t.Errorf("%d warnings for %s, want %d", got, name, want)
+			}
+		}
+		for name, c := range map[string]struct {
+			options              options
+			option               pgqueue.EnqueueOption
+			onRegister, warnings int
+		}{
+			"window":      {options{UniqueRequest: key, Window: 24 * 60 * 60}, none, 1, 1},
+			"option":      {options{}, pgqueue.WithWindowKey("key", time.Millisecond-1), 0, 1},
+			"payload":     {options{UniquePayload: true}, none, 1, 1},
+			"millisecond": {options{UniqueRequest: key, Window: time.Millisecond}, none, 0, 0},
+		} {
+			name = fmt.Sprint(name, "_", strict)
+			for path := range sendPaths(ctx, client, e.Pool, pgqueue.Request{}) {
+				r := pgqueue.Define(name+"_"+path, c.options).Request(event{}, c.option)
+				send := sendPaths(ctx, client, e.Pool, r)[path]
+				NoError(t, errors.Join(send(), send()))
+				wantWarnings(r.TaskName, c.warnings)
+			}
+			job := pgqueue.Define(name, c.options)
+			NoError(t, client.Register(ctx, job))
+			wantWarnings(name, c.onRegister)
+			NoError(t, ErrorOf(job.Enqueue(ctx, client, event{}, c.option)))
+			wantWarnings(name, c.warnings)
+		}
+
+		untyped := pgqueue.Define(fmt.Sprint("any_", strict), pgqueue.TaskOptions[any]{UniquePayload: true})
+		NoError(t, ErrorOf(untyped.Enqueue(ctx, client, event{})))
+		wantWarnings(untyped.Name(), 1)
+		// A warning does not hide a problem that StrictKeys rejects.
+		_, err = untyped.Enqueue(ctx, client, event{}, pgqueue.WithActiveKey("other"))
+		if errors.Is(err, pgqueue.ErrKeyMismatch) != strict {
+			t.Errorf("a replaced key with StrictKeys %t: %v", strict, err)
+		}
+		// The window of a Request is not rounded.
+		for _, window := range []time.Duration{24 * 60 * 60, 500 * time.Microsecond} {
+			_, err := client.Enqueue(ctx, pgqueue.Request{TaskName: "raw", WindowKey: "key", Window: window})
+			if !errors.Is(err, pgqueue.ErrInvalidWindow) {
+				t.Errorf("a Request with the window %s: %v", window, err)
+			}
+		}
 	}
 }
 

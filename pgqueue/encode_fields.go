@@ -1,0 +1,195 @@
+package pgqueue
+
+// This file finds the fields of a type that encoding/json drops. With UniquePayload, arguments that differ only in them become one task.
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// droppedFields caches the results of droppedFieldProblems by type.
+var droppedFields sync.Map
+
+// droppedFieldProblems returns a problem that names the first field that JSON drops from values of type t, if any. t may be nil.
+func droppedFieldProblems(t reflect.Type) []keyProblem {
+	cached, _ := droppedFields.Load(t)
+	problems, found := cached.([]keyProblem)
+	if found || t == nil {
+		return problems
+	}
+	if cause := (fieldSearch{}).dropped(t, false); cause != "" {
+		problems = []keyProblem{{what: "payload", message: "UniquePayload can make one task of different arguments, because JSON drops " + cause}}
+	}
+	droppedFields.Store(t, problems)
+	return problems
+}
+
+// fieldSearch holds the types that a search has visited.
+type fieldSearch map[visitedType]bool
+
+type visitedType struct {
+	t           reflect.Type
+	addressable bool
+}
+
+// dropped describes a field that JSON drops from a value of type t, at any depth, or returns "". It cannot see what an interface holds.
+// Only if the value is addressable does encoding/json call a method with a pointer receiver.
+func (s fieldSearch) dropped(t reflect.Type, addressable bool) string {
+	if s[visitedType{t, addressable}] {
+		return ""
+	}
+	s[visitedType{t, addressable}] = true
+	if marshaler := marshalerOf(receiver(t, addressable)); marshaler != nil && t.Kind() != reflect.Pointer {
+		return s.droppedByMethod(t, addressable, marshaler)
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice:
+		return s.dropped(t.Elem(), true)
+	case reflect.Array:
+		return s.dropped(t.Elem(), addressable)
+	case reflect.Map:
+		return cmp.Or(s.dropped(t.Key(), false), s.dropped(t.Elem(), false))
+	case reflect.Struct:
+		return s.droppedFromStruct(t, addressable)
+	default:
+		return ""
+	}
+}
+
+// droppedByMethod is dropped for a type that implements marshaler. A type's own method is taken to be deliberate, but one that it gets from
+// an embedded field encodes only that field.
+func (s fieldSearch) droppedByMethod(t reflect.Type, addressable bool, marshaler reflect.Type) string {
+	if t.Kind() != reflect.Struct || !isPromoted(t, marshaler) {
+		return ""
+	}
+	for source := range t.Fields() {
+		if !source.Anonymous || !receiver(source.Type, addressable).Implements(marshaler) {
+			continue
+		}
+		for f := range t.Fields() {
+			if f.Name != source.Name && holdsData(f) {
+				return fmt.Sprintf("%s.%s: the embedded %s encodes the whole struct, so give that field a name", t, f.Name, source.Type)
+			}
+		}
+		return s.dropped(source.Type, addressable)
+	}
+	return ""
+}
+
+// droppedFromStruct is dropped for a struct that is encoded field by field.
+func (s fieldSearch) droppedFromStruct(t reflect.Type, addressable bool) string {
+	fields := jsonFields(t, t.String(), addressable, nil)
+	if !slices.ContainsFunc(fields, func(f jsonField) bool { return f.name != "" }) &&
+		!slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+		return "" // emptiedStruct reports it, if it holds data
+	}
+	_, protobuf := reflect.PointerTo(t).MethodByName("ProtoReflect") // its unexported fields are bookkeeping, and cannot be tagged
+	for i, f := range fields {
+		if f.name == "" {
+			if protobuf {
+				continue
+			}
+			return f.path + ": export it, or tag it `json:\"-\"`"
+		}
+		for j, other := range fields {
+			if j != i && other.name == f.name && (other.depth < f.depth || other.depth == f.depth && (other.tagged || !f.tagged)) {
+				return fmt.Sprintf("%s: %s has the same name, so give one of them another with a json tag", f.path, other.path)
+			}
+		}
+		if cause := s.dropped(f.t, f.addressable); cause != "" {
+			return cause
+		}
+	}
+	return ""
+}
+
+// jsonField is a field of a struct or of one that it embeds. Of the fields with one name, encoding/json keeps the one with the least depth,
+// and among those a tagged one. If several remain, it keeps none.
+type jsonField struct {
+	t                   reflect.Type
+	path                string
+	name                string // in JSON; empty if the field is unexported
+	depth               int
+	tagged, addressable bool
+}
+
+// jsonFields lists the fields of t that hold data, with those of embedded structs in their place. outer: the structs that embed t.
+func jsonFields(t reflect.Type, path string, addressable bool, outer []reflect.Type) (fields []jsonField) {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	for f := range t.Fields() {
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		field := jsonField{t: f.Type, path: path + "." + f.Name, depth: len(outer), tagged: tag != "", addressable: addressable}
+		embedsStruct := f.Anonymous && pointee(f.Type).Kind() == reflect.Struct
+		switch {
+		case !holdsData(f):
+		case embedsStruct && tag == "":
+			inner := jsonFields(pointee(f.Type), field.path, addressable || f.Type.Kind() == reflect.Pointer, append(slices.Clip(outer), t))
+			fields = append(fields, inner...)
+		case embedsStruct || f.IsExported():
+			field.name = cmp.Or(tag, f.Name)
+			fields = append(fields, field)
+		default:
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+// holdsData reports whether a field could tell two requests apart, and its author has not excluded it from JSON.
+func holdsData(f reflect.StructField) bool {
+	t := pointee(f.Type)
+	return f.Tag.Get("json") != "-" && f.Name != "_" && t.Size() > 0 && t.Kind() != reflect.Func && t.Kind() != reflect.Chan &&
+		t.PkgPath() != "sync"
+}
+
+func pointee(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
+// receiver returns the type whose methods encoding/json can call for a value of type t.
+func receiver(t reflect.Type, addressable bool) reflect.Type {
+	if addressable && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
+		return reflect.PointerTo(t)
+	}
+	return t
+}
+
+var jsonMarshaler, textMarshaler = reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()
+
+// marshalerOf returns the interface through which encoding/json encodes a t, or nil.
+func marshalerOf(t reflect.Type) reflect.Type {
+	switch {
+	case t.Implements(jsonMarshaler):
+		return jsonMarshaler
+	case t.Implements(textMarshaler):
+		return textMarshaler
+	}
+	return nil
+}
+
+// isPromoted reports whether a struct gets the method of marshaler from an embedded field. Package reflect does not tell, but such a method
+// is a wrapper that the compiler has generated.
+func isPromoted(t, marshaler reflect.Type) bool {
+	// The pointer's method is also a wrapper if the struct declares it with a value receiver, so prefer the struct's.
+	t = receiver(t, !t.Implements(marshaler))
+	// The names are constants, because otherwise the linker would have to keep every exported method of the program.
+	method, _ := t.MethodByName("MarshalJSON")
+	if marshaler == textMarshaler {
+		method, _ = t.MethodByName("MarshalText")
+	}
+	code := runtime.FuncForPC(method.Func.Pointer())
+	file, _ := code.FileLine(code.Entry())
+	return file == "<autogenerated>"
+}
