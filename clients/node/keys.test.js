@@ -34,6 +34,17 @@ async function check(send, { strictKeys, logger }) {
   assert.equal(logger.lines.filter(({ taskName }) => taskName === 'mail').length, strictKeys ? 0 : mistakes.length);
 }
 
+test('a window below 1 ms is only a warning', async () => {
+  const declare = ({ taskName, windowLength }, options) => declareTask(pool, taskName, { windowKeyRequired: true, windowLength }, options);
+  for (const path of [...Object.values(paths), declare]) {
+    const options = { strictKeys: true, logger: recorder() };
+    for (const [windowLength, warnings] of [[0.001, 0], [0.0005, 1], [0.0006, 1]]) {
+      await path({ taskName: 'tiny', windowKey: 'k', windowLength }, options);
+      assert.equal(options.logger.lines.filter(({ taskName }) => taskName === 'tiny').length, warnings);
+    }
+  }
+});
+
 for (const strictKeys of [false, true]) {
   for (const [name, path] of Object.entries(paths)) {
     test(`${name} with strictKeys ${strictKeys}`, () => {

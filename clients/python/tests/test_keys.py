@@ -3,6 +3,7 @@
 import asyncio
 from collections import OrderedDict, defaultdict
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from uuid import uuid4
 
 import psycopg
@@ -63,6 +64,22 @@ class Mistakes(Queue):
                             way(name, options)
                     [line] = logs.output
                     self.assertRegex(line, f"WARNING.*{name}.*{text}")
+
+    def test_a_tiny_window_is_only_a_warning(self):
+        def declare(name, options):
+            length = options["window_length"]
+            pgqueue.declare_task(self.db, name, window_key_required=True, window_length=length, namespace=self.namespace)
+
+        for way in *self.ways(False), *self.ways(True), declare:
+            with self.subTest(way=way.__name__):
+                with self.assertNoLogs("pgqueue"):
+                    way(uuid4().hex, {"window_key": "k", "window_length": 0.001})
+                name = uuid4().hex
+                with self.assertLogs("pgqueue") as logs:
+                    for length in timedelta(microseconds=600), 0.0005:
+                        way(name, {"window_key": "k", "window_length": length})
+                [line] = logs.output
+                self.assertRegex(line, f"WARNING.*{name}.*below 1 ms")
 
     def test_strict_keys_store_nothing(self):
         for way in self.ways(True):

@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
 from .arguments import as_object, as_text, invalid
-from .key_checks import KeyChecks
+from .key_checks import KeyChecks, check_window
 from .request import Request, as_item
 from .session import Operation, awaitable, blocking, call
 from .times import Duration
@@ -74,6 +74,7 @@ def _declare_task(
     as_text("task_name", task_name)
     known = {SETTING_OF.get(name, name) for name in args.keys() - {"task_name", "release", "namespace"}}
     yield call(db, "declare_task", {**args, "known_settings": sorted(known)}, "null")
+    check_window(task_name, window_length)
     return logged((yield from ignored(db, "type", [task_name], release, namespace)))
 
 

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from .arguments import as_boolean
 from .errors import InvalidArgumentError, InvalidKeyError, QueueError
 from .notices import warn_once
+from .times import Duration, to_seconds
 from .values import find_loss
 
 KEYS = "active_key", "window_key", "sequence_key", "fairness_key"
@@ -38,6 +39,12 @@ def none_keys(options: Mapping[str, object]) -> list[str]:
     return [name for name in KEYS if name in options and options[name] is None]
 
 
+def check_window(task_name: str, length: Duration | None) -> None:
+    """Warns of a window that interval() rounds up to its minimum. strict_keys accepts it too."""
+    if length is not None and 0 < to_seconds(length) < 0.001:
+        warn_once(task_name, "a window_length below 1 ms counts as 1 ms, so it deduplicates almost nothing")
+
+
 class KeyChecks:
     """The checks of one call. In a handler, strict defaults to the worker's setting."""
 
@@ -54,6 +61,7 @@ class KeyChecks:
             if loss := find_loss(args[name]):
                 problem = f"JSON drops {loss} in the {name}, so different requests look equal; pass plain data"
                 self._report(InvalidArgumentError, args["task_name"], problem)
+        check_window(args["task_name"], args.get("window_length"))
 
     def receipts(self, rows: Iterable[Mapping[str, Any]]) -> None:
         if (caller := self._caller) and any(
