@@ -95,7 +95,7 @@ func TestDroppedFields(t *testing.T) {
 		{[]ownOnPointer{}, ""},
 		{ownGeneric[string]{}, ""},
 		{protoMessage{}, ""},
-		{treeNode{}, ""},
+		{treeNode{treeNode: nil}, ""},
 		{struct{ time.Time }{}, ""},
 		{struct {
 			userPart  `json:"user"`

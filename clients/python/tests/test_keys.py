@@ -68,7 +68,9 @@ class Mistakes(Queue):
     def test_a_tiny_window_is_only_a_warning(self):
         def declare(name, options):
             length = options["window_length"]
-            pgqueue.declare_task(self.db, name, window_key_required=True, window_length=length, namespace=self.namespace)
+            pgqueue.declare_task(
+                self.db, name, window_key_required=True, window_length=length, namespace=self.namespace
+            )
 
         for way in *self.ways(False), *self.ways(True), declare:
             with self.subTest(way=way.__name__):
