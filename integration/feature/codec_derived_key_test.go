@@ -22,7 +22,7 @@ func TestViewAndGetTaskShowTheDerivedKey(t *testing.T) {
 				NoError(t, err)
 				ids = append(ids, receipt.TaskID)
 				want[receipt.TaskID] = Value[string](t, plain.Admin,
-					"select pgqueue.unique_key(name, payload, queue) from pgqueue.task_view where id = $1", receipt.TaskID)
+					"select pgqueue.unique_key(name, payload, queue) from pgqueue.get_task($1)", receipt.TaskID)
 			}
 		}
 		return ids
