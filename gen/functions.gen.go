@@ -5472,8 +5472,8 @@ type ListWindowsParams struct {
 //
 // Lists open window keys in order of expiry. See also explain_key and forget_window.
 //
-// task_name: filter by task type; default all. max_windows: 1 to 10000, default 100. task_id: filter by task, which scans all
-// open windows. namespace: default 'default'. Errors: 22023 bad argument.
+// task_name: filter by task type; default all. max_windows: 1 to 10000, default 100. task_id: filter by task. namespace:
+// default 'default'. Errors: 22023 bad argument.
 func ListWindows(ctx context.Context, db DB, p ListWindowsParams) ([]OpenWindow, error) {
 	var a args
 	optional(&a, "task_name", "text", p.TaskName)

@@ -217,7 +217,7 @@ func (c *Client) Windows(ctx context.Context, taskName string, limit int) ([]Ope
 	})
 }
 
-// TaskWindows returns up to 100 unexpired window keys that refer to a task. It scans all unexpired window keys to find them.
+// TaskWindows returns up to 100 unexpired window keys that refer to a task.
 func (c *Client) TaskWindows(ctx context.Context, id TaskID) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskID: &id, Namespace: &c.namespace})

@@ -4,6 +4,7 @@ comment on column pgqueue.task_type.former_keys is 'The earlier templates and se
 
 alter type pgqueue._request add attribute own_spellings text[];
 comment on column pgqueue._request.own_spellings is 'Set by _resolve if it has changed the spelling of a key: the request''s own active key and window key; see _respell_keys.';
+
 -- A derived key is stored only as a hash, so the view derives it again, and shows it if it still has that hash. get_task reads it here.
 -- A view cannot call _comparable, _derived_key and _lock_key, so it repeats them. The planner merges the subqueries, computes a key only
 -- where the CASE reaches it, and drops the joins that a query does not need. A subquery in the select list would prevent parallel scans,

@@ -202,7 +202,7 @@ var arguments = map[string][]string{
 
 	"pending_holder": {`'t', 'held'`},
 	"explain_key":    {`'t', 'held', 'open'`, `'t', 'failed', 'unknown'`},
-	"list_windows":   {`max_windows => 5`},
+	"list_windows":   {`max_windows => 5`, `task_id => '{failed}'`},
 	"unique_key":     {`'declared', '{"id": 1}'`},
 	"fingerprint":    {`'t'`},
 	"explain_rate":   {`'tokens'`},
