@@ -227,7 +227,9 @@ $$;
 {{ template "core/spelling/_spelling_in_use.sql" . }}
 {{ template "core/spelling/_with_spellings.sql" . }}
 {{ template "core/spelling/_respell_keys.sql" . }}
-{{ template "core/spelling/_enqueue_own_spellings.sql" . }}
+{{ template "core/spelling/_may_have_escapes.sql" . }}
+{{ template "core/spelling/_spelling_for_retry.sql" . }}
+{{ template "core/spelling/_enqueue_respelled.sql" . }}
 {{ template "core/spelling/_batch_own_spellings.sql" . }}
 
 -- core/request
@@ -252,6 +254,7 @@ $$;
 {{ template "core/request/_accepted_former_key.sql" . }}
 {{ template "core/request/_type_for_request.sql" . }}
 {{ template "core/request/_resolve_keys.sql" . }}
+{{ template "core/request/_resolve_former_keys.sql" . }}
 {{ template "core/request/_resolve.sql" . }}
 {{ template "core/request/_declared_types.sql" . }}
 {{ template "core/request/_resolve_all.sql" . }}
@@ -802,6 +805,7 @@ $$;
 {{ template "operate/type/_check_key_template.sql" . }}
 {{ template "operate/type/_check_resource_templates.sql" . }}
 {{ template "operate/type/_key_prefix.sql" . }}
+{{ template "operate/type/_template_escapes.sql" . }}
 {{ template "operate/type/_former_keys.sql" . }}
 {{ template "operate/type/_check_selector_change.sql" . }}
 {{ template "operate/type/_declared_type.sql" . }}

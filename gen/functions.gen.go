@@ -3103,10 +3103,11 @@ type DeclareTaskParams struct {
 //
 // active_key_template: in place of a selector, text with one or more paths in braces, such as 'order:{$.shop}:{$.id}'. Each
 // must select one string, number or boolean, with the errors of a selector. In each value but the last, a backslash is put
-// before a backslash and before the character that follows the path, so that values cannot run together. A key that a caller
-// passes must match, with or without those backslashes, or the enqueue raises PQ003. Every call that finds a task by its key
-// accepts both spellings, and keys that were taken before the template was declared or removed keep matching. Different values
-// can have the same plain spelling: while tasks of both exist, a call that would have to choose raises PQ009.
+// before a backslash and before the character that follows the path, so that values cannot run together. They count toward the
+// key's 512 bytes. A key that a caller passes must match, with or without those backslashes, or the enqueue raises PQ003. Every
+// call that finds a task by its key accepts both spellings, and keys that were taken before the template was declared or
+// removed keep matching. Different values can have the same plain spelling: while tasks of both exist, a call that would have
+// to choose raises PQ009.
 //
 // If a call with release gives a template a new prefix, enqueues that it rejects can still use the former template or selector,
 // until a higher release declares the type.
@@ -4208,8 +4209,8 @@ type FindTasksParams struct {
 // batch took over a second to enqueue may count as created earlier, but not before the call began.
 //
 // max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page's next_id. namespace:
-// default 'default'. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values that have not
-// succeeded.
+// default 'default'. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values, apart from successful
+// ones and, without statuses, discarded ones.
 func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) {
 	var a args
 	optionalSlice(&a, "statuses", "text[]", p.Statuses)

@@ -184,8 +184,10 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 	if err != nil {
 		return err
 	}
-	// Without a preview, the losses of --set-payload are no surprise.
-	if ask || s.dryRun || !cmd.Flags().Changed("set-payload") {
+	// Without a preview, the losses of --set-payload are no surprise. Those of --merge rarely are, so a script with a filter does not wait
+	// for all payloads to be read.
+	s.change = action.UnreadPayloadChange()
+	if ask || s.dryRun || cmd.Flags().Changed("patch") || byID && cmd.Flags().Changed("merge") {
 		if s.change, err = action.PayloadChange(ctx, c, ids); err != nil {
 			if ask || s.dryRun || ctx.Err() != nil {
 				return err

@@ -156,6 +156,9 @@ func TestD16_AmbiguousKey(t *testing.T) {
 	if got, err := lookUp(t, e, keyLookups["send_signal.active_key"][0], plainKey); err != nil || !slices.Equal(got, []uuid.UUID{escaped}) {
 		t.Errorf("the signal reaches %v, %v", got, err)
 	}
+	if got, err := lookUp(t, e, keyLookups["find_tasks.active_key"][0], plainKey); err != nil || len(got) != 2 {
+		t.Errorf("with one task discarded, a search lists %v, %v", got, err)
+	}
 	WantReused(t, e.Enqueue(t, withKeys(e, escapedOrder, plainKey)), escaped, gen.DuplicateMatchBoth)
 }
 
@@ -304,6 +307,66 @@ func TestD17_UncommittedFollower(t *testing.T) {
 	got := <-second
 	NoError(t, got.Err)
 	WantReplaced(t, got.Receipt, follower)
+}
+
+// B4, D17: a request that returns to its own spelling keeps no lock from its first try, which would be out of order.
+func TestD17_OwnSpellingKeepsLockOrder(t *testing.T) {
+	t.Parallel()
+	Scenarios(t, map[string]func(*testing.T, *Env){
+		"single": func(t *testing.T, e *Env) {
+			t.Helper()
+			wantNoActiveKeyWhileWaiting(t, e, func(db gen.DB, r Request) error { return ErrorOf(gen.EnqueueUnique(t.Context(), db, r)) })
+		},
+		"batch": func(t *testing.T, e *Env) {
+			t.Helper()
+			wantNoActiveKeyWhileWaiting(t, e, func(db gen.DB, r Request) error {
+				return ErrorOf(gen.EnqueueMany(t.Context(), db, e.Batch([]BatchItem{{Request: r}})))
+			})
+		},
+	})
+}
+
+func wantNoActiveKeyWhileWaiting(t *testing.T, e *Env, enqueue func(gen.DB, Request) error) {
+	t.Helper()
+	r := withKeys(e, escapedOrder, plainKey)
+	r.ActiveKey, r.WindowKeyOnly = nil, Ptr(true)
+	e.Create(t, r)
+	Exec(t, e.Pool, `update pgqueue.unique_window set accepted_at = accepted_at - interval '2 hours', expires_at = expires_at - interval '2 hours'
+		where namespace = $1::text`, e.NS)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "ship", WindowKeyTemplate: Ptr(orderTemplate), WindowLength: Ptr(time.Hour)})
+	first, second := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	Exec(t, first, "begin")
+	WantCreated(t, Enqueue(t, first, r))
+	r.ActiveKey = Ptr("k")
+	done, pid := make(chan error, 1), second.PgConn().PID()
+	go func() { done <- enqueue(second, r) }()
+	pgtest.WaitBlocked(t, e.Pool, pid)
+	other := e.Typed("ship", `{"shop": "eu", "id": 1}`)
+	other.ActiveKey, other.Wait = r.ActiveKey, Ptr(false)
+	WantCreated(t, Enqueue(t, first, other))
+	Exec(t, first, "commit")
+	NoError(t, <-done)
+	if n := e.Tasks(t); n != 3 {
+		t.Errorf("there are %d tasks, want 3", n)
+	}
+}
+
+// D17: a retried task meets the holder of its key's other spelling, and inherits the key from it.
+func TestD17_RetryMeetsOtherSpelling(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	r := e.Typed("ship", escapedOrder)
+	r.ActiveKey = Ptr(plainKey)
+	older := e.Create(t, r)
+	e.Discard(t, e.Pool, older)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "ship", ActiveKeyTemplate: Ptr(orderTemplate)})
+	newer := e.Create(t, r)
+	if got := e.Retry(t, e.Pool, older); got.KeyHolderID == nil || *got.KeyHolderID != newer {
+		t.Errorf("the retry returns %s, want the holder %s", Show(got), newer)
+	}
+	e.Discard(t, e.Pool, newer)
+	WantReused(t, e.Enqueue(t, r), older, gen.DuplicateMatchActive)
+	e.CheckNamespace(t)
 }
 
 // D6, D17: a task without a key is not adopted beside one that holds the key in its plain spelling.

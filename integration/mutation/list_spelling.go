@@ -19,17 +19,17 @@ var spellings = []Mutation{
 	},
 	{
 		Name:  "task that is created under the plain key",
-		Edits: []Edit{{"_enqueue", "r.own_spellings is not null and v_follows is null", "false"}},
+		Edits: []Edit{{"_enqueue_respelled", "v_receipt.disposition = 'CREATED'", "false"}},
 		Tests: "TestD17_NextTask",
 	},
 	{
 		Name:  "batch that creates a task under the plain key",
-		Edits: []Edit{{"_batch_own_spellings", "where i.creates and", "where false and"}},
+		Edits: []Edit{{"_batch_own_spellings", "if v_free is null then", "if true then"}},
 		Tests: "TestD17_NextTask",
 	},
 	{
 		Name:  "request that passes an uncommitted follower",
-		Edits: []Edit{{"_spelling_in_use", "p_what = 'window_key' and not v_stored.held", "not v_stored.held"}},
+		Edits: []Edit{{"_spelling_in_use", "if v_stored.key = v_key then", "if v_stored.key = v_key or not v_stored.held then"}},
 		Tests: "TestD17_UncommittedFollower",
 	},
 	{

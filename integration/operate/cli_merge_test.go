@@ -40,7 +40,7 @@ func cliAddress(t *testing.T, bin string) {
 	reader.Fails(t, 1, "", "edit_task", "edit", "--merge", "1", "--status", "READY", "--yes")
 }
 
-// Q37: every way to merge reports a scalar that it replaces, and a patch that is no object. The result is still that of the RFC.
+// Q37: a merge reports a scalar that it replaces, and a patch that is no object. The result is still that of the RFC.
 func cliMergeLosses(t *testing.T, bin string) {
 	s, e := NewCLIEnv(t, bin)
 	const fix, whole = `{"to":{"country":"GB"}}`, "--merge is not a JSON object"
@@ -64,7 +64,8 @@ func cliMergeLosses(t *testing.T, bin string) {
 				}
 				for _, flags := range []string{"--dry-run --json", "--yes"} {
 					p := s.Start(t, "", append(args, strings.Fields(flags)...)...)
-					if code := p.Wait(t); code != 0 || !strings.Contains(p.Stderr.String(), "warning: "+c.want) {
+					warns := byID || flags != "--yes" || c.want == whole // a script with a filter reads no payloads
+					if code := p.Wait(t); code != 0 || strings.Contains(p.Stderr.String(), "warning: "+c.want) != warns {
 						t.Errorf("%s %s: exit code %d and %s", args, flags, code, &p.Stderr)
 					}
 				}

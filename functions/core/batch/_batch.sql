@@ -43,6 +43,8 @@ declare
 	v_may_create boolean := true;
 	v_creates boolean[];
 	v_busy uuid[];
+	v_with_window uuid[];
+	v_with_key uuid[];
 	v_all_new boolean;
 	v_skip_busy boolean := false;
 	v_error text;
@@ -109,11 +111,11 @@ begin
 			else
 				select d.receipts, d.linkable into v_receipts, v_linkable
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_error_receipts) d;
-				select k.* into v_receipts, v_creates, v_busy, v_now
+				select k.* into v_receipts, v_creates, v_busy, v_now, v_with_window, v_with_key
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_linkable, v_may_create,
 					v_skip_busy, v_sequenced) k;
 				if v_respelled then
-					v_resolved := pgqueue._batch_own_spellings(p_namespace, p_requests, v_creates);
+					v_resolved := pgqueue._batch_own_spellings(p_namespace, p_requests, v_ids, v_with_window, v_with_key);
 					if v_resolved.requests is not null then
 						p_requests := v_resolved.requests;
 						v_lock_keys := v_resolved.lock_keys;

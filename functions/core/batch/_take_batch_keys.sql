@@ -11,10 +11,12 @@
 -- array is null if every request has a receipt.
 -- OUT busy: the hashes of the skipped keys.
 -- OUT created_at: the creation time for the tasks, if their windows determine it.
+-- OUT with_window, with_key: the task IDs of the requests that acquired their window key, and their active key.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
 	p_linkable boolean, p_create boolean, p_skip_busy boolean, p_sequenced boolean,
-	out receipts pgqueue.receipt[], out creates boolean[], out busy uuid[], out created_at timestamptz)
+	out receipts pgqueue.receipt[], out creates boolean[], out busy uuid[], out created_at timestamptz,
+	out with_window uuid[], out with_key uuid[])
 returns record
 language plpgsql
 volatile
@@ -23,8 +25,6 @@ declare
 	v_wants_key boolean[] := array(select (unnest(p_receipts)).ordinal is null);
 	v_links bytea[];
 	v_lock_start timestamptz;
-	v_with_window uuid[];
-	v_with_key uuid[];
 	v_in_order boolean[];
 	v_unused_keys uuid[];
 begin
@@ -34,10 +34,10 @@ begin
 	elsif p_windows is not null then
 		v_lock_start := pgqueue._now();
 		if p_skip_busy then
-			select w.taken, w.busy into v_with_window, busy
+			select w.taken, w.busy into with_window, busy
 			from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_windows, v_wants_key, 'window', v_lock_start) w;
 		else
-			v_with_window := pgqueue._take_windows(p_namespace, p_requests, p_ids, v_wants_key, v_lock_start);
+			with_window := pgqueue._take_windows(p_namespace, p_requests, p_ids, v_wants_key, v_lock_start);
 		end if;
 		if p_linkable then
 			select d.receipts, d.links into receipts, v_links
@@ -46,20 +46,20 @@ begin
 		end if;
 	end if;
 	if p_skip_busy then
-		select k.taken, array_cat(_take_batch_keys.busy, k.busy) into v_with_key, busy
+		select k.taken, array_cat(_take_batch_keys.busy, k.busy) into with_key, busy
 		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_lock_keys, v_wants_key, 'active') k;
 	else
-		v_with_key := pgqueue._take_keys(p_namespace, p_ids, p_lock_keys, v_wants_key);
+		with_key := pgqueue._take_keys(p_namespace, p_ids, p_lock_keys, v_wants_key);
 	end if;
 	if p_sequenced then
 		select s.in_order, array_cat(_take_batch_keys.busy, s.busy) into v_in_order, busy
-		from pgqueue._take_batch_sequences(p_namespace, p_requests, p_ids, v_wants_key, v_with_window, v_with_key, p_skip_busy) s;
+		from pgqueue._take_batch_sequences(p_namespace, p_requests, p_ids, v_wants_key, with_window, with_key, p_skip_busy) s;
 	end if;
 	select array_agg(c.creates), array_agg(i.lock_key) filter (where i.got_key and not c.creates)
 	into creates, v_unused_keys
 	from (
 		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key,
-			u.id in (select unnest(v_with_window)) as got_window, u.id in (select unnest(v_with_key)) as got_key
+			u.id in (select unnest(with_window)) as got_window, u.id in (select unnest(with_key)) as got_key
 		from unnest(p_ids, p_windows, p_lock_keys, v_wants_key, v_in_order) u (id, window_hash, lock_key, wanted, in_order)
 		offset 0
 	) i
@@ -73,9 +73,9 @@ begin
 	-- either the tasks take that time, or the windows start again. The first saves a write, but a task with an active key or a sequence key
 	-- must be younger than the key's previous tasks, and a wait must not use up part of a window. Assume that there was a wait if locking
 	-- the keys took longer than the threshold below, which is several times the normal duration.
-	if v_with_window is not null and true = any (creates) then
+	if with_window is not null and true = any (creates) then
 		created_at := pgqueue._now();
-		if v_with_key is null and not p_sequenced
+		if with_key is null and not p_sequenced
 				and created_at - v_lock_start <= interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
 			created_at := v_lock_start;
 		elsif created_at - v_lock_start >= interval '1 millisecond' then

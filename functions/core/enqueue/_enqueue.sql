@@ -46,7 +46,10 @@ begin
 	end if;
 	if (r.refusal).error_code is not null then
 		return r.refusal;
-	elsif r.window_hash is not null then
+	elsif r.window_hash is not null or r.own_spellings is not null then
+		if r.own_spellings is not null then
+			return pgqueue._enqueue_respelled(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+		end if;
 		v_id_time := pgqueue._now();
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_id_time));
 		v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_fixed_snapshot);
@@ -107,12 +110,8 @@ begin
 	end if;
 
 	-- 4. Work out when the task may start and what it waits for, and insert it.
-	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key,
-			r.own_spellings) > 0 then
-		if num_nonnulls(r.sequence_key, r.awaits, v_follows, r.own_spellings) > 0 then
-			if r.own_spellings is not null and v_follows is null then
-				return pgqueue._enqueue_own_spellings(p_namespace, r, v_id, p_wait, p_guarded, p_fixed_snapshot);
-			end if;
+	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
+		if num_nonnulls(r.sequence_key, r.awaits, v_follows) > 0 then
 			select i.id, i.created_at, pgqueue._claimable('READY', i.waits[1]), i.waits[1], nullif(i.waits[2:], '{}')
 			into v_id, v_now, v_claimable, v_waits_for, v_also_waits_for
 			from pgqueue._on_inserting(p_namespace, r, v_follows, v_id, v_now) i;

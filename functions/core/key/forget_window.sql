@@ -15,6 +15,8 @@ declare
 	v_namespace text := pgqueue._authorized('forget_window', forget_window.namespace);
 	v_now constant timestamptz := pgqueue._now();
 	v_found record;
+	v_keys uuid[];
+	v_placeholders uuid[];
 	v_key uuid;
 	v_existed boolean := false;
 begin
@@ -23,20 +25,33 @@ begin
 	end if;
 	-- A query does not see the row of an uncommitted enqueue, whose task may be a holder that has already ended. An insert waits for that
 	-- row. So for each spelling, insert a placeholder or lock the row that exists. The condition of the update is false for every real
-	-- window.
+	-- window. If an open window is visible already, its spelling is enough.
 	v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);
-	for v_key in
-		select distinct pgqueue._window_key(v_found.key_name, k) from unnest(v_found.spellings || forget_window.window_key) k order by 1
-	loop
+	v_keys := v_found.hashes;
+	if not v_found.held then
+		v_keys := v_keys || array(select pgqueue._window_key(v_found.key_name, k) from unnest(v_found.spellings) k);
+	end if;
+	with placed as (
 		insert into pgqueue.unique_window as w (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
 			expires_at)
-		values (v_namespace, v_key, v_key, '', '', '', '', '-infinity', '-infinity')
-		on conflict on constraint unique_window_pkey do update set task_id = w.task_id where w.accepted_at = excluded.accepted_at;
-		if found then
-			delete from pgqueue.unique_window w where w.namespace = v_namespace and w.key = v_key;
-		end if;
-	end loop;
-	v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);
+		select v_namespace, k.key, k.key, '', '', '', '', '-infinity', '-infinity'
+		from (select distinct unnest(v_keys)) k (key)
+		order by k.key
+		on conflict on constraint unique_window_pkey do update set task_id = w.task_id where w.accepted_at = excluded.accepted_at
+		returning w.key
+	)
+	select array_agg(p.key) into v_placeholders from placed p;
+	if v_placeholders is not null then
+		delete from pgqueue.unique_window w
+		where w.namespace = v_namespace and w.ctid = any (array(
+			select (
+				select u.ctid from pgqueue.unique_window u
+				where u.namespace = v_namespace and u.key = k.key and (u.task_id = k.key) is true)
+			from unnest(v_placeholders) k (key)));
+	end if;
+	if not v_found.held and cardinality(v_placeholders) is distinct from (select count(distinct k) from unnest(v_keys) k) then
+		v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);
+	end if;
 	if (v_found.ambiguity).error_code is not null and forget_window.task_id is null then
 		perform pgqueue._raise(v_found.ambiguity);
 	end if;

@@ -24,6 +24,8 @@ as $$
 declare
 	v_now timestamptz := pgqueue._now();
 	v_lock_key uuid;
+	v_active_key text;
+	v_name text;
 	v_sequence_key text;
 	v_expires_at timestamptz;
 	v_waits text[];
@@ -32,7 +34,8 @@ declare
 	v_due timestamptz;
 	v_retried pgqueue.retried;
 begin
-	select t.lock_key, t.sequence_key, t.expires_at into v_lock_key, v_sequence_key, v_expires_at
+	select t.lock_key, t.active_key, t.name, t.sequence_key, t.expires_at
+	into v_lock_key, v_active_key, v_name, v_sequence_key, v_expires_at
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
@@ -47,6 +50,8 @@ begin
 			detail = jsonb_build_object('task_id', p_task_id, 'expires_at', v_expires_at)::text,
 			hint = 'Enqueue a new task, or retry this one with ignore_expiry to run it anyway.';
 	elsif v_lock_key is not null then
+		select k.key, k.hash into v_active_key, v_lock_key
+		from pgqueue._spelling_for_retry(p_namespace, p_task_id, v_name, v_active_key, v_lock_key) k;
 		v_retried.key_holder_id := pgqueue._reacquire_key(p_namespace, v_lock_key, p_task_id);
 		if v_retried.key_holder_id = p_task_id then -- a concurrent call has revived the task
 			return null;
@@ -97,7 +102,7 @@ begin
 		expired = null, expires_at = case when p_ignore_expiry is not true then t.expires_at end,
 		policy = case when p_ignore_expiry then nullif(t.policy - '{expires_at,expires_after}'::text[], '{}') else t.policy end,
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false,
-		lease_number = t.lease_number + 1
+		lease_number = t.lease_number + 1, active_key = v_active_key, lock_key = v_lock_key
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
 	perform pgqueue._on_revived(p_namespace, p_task_id, p_cause = 'RETRIED');

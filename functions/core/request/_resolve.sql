@@ -67,7 +67,8 @@ begin
 				and (r.delay_at_most is null or (r.delay <= r.delay_at_most and r.on_duplicate = 'LATEST') is true);
 		end if;
 		v_resolve_keys := num_nonnulls(r.window_key, r.window_length, r.refusal,
-				y.window_length, y.active_selector, y.active_key_template, y.key_name, y.former_keys -> 'affects_enqueues') > 0
+				y.window_length, y.active_selector, y.active_key_template, y.key_name) > 0
+			or pgqueue._may_have_escapes(y.former_keys #> '{escapes,active_key}', r.active_key)
 			or v_given_on_duplicate is not null and (r.active_key is null or v_given_on_duplicate = 'BY_PAYLOAD');
 	end if;
 	if num_nonnulls(r.sequence_key, r.continue_sequence, r.fairness_key, r.resource_keys, r.expires_at, r.expires_after, r.window_key_only,
@@ -84,9 +85,11 @@ begin
 	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
-	if (r.refusal).error_code is null then -- skip an invalid request, so that no key is computed from an oversized payload
-		r := pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
+	if (r.refusal).error_code is not null then -- so that no key is computed from an oversized payload
+		return r;
+	elsif y.former_keys ? 'affects_enqueues' then
+		return pgqueue._resolve_former_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
-	return r;
+	return pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
 end
 $$;

@@ -14,17 +14,12 @@ declare
 	r alias for p_request;
 	y alias for p_type;
 	v_given text := r.active_key;
-	v_derive boolean;
+	v_derive boolean := y.active_selector::text = '$';
 	v_respell boolean; -- whether a key may be in use in another spelling
 	v_derived text;
 	v_declared record;
 	v_hash uuid;
 begin
-	if y.former_keys ? 'affects_enqueues' then
-		y := pgqueue._type_for_request(y, r);
-		v_respell := true;
-	end if;
-	v_derive := y.active_selector::text = '$';
 	if pgqueue._duration_ms(r.window_length) = 0 then
 		r.refusal := pgqueue._error_receipt('PQ007', 'invalid_window: ' || pgqueue._duration_error('window_length', r.window_length));
 		return r;
@@ -36,7 +31,7 @@ begin
 			if v_declared.key <> v_declared.plain then
 				v_hash := pgqueue._lock_key(coalesce(y.key_name, r.task_name), v_declared.plain);
 				perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_hash;
-				v_respell := v_respell or found;
+				v_respell := found;
 			end if;
 		end if;
 		r.active_key := v_declared.key;

@@ -1,7 +1,7 @@
--- _enqueue_own_spellings for a batch. Returns the requests with their own spellings restored if they have acquired their keys in another
--- one, or if they share a key with such a request. p_creates: see _take_batch_keys. All results are null if there are no such requests.
+-- Like _enqueue_respelled, for a batch. Returns the requests with their own spelling of each key that the batch has acquired in another.
+-- All results are null if there is no such key. p_ids: the requests' task IDs. p_with_window, p_with_key: see _take_batch_keys.
 create or replace function pgqueue._batch_own_spellings(
-	p_namespace text, p_requests pgqueue._request[], p_creates boolean[],
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_with_window uuid[], p_with_key uuid[],
 	out requests pgqueue._request[], out lock_keys uuid[], out windows uuid[])
 returns record
 language plpgsql
@@ -11,14 +11,15 @@ declare
 	v_free uuid[];
 	r pgqueue._request;
 begin
-	select array_agg((i.r).lock_key) || array_agg((i.r).window_hash) into v_free
-	from (select unnest(p_requests), unnest(p_creates)) i (r, creates)
-	where i.creates and (i.r).own_spellings is not null;
+	select array_agg((i.r).lock_key) filter (where (i.r).own_spellings[1] is not null and i.id in (select unnest(p_with_key)))
+		|| array_agg((i.r).window_hash) filter (where (i.r).own_spellings[2] is not null and i.id in (select unnest(p_with_window)))
+	into v_free
+	from (select unnest(p_requests), unnest(p_ids)) i (r, id);
 	if v_free is null then
 		return;
 	end if;
 	foreach r in array p_requests loop
-		if r.own_spellings is not null and v_free && array[r.lock_key, r.window_hash] then
+		if r.own_spellings is not null then
 			r := pgqueue._with_spellings(p_namespace, r, array[case when r.lock_key = any (v_free) then r.own_spellings[1] end,
 				case when r.window_hash = any (v_free) then r.own_spellings[2] end]);
 		end if;

@@ -2,11 +2,11 @@
 -- _search_spellings (TestD16_EveryCallFindsTheKey). p_what: 'active_key' or 'window_key'.
 --
 -- hashes: those of the spellings that are held, with p_key's own first. If none is, it has one: of a spelling that has a row, or of p_key.
--- spellings: see _key_spellings; null for a type without templates. key_name: see _key_name.
--- ambiguity: an error receipt if the held spellings stand for different values.
+-- held: true if the key has several spellings, and one is held. spellings: see _key_spellings; null for a type without templates.
+-- key_name: see _key_name. ambiguity: an error receipt if the held spellings stand for different values.
 create or replace function pgqueue._find_key(
 	p_namespace text, p_task_name text, p_what text, p_key text, p_now timestamptz,
-	out hashes uuid[], out spellings text[], out key_name text, out ambiguity pgqueue.receipt)
+	out hashes uuid[], out held boolean, out spellings text[], out key_name text, out ambiguity pgqueue.receipt)
 returns record
 language plpgsql
 stable
@@ -41,6 +41,7 @@ begin
 			ambiguity := pgqueue._ambiguous_key(p_task_name, p_what, p_key, v_task_ids, v_keys);
 		end if;
 	end if;
+	held := hashes is not null;
 	hashes := coalesce(hashes, array[coalesce(v_free,
 		case when p_what = 'active_key' then pgqueue._lock_key(key_name, p_key) else pgqueue._window_key(key_name, p_key) end)]);
 end

@@ -1,5 +1,4 @@
--- Part of _resolve. Returns the request with each of its keys in the spelling that is in use (see _spelling_in_use). If that changes one,
--- own_spellings has those that the request had.
+-- Part of _resolve. Returns the request with each of its keys in the spelling that is in use (see _spelling_in_use).
 create or replace function pgqueue._respell_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql
@@ -7,14 +6,12 @@ stable
 as $$
 declare
 	r alias for p_request;
-	v_own constant text[] := array[r.active_key, r.window_key];
-	v_in_use constant text[] := array[pgqueue._spelling_in_use(p_namespace, r, p_type, 'active_key'),
-		pgqueue._spelling_in_use(p_namespace, r, p_type, 'window_key')];
+	v_in_use text[];
 begin
-	if coalesce(v_in_use[1], v_in_use[2]) is not null then
-		r := pgqueue._with_spellings(p_namespace, r, v_in_use);
-		r.own_spellings := v_own;
+	if (r.refusal).error_code is null then
+		v_in_use := array[pgqueue._spelling_in_use(p_namespace, r, p_type, 'active_key'),
+			pgqueue._spelling_in_use(p_namespace, r, p_type, 'window_key')];
 	end if;
-	return r;
+	return case when coalesce(v_in_use[1], v_in_use[2]) is null then r else pgqueue._with_spellings(p_namespace, r, v_in_use) end;
 end
 $$;

@@ -1,8 +1,8 @@
 -- Returns another spelling of a resolved request's key if that is in use for the request's values, and its own spelling is not. Otherwise
 -- it returns null. p_what: 'active_key' or 'window_key'.
 --
--- An active key whose holder has ended counts as in use, because a transaction that has it locked may be adding a follower. The enqueue
--- waits for that transaction, and returns to its own spelling if the key is really free.
+-- A spelling counts as in use as long as it has a row. Although its holder or window has ended, a transaction that has the row locked may
+-- be using it, for example to add a follower. The enqueue waits for that transaction, and returns to its own spelling if the key is free.
 create or replace function pgqueue._spelling_in_use(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type, p_what text)
 returns text
 language plpgsql
@@ -16,13 +16,13 @@ declare
 	v_stored record;
 	v_fingerprint bytea;
 begin
-	if (v_key <> any (v_spellings)) is not true or (r.refusal).error_code is not null then
+	if (v_key <> any (v_spellings)) is not true then
 		return null;
 	end if;
 	for v_stored in
 		select s.* from pgqueue._stored_keys(p_namespace, p_type, p_what, v_key || array_remove(v_spellings, v_key), v_now) s
 	loop
-		if v_stored.key = v_key or p_what = 'window_key' and not v_stored.held then
+		if v_stored.key = v_key then
 			exit when v_stored.held;
 		elsif (v_stored.key_values <> v_spellings[1]) is not true then
 			return v_stored.key;

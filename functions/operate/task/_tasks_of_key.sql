@@ -1,8 +1,9 @@
 -- For find_tasks: returns the tasks p_task_ids, which match a spelling of p_key, without those that have it for other values.
--- p_hashes, p_task_names: see _search_spellings. p_statuses: those that the search selects.
+-- p_hashes, p_task_names: see _search_spellings. p_statuses: those that the search selects, or null for all.
 --
--- Callers act on what a search finds, so it raises an error if the key names tasks with different values, unless they have succeeded.
--- A later page may have the other task, so each spelling's holders and one of its archived tasks count too.
+-- Callers act on what a search finds, so it raises an error if the key names tasks with different values. Successful tasks do not count,
+-- and discarded ones only if the search names that status. A later page may have the other task, so each spelling's holders and one of its
+-- archived tasks count too.
 create or replace function pgqueue._tasks_of_key(
 	p_namespace text, p_key text, p_hashes uuid[], p_task_names text[], p_task_ids uuid[], p_statuses text[])
 returns uuid[]
@@ -10,7 +11,8 @@ language plpgsql
 stable
 as $$
 declare
-	v_statuses constant text[] := p_statuses || case when p_statuses && '{RETRYING,SCHEDULED,BLOCKED}' then array['READY'] end;
+	v_statuses constant text[] := coalesce(array_remove(p_statuses, 'SUCCESSFUL'), '{READY,RUNNING,FAILED,LOST}')
+		|| case when p_statuses && '{RETRYING,SCHEDULED,BLOCKED}' then array['READY'] end;
 	v_ids uuid[];
 	v_task record;
 	v_values text;
@@ -35,7 +37,7 @@ begin
 				select t.id, t.status from pgqueue.task_history t where t.namespace = p_namespace and t.lock_key between k.hash and k.hash
 				order by t.lock_key desc limit 100
 			) n
-			where n.status <> 'SUCCESSFUL' and n.status::text = any (v_statuses)
+			where n.status::text = any (v_statuses)
 			limit 1
 		) h
 		union all
@@ -64,9 +66,11 @@ begin
 			else pgqueue._key_values(y, 'active_key', v_task.active_key, v_task.payload, v_task.created_at) end;
 		if length(v_task.active_key) < length(p_key) and v_values <> p_key then
 			p_task_ids := array_remove(p_task_ids, v_task.id);
-		elsif v_task.status <> 'SUCCESSFUL' and v_first_values is null then
+		elsif v_task.status::text <> all (v_statuses) then
+			continue;
+		elsif v_first_values is null then
 			select v_values, v_task.id, v_task.active_key into v_first_values, v_first_id, v_first_key;
-		elsif v_task.status <> 'SUCCESSFUL' and v_values <> v_first_values then
+		elsif v_values <> v_first_values then
 			perform pgqueue._raise(pgqueue._ambiguous_key(y.name, 'active_key', p_key, array[v_first_id, v_task.id],
 				array[v_first_key, v_task.active_key]));
 		end if;

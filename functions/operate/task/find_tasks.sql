@@ -178,7 +178,7 @@ begin
 		if v_found is not null and v_lock_keys is not null then
 			if v_key.respelled then
 				v_page.task_ids := pgqueue._tasks_of_key(v_namespace, find_tasks.active_key, v_lock_keys, v_key.task_names, v_page.task_ids,
-					v_statuses);
+					find_tasks.statuses);
 			end if;
 		end if;
 		if cardinality(v_page.task_ids) >= v_max then
@@ -199,4 +199,4 @@ workflow: only this task and those connected to it as members, children or failu
 discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or needed a member that did not succeed: expired, superseded, replaced or member.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
 payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text, unless a codec has encoded it. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.
-max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values that have not succeeded.';
+max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument, PQ009 active_key could name tasks with different values, apart from successful ones and, without statuses, discarded ones.';

@@ -6,7 +6,8 @@
 --   accepted: true while that release is in force, so enqueues may still come from the other one. It needs another prefix than the
 --     declared template, which keeps the old keys and the new ones apart.
 -- since: for each key whose template has several paths, when that was declared. Schema 38 did not record it.
--- affects_enqueues: true if an enqueue needs the earlier declarations. Lookups always do.
+-- escapes: for each key that has had such a template and now has none, what _may_have_escapes needs.
+-- affects_enqueues: true if there are escapes, or a declaration is accepted. Lookups always use the earlier templates.
 create or replace function pgqueue._former_keys(p_old pgqueue.task_type, p_new pgqueue.task_type, p_release bigint, p_now timestamptz)
 returns jsonb
 language plpgsql
@@ -20,7 +21,9 @@ declare
 	v_changed boolean;
 	v_prefix text;
 	v_former jsonb;
-	v_affects boolean;
+	v_accepted boolean;
+	v_templates text[];
+	v_escapes jsonb := '{}'::jsonb;
 begin
 	for v_key in
 		select k.what, k.template, jsonb_strip_nulls(jsonb_build_object('template', k.template, 'selector', k.selector::text)) as new,
@@ -37,10 +40,10 @@ begin
 			v_former := (v_key.old || jsonb_strip_nulls(jsonb_build_object('release', p_release))) || v_former;
 		end if;
 		select jsonb_agg(f.entry || case when f.accepted then jsonb '{"accepted": true}' else '{}' end order by f.ordinal),
-			bool_or(f.accepted or f.escapes and (starts_with(f.prefix, v_prefix) or starts_with(v_prefix, f.prefix)))
-		into v_former, v_affects
+			v_accepted or bool_or(f.accepted), array_agg(f.entry ->> 'template')
+		into v_former, v_accepted, v_templates
 		from (
-			select e.entry - 'accepted' as entry, e.ordinal, p.prefix, e.entry ->> 'template' ~ v_several_paths as escapes,
+			select e.entry - 'accepted' as entry, e.ordinal,
 				-- A call without a number, such as an operator's, ends no rollout unless it changes the key.
 				p.prefix <> v_prefix
 					and coalesce((e.entry ->> 'release')::bigint = p_release, e.entry ? 'accepted' and not v_changed) as accepted
@@ -50,12 +53,16 @@ begin
 			order by e.ordinal
 			limit 5
 		) f;
-		v_result := v_result || jsonb_strip_nulls(jsonb_build_object(v_key.what, v_former, 'affects_enqueues', nullif(v_affects, false)));
+		v_result := v_result || jsonb_build_object(v_key.what, v_former);
 		if v_key.template ~ v_several_paths then
-			v_since := v_since || jsonb_strip_nulls(jsonb_build_object(v_key.what,
-				case when v_changed then to_jsonb(p_now) else p_old.former_keys -> 'since' -> v_key.what end));
+			v_since := v_since || jsonb_build_object(v_key.what,
+				case when v_changed then to_jsonb(p_now) else p_old.former_keys -> 'since' -> v_key.what end);
+		elsif v_key.template is null then
+			v_escapes := v_escapes || jsonb_build_object(v_key.what, pgqueue._template_escapes(v_templates));
 		end if;
 	end loop;
-	return nullif(v_result || jsonb_strip_nulls(jsonb_build_object('since', nullif(v_since, '{}'))), '{}');
+	v_escapes := nullif(jsonb_strip_nulls(v_escapes), '{}');
+	return nullif(jsonb_strip_nulls(v_result || jsonb_build_object('since', nullif(jsonb_strip_nulls(v_since), '{}'), 'escapes', v_escapes,
+		'affects_enqueues', nullif(v_accepted or v_escapes is not null, false))), '{}');
 end
 $$;
