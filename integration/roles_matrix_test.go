@@ -35,7 +35,7 @@ var rolesMatrix = map[string]string{
 
 	"count_startable": "--RA", "list_queues": "--RA", "list_counters": "--RA",
 
-	"get_expiry": "--RA", "count_expired": "--RA", "list_past_expiry": "--RA", "list_sequence_positions": "--RA",
+	"get_expiry": "--RA", "count_expired": "--RA", "list_past_expiry": "--RA", "explain_latest": "--RA", "list_sequence_positions": "--RA",
 	"list_waits": "--RA", "list_wait_states": "--RA", "discard_many": "---A",
 
 	"change_tasks": "---A", "copy_task": "---A", "edit_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",

@@ -39,5 +39,37 @@ from (
 	left join pgqueue.task_type y on y.namespace = t.namespace and y.name = t.name and y.key_name is not null
 ) t
 left join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id;
+-- Repairs that keep the newest payload of a key.
+alter table pgqueue.task add column requested_at timestamptz;
+comment on column pgqueue.task.requested_at is
+'If the payload came from a LATEST request, the time of that request, which copies and imports keep. Otherwise null; see _payload_time.';
+
+alter type pgqueue._request add attribute requested_at timestamptz;
+comment on column pgqueue._request.requested_at is
+'Of a copy or an import of a LATEST task: the time of its payload. It replaces or follows only an older one.';
+
+create type pgqueue._origin as (id uuid, latest boolean, requested_at timestamptz);
+comment on type pgqueue._origin is 'The field origin of an item of enqueue_many.';
+
+create type pgqueue.latest_task as (
+	task_id uuid,
+	status pgqueue.task_status,
+	key_hash uuid,
+	requested_at timestamptz,
+	newer_id uuid,
+	newer_status pgqueue.task_status
+);
+comment on type pgqueue.latest_task is 'How new the payload of a LATEST task is; see explain_latest.
+Never null: task_id, status, key_hash, requested_at.';
+comment on column pgqueue.latest_task.task_id is 'The task.';
+comment on column pgqueue.latest_task.status is 'Its status.';
+comment on column pgqueue.latest_task.key_hash is 'Identifies its active key.';
+comment on column pgqueue.latest_task.requested_at is 'When its payload was requested. A copy or an import has the time of its original.';
+comment on column pgqueue.latest_task.newer_id is 'The task with the newest payload for that key, if that is newer and not DISCARDED.';
+comment on column pgqueue.latest_task.newer_status is 'That task''s status.';
+comment on column pgqueue.copy_explanation.key_hashes is
+'With resolve: identifies the copy''s window key, and its active key unless it is LATEST. Of two replacing copies that share one, the second is refused.';
+comment on column pgqueue.copy_explanation.sequence_key is
+'With resolve: the copy''s sequence key. Null if the copy would replace the payload of another task, which keeps its place.';
 
 {{ .functions }}

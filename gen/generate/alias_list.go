@@ -101,6 +101,10 @@ var aliases = []alias{
 		},
 	},
 	{
+		name: "LatestTask", target: "LatestTask",
+		doc: "LatestTask tells how new the payload of a LATEST task is, and is returned by [Client.ExplainLatest].",
+	},
+	{
 		name: "CopyLink", target: "CopyLink",
 		doc: "CopyLink links a task to a copy of it, and is returned by [Client.Copies].",
 	},

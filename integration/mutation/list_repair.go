@@ -28,6 +28,16 @@ var repairs = []Mutation{
 		Tests: "TestQ14_",
 	},
 	{
+		Name:  "repair that replaces a newer payload",
+		Edits: []Edit{{"_supersede", "p_request.requested_at is not null", "false"}},
+		Tests: "TestQ52_",
+	},
+	{
+		Name:  "import that passes the window of a copied task",
+		Edits: []Edit{{"_prepare_imports", "and not v_original.continued", ""}},
+		Tests: "TestQ51_",
+	},
+	{
 		Name:  "claims ignore pauses",
 		Edits: []Edit{{"_on_claimed", "if c.screened and cardinality(c.tasks) > 0 then", "if false then"}},
 		Tests: "TestQ15_",

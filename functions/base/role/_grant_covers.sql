@@ -33,7 +33,7 @@ select case p_kind
 		explain_rate,
 		list_causes, get_scope, group_graph, list_children, list_namespaces, list_retention, list_steps, list_stuck_handlers,
 		explain_scope, list_scopes, list_schedules, preview_prune, check_invariants, diagnose, pending_holder, unique_key, fingerprint,
-		list_waits, list_wait_states, explain_copies, explain_edits, list_payloads,
+		list_waits, list_wait_states, explain_copies, explain_edits, explain_latest, list_payloads,
 		list_sequence_positions, next_tick, cron_warning, schedule_warning, namespace_node, schema_version}'::text[])
 	when 'ADMIN' then p_function !~ '^(_|grant_|(renew|revoke)_grants$|distribute$|set_audit_retention$)'
 end

@@ -1,6 +1,7 @@
 -- Enqueues a batch of requests and returns their receipts in order. The results are the same as if the requests were enqueued one by one.
 -- p_wait: whether to wait for keys that other transactions have locked.
 -- p_continue: whether to return the errors of rejected requests in their receipts, instead of raising the first error.
+-- p_window_keys: see _prepare_imports.
 --
 -- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no write.
 -- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys. Between
@@ -13,7 +14,8 @@
 -- any other timeout on a key, a serialization failure or a unique violation, it rolls back steps 1 to 3 and tries again. The second try
 -- skips the keys that other transactions have locked, and the requests that need those keys are rejected. If the second try fails too, each
 -- request is passed to _enqueue, which does not wait and rejects only the requests that have a conflict.
-create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
+create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean,
+	p_window_keys text[] default null)
 returns pgqueue.receipt[]
 language plpgsql
 volatile
@@ -56,6 +58,9 @@ begin
 	v_lock_keys := v_resolved.lock_keys;
 	v_ids := pgqueue._batch_ids(cardinality(p_requests));
 	if not v_resolved.plain then
+		if p_window_keys is not null then
+			p_requests := pgqueue._with_window_keys(p_namespace, p_requests, p_window_keys);
+		end if;
 		select case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
 			case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
 			count(i.sequence_key) > 0, count(i.own_spellings) > 0

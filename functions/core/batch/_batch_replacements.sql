@@ -1,7 +1,7 @@
 -- Applies a batch's requests with on_duplicate = 'LATEST' to the READY tasks that hold their active keys (see _replace_tasks). Returns
 -- p_receipts with the REPLACED receipts filled in. The caller must have locked the active keys.
 -- For each active key, only the first request without a receipt is considered, because the later requests depend on its result. If that
--- first request has a window key or does not use LATEST, no task is replaced for the active key.
+-- first request has a window key, is an import or does not use LATEST, no task is replaced for the active key.
 create or replace function pgqueue._batch_replacements(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]
@@ -20,7 +20,7 @@ begin
 		where (i.receipt).ordinal is null
 		order by (i.r).lock_key, i.id
 	) f
-	where (f.r).on_duplicate = 'LATEST' and (f.r).window_hash is null;
+	where (f.r).on_duplicate = 'LATEST' and (f.r).window_hash is null and (f.r).requested_at is null;
 	if v_requests is not null then
 		foreach v_receipt in array coalesce(pgqueue._replace_tasks(p_namespace, v_requests, v_ids), '{}') loop
 			p_receipts[v_receipt.ordinal] := v_receipt;

@@ -1,3 +1,9 @@
+{{- $columns := `namespace, id, name, queue, status, priority, max_attempts, scheduled_at, created_at, lock_key,
+			active_key, payload, metadata, resource_keys, grouped, policy, expires_at, requested_at` }}
+{{- $values := `p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
+			coalesce(r.max_attempts, 10), r.scheduled_at, v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'),
+			nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy, r.expires_at,
+			coalesce(r.requested_at, case when r.on_duplicate = 'LATEST' then v_now end)` -}}
 -- Enqueues one request and returns its receipt. It validates the request (see _resolve), takes its window key and its active key, locks its
 -- sequence, and inserts the task. If either key shows that the request duplicates an existing task, the receipt is for that task instead. A
 -- rejection is returned in the receipt, not raised.
@@ -129,14 +135,19 @@ begin
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
 			end if;
 		end if;
+		insert into pgqueue.task_live ({{ $columns }},
+			run_after, claimable, lane, waits_for, also_waits_for, fairness_key, sequence_key, requeued_at)
+		values ({{ $values }},
+			coalesce(r.run_after, v_now), v_claimable is not false, coalesce(v_lane, {{ template "unkeyed lane" }}), v_waits_for,
+			v_also_waits_for, r.fairness_key, r.sequence_key, v_requeued_at);
+	else -- every argument of the insert costs instructions, even if it is null
+		insert into pgqueue.task_live ({{ $columns }},
+			run_after, claimable, lane)
+		values ({{ $values }},
+			v_now, true, {{ template "unkeyed lane" }});
+		return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
+			v_now, 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 	end if;
-	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
-		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane,
-		sequence_key, requeued_at, expires_at)
-	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', v_claimable is not false,
-		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
-		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
-		r.fairness_key, coalesce(v_lane, {{ template "unkeyed lane" }}), r.sequence_key, v_requeued_at, r.expires_at);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
 		coalesce(r.run_after, v_now), 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

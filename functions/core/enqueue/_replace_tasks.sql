@@ -53,7 +53,7 @@ begin
 		update pgqueue.task_live t
 		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys,
 			policy = i.policy, max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
-			suspended_in = nullif(t.suspended_in, t.lease_number),
+			suspended_in = nullif(t.suspended_in, t.lease_number), requested_at = coalesce(i.requested_at, v_now),
 			run_after = {{ $start }},
 			expires_at = coalesce(i.expires_at, pgqueue._add_delay(greatest(v_now, {{ $start }}), i.expires_after)),
 			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),

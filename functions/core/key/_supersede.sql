@@ -1,7 +1,8 @@
--- Handles a request with on_duplicate = LATEST whose active key is held by the pending task p_holder_id. There are three possible results:
+-- Handles a request with on_duplicate = LATEST whose active key is held by the pending task p_holder_id. There are four possible results:
 --   - A REPLACED receipt: the holder was READY, and now has the request's payload and options.
 --   - A CREATED receipt: the holder has started, and the key now belongs to the new task ID p_id. The caller must insert that task as the
 --     holder's follower, which starts only after the holder has settled.
+--   - A REUSED receipt: the request is a copy or an import (it has requested_at), and the holder's payload is no older.
 --   - Null: the holder may have changed, and the caller must read the key again.
 --
 -- If the holder's row is locked, the function treats the holder as started, so that producers and workers do not wait for each other.
@@ -22,6 +23,14 @@ begin
 	for update;
 	if not found then
 		return null;
+	elsif p_request.requested_at is not null then
+		-- The holder's payload cannot change while the key is locked.
+		perform from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id = p_holder_id and {{ template "payload time" "t" }} >= p_request.requested_at;
+		if found then
+			select (h.receipt).* into v_receipt from pgqueue._holder(p_namespace, p_request.lock_key) h where h.pending;
+			return case when found then v_receipt end;
+		end if;
 	end if;
 	v_receipt := (pgqueue._replace_tasks(p_namespace, array[p_request], array[p_id]))[1];
 	if v_receipt.ordinal is not null then

@@ -20,7 +20,7 @@ begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,
 		scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at,
 		sequence_key, also_waits_for,
-		expires_at)
+		expires_at, requested_at)
 	select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', coalesce(i.awaits, i.reason)),
 		case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) else i.reason end, coalesce(i.priority, 0),
 		coalesce(i.max_attempts, 10),
@@ -29,7 +29,8 @@ begin
 		p_now, i.lock_key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null'), i.resource_keys, i.grouped, i.policy,
 		i.fairness_key, pgqueue._lane(i.fairness_key, (i.run_after > p_now or i.delay > interval '0') is not true), v_requeued_at,
 		i.sequence_key, case when i.awaits is not null and i.reason is not null then array[i.reason] end,
-		coalesce(i.expires_at, pgqueue._add_delay(greatest(i.run_after, pgqueue._add_delay(p_now, i.delay), p_now), i.expires_after))
+		coalesce(i.expires_at, pgqueue._add_delay(greatest(i.run_after, pgqueue._add_delay(p_now, i.delay), p_now), i.expires_after)),
+		coalesce(i.requested_at, case when i.on_duplicate = 'LATEST' then p_now end)
 	from rows from (unnest(p_ids, p_creates, p_reasons), unnest(p_requests)) i (id, creates, reason)
 	where i.creates is not false;
 	return array(

@@ -7,7 +7,7 @@ parallel safe
 as $$
 declare
 	v_types constant jsonb := jsonb '{ {{- template "item members" }},
-		"unique": "boolean", "after": "array of numbers", "needs_success": "boolean"}';
+		"unique": "boolean", "after": "array of numbers", "needs_success": "boolean", "origin": "object"}';
 	v_wrong record;
 begin
 	if jsonb_typeof(p_items) is distinct from 'array' then

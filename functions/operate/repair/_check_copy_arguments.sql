@@ -8,6 +8,7 @@ declare
 	v_error constant text := coalesce(pgqueue._edit_error(p_payload, p_patch, p_merge), case
 		when jsonb_typeof(p_options) <> 'object' then format('options is a JSON %s, it must be an object', jsonb_typeof(p_options))
 		when p_options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
+		when p_options ? 'origin' then 'options cannot have origin'
 		when p_options is not null then regexp_replace(pgqueue._items_error(jsonb_build_array(p_options)), '^item 1', 'options')
 	end);
 	v_request pgqueue._request;

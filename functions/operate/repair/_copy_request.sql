@@ -2,6 +2,8 @@
 -- already have expired. The function reads no table.
 -- p_original: the task, as _task_requests returns it. p_type, p_new_type: its type and the copy's.
 -- p_payload, p_patch, p_merge, p_options: the arguments of copy_task, which have passed _check_copy_arguments.
+-- If the original or the copy's type is LATEST, and p_options has no on_duplicate, the request has the original's time in requested_at.
+-- Its on_duplicate is still the type's.
 create or replace function pgqueue._copy_request(
 	p_namespace text, p_task_id uuid, p_original jsonb, p_type pgqueue.task_type, p_new_type pgqueue.task_type,
 	p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz)
@@ -53,7 +55,15 @@ begin
 	if p_new_type.name = y.name and num_nonnulls(p_original -> 'active_key', y.active_selector, y.active_key_template) = 0 then
 		p_new_type.active_required := false;
 	end if;
-	r := pgqueue._resolve(p_namespace, jsonb_populate_record(r, v_item), p_new_type);
+	r := jsonb_populate_record(r, v_item);
+	if r."unique" and r.active_key is null and p_new_type.window_required then
+		r.on_duplicate := coalesce(r.on_duplicate, 'BY_PAYLOAD'); -- or the window key would take the place of the derived key
+	end if;
+	r := pgqueue._resolve(p_namespace, r, p_new_type);
+	if r.lock_key is not null and p_options ->> 'on_duplicate' is null
+			and (r.on_duplicate = 'LATEST' or p_original -> 'origin' ? 'latest') then
+		r.requested_at := (p_original #>> '{origin,requested_at}')::timestamptz;
+	end if;
 	if (r.refusal).error_code is null and r.expires_at <= p_now then
 		r.refusal := pgqueue._error_receipt('PQ009',
 			format('invalid state: cannot copy task %s, the copy would have expired at %s', p_task_id, date_trunc('second', r.expires_at)),

@@ -1,8 +1,9 @@
 -- Calls _copy_request for each of the tasks that exists, with a fixed number of queries.
 -- same_window: the type takes the same window key from the copy's payload as from the original's.
+-- import_window: in that case, the hash of the window that an import of the original would have (see _import_window_key).
 create or replace function pgqueue._copy_requests(
 	p_namespace text, p_task_ids uuid[], p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz,
-	out original_id uuid, out request pgqueue._request, out same_window boolean)
+	out original_id uuid, out request pgqueue._request, out same_window boolean, out import_window uuid)
 returns setof record
 language plpgsql
 stable
@@ -32,6 +33,8 @@ begin
 			v_types[array_position(v_names, coalesce(v_new_name, v_item ->> 'task_name'))], p_payload, p_patch, p_merge, p_options, p_now);
 		same_window := request.window_hash is not null and (request.window_hash
 			= (pgqueue._copy_request(p_namespace, original_id, v_item, v_type, v_type, null, null, null, null, p_now)).window_hash) is true;
+		import_window := case when same_window then pgqueue._window_key(coalesce(v_type.key_name, v_type.name),
+			pgqueue._import_window_key(original_id, request.window_hash)) end;
 		return next;
 	end loop;
 end

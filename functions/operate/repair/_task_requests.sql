@@ -1,5 +1,6 @@
 -- Returns, for each task, its ID and a JSON request in the format of enqueue_many that would enqueue the task again. The rows are in input
 -- order, and unknown IDs are skipped. A request has run_after only if the task has never been claimed and is due after p_now.
+-- Its origin has requested_at for any task, and latest only if the task itself shows that its request was LATEST.
 create or replace function pgqueue._task_requests(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns setof pgqueue.exported_task
 language plpgsql
@@ -19,14 +20,18 @@ begin
 			'backoff', pgqueue._policy_interval(t.policy, 'backoff'), 'max_backoff', pgqueue._policy_interval(t.policy, 'max_backoff'),
 			'timeout', pgqueue._policy_interval(t.policy, 'timeout'), 'lease', pgqueue._policy_interval(t.policy, 'lease'),
 			'expires_at', t.expires_at,
-			'on_duplicate', case when t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'task') then 'LATEST' end))
+			'on_duplicate', case when t.follows then 'LATEST' end,
+			'origin', jsonb_build_object('id', t.id, 'requested_at', t.payload_time,
+				'latest', case when t.follows or t.requested_at is not null then true end)))
 		-- The payload and metadata are added after jsonb_strip_nulls, which would also remove the nulls inside them.
 		|| jsonb_build_object('payload', t.payload)
 		|| case when t.metadata is null then '{}' else jsonb_build_object('metadata', t.metadata) end
 	from unnest(p_task_ids) with ordinality i (id, ordinal)
 	cross join lateral (
 		select o.id, o.name, o.queue, o.priority, o.max_attempts, o.status, o.lease_number, o.run_after, o.scheduled_at, o.active_key,
-			o.lock_key, o.resource_keys, o.fairness_key, o.sequence_key, o.policy, o.expires_at, o.payload, o.metadata, o.waits_for
+			o.lock_key, o.resource_keys, o.fairness_key, o.sequence_key, o.policy, o.expires_at, o.payload, o.metadata, o.requested_at,
+			o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') as follows,
+			{{ template "payload time" "o" }} as payload_time
 		from pgqueue.task o
 		where o.namespace = p_namespace and o.id = i.id
 		limit 1

@@ -32,6 +32,8 @@ declare
 	v_failed_id uuid;
 	v_receipt pgqueue.receipt;
 	v_replaced record;
+	v_holder_id uuid;
+	v_target_id uuid;
 	v_copy_id uuid;
 	v_generation uuid;
 begin
@@ -75,20 +77,33 @@ begin
 
 	-- Keys must be locked before tasks (see "Lock order" in functions/README.md). The original task is already locked, so waiting for the
 	-- copy's keys could deadlock. Both branches below therefore call _enqueue with p_wait false.
-	select c.request, c.same_window into v_built
+	select c.request, c.same_window, c.import_window into v_built
 	from pgqueue._copy_requests(v_namespace, array[copy_task.task_id], copy_task.payload, copy_task.patch, copy_task.merge_patch,
 		copy_task.options, v_now) c;
 	v_request := v_built.request;
-	if v_built.same_window then -- the original's window must not refuse the repair, and goes on answering the producer
+	if v_built.same_window then
 		perform from pgqueue.unique_window w
-		where w.namespace = v_namespace and w.key = v_request.window_hash and (w.expires_at > v_now) is true
-			and (copy_task.discard_original or w.fingerprint <> v_request.fingerprint);
-		if found then
-			v_request.window_hash := null;
+		where w.namespace = v_namespace and w.key = v_built.import_window and (w.expires_at > v_now) is true;
+		if found then -- an import has repeated the original already, so the copy is its duplicate
+			v_request.window_hash := v_built.import_window;
+			v_request.window_key_only := true;
+		else -- the original's window must not refuse the repair, and goes on answering the producer
+			perform from pgqueue.unique_window w
+			where w.namespace = v_namespace and w.key = v_request.window_hash and (w.expires_at > v_now) is true
+				and (copy_task.discard_original or w.fingerprint <> v_request.fingerprint);
+			if found then
+				v_request.window_hash := null;
+			end if;
 		end if;
 	end if;
-	if v_request.on_duplicate = 'LATEST' and v_request.lock_key is not null and copy_task.options ->> 'on_duplicate' is null then
-		v_request := pgqueue._yield_to_newer(v_namespace, copy_task.task_id, v_request);
+	if v_request.lock_key is not null and (v_request.on_duplicate = 'LATEST' or v_request.requested_at is not null) then
+		-- Only a LATEST type lets a copy overwrite the original that it keeps.
+		if copy_task.discard_original or v_request.on_duplicate = 'LATEST' then
+			select h.requested_at, h.holder_ids[1], h.target_id into v_request.requested_at, v_holder_id, v_target_id
+			from pgqueue._meet_holders(v_namespace, array[copy_task.task_id], array[v_request.lock_key], '{true}',
+				array[v_request.requested_at], copy_task.discard_original is not true, v_now) h;
+		end if;
+		v_request.on_duplicate := 'LATEST';
 	end if;
 	v_receipt := v_request.refusal;
 	if v_receipt.error_code = 'PQ009' and v_receipt.error_detail ? 'expires_at' then
@@ -97,7 +112,7 @@ begin
 	elsif v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif copy_task.discard_original then
-		v_replaced := pgqueue._replace_original(v_namespace, copy_task.task_id, v_request,
+		v_replaced := pgqueue._replace_original(v_namespace, copy_task.task_id, v_request, v_holder_id, v_target_id,
 			copy_task.join_groups is true or v_original.joins_groups, v_now);
 		v_receipt := v_replaced.receipt;
 		perform pgqueue._notify(v_namespace, q) from unnest(v_replaced.woken) q;
@@ -132,10 +147,10 @@ begin
 end
 $$;
 comment on function pgqueue.copy_task is
-'Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy''s receipt. The copy has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that nothing was enqueued. But it needs no window key, does not conflict with the original''s window, and neither replaces nor follows a newer LATEST payload unless options has on_duplicate. Repeating a call returns the first call''s copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
+'Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy''s receipt. The copy has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that nothing was enqueued. But it needs no window key, and does not conflict with the original''s window. If the original''s request or the copy''s type is LATEST, the copy replaces (REPLACED) or follows only an older payload, unless options has on_duplicate. Repeating a call returns the first call''s copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
 The copy is a new task. It has no steps or signals, so it repeats the work that the original has done. It expires when the original does. See explain_copies for a preview, and edit_task for a change in place.
 payload: the new payload. merge_patch: instead, a JSON Merge Patch (RFC 7396) of up to 100 levels: objects are merged, null removes a member, and any other value replaces the old one. patch: instead, an object whose top-level members replace those of the payload, with all that they contain. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
-discard_original: if true, first discard the original if discard accepts it, which frees its active key. Its discard reason is replaced, and it gets a failure task only if it has started. The copy takes its place in their sequence, and waits for its failure task, unless that is a dead letter: one that has not started, in another queue that is paused or has no worker for it. Default false.
+discard_original: if true, first discard the original if discard accepts it, which frees its active key. Its discard reason is replaced, and it gets a failure task only if it has started. The copy, unless it is REPLACED, takes its place in their sequence. It waits for its failure task, unless that is a dead letter: one that has not started, in another queue that is paused or has no worker for it. Default false.
 join_groups: if true, the copy also takes the original''s place in groups, and revives dependent tasks as retry does. That always happens for a child or a failure task. Otherwise groups see a discarded member. Default false. namespace: default ''default''.
 old_payload_hash: if given, the SHA-256 that the stored payload''s text must have, for a caller that has computed payload from it. A payload that a codec has encoded can only be replaced by another such payload. Both checks raise PQ009.
-Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key, the copy would be behind a suspended task that waits for it, or the copy was made without it.';
+Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key and no older LATEST payload, the copy would be behind a suspended task that waits for it, or the copy was made without it.';

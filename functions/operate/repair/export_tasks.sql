@@ -1,7 +1,8 @@
 create or replace function pgqueue.export_tasks(
 	task_ids uuid[],
 	namespace text default null,
-	keep_newer boolean default null)
+	keep_newer boolean default null,
+	with_origin boolean default null)
 returns setof pgqueue.exported_task
 language plpgsql
 stable
@@ -32,6 +33,13 @@ begin
 		if y.active_required and num_nonnulls(y.active_selector, y.active_key_template) = 0 then
 			v_task.request := jsonb_build_object('active_key', 'export:' || v_task.task_id) || v_task.request;
 		end if;
+		if export_tasks.with_origin is not true then
+			v_task.request := v_task.request - 'origin';
+		elsif v_task.request ?| '{active_key,unique}' and (v_task.request -> 'origin' ? 'latest' or y.on_duplicate = 'LATEST') then
+			v_task.request := jsonb_set(v_task.request - 'on_duplicate', '{origin,latest}', 'true');
+		else
+			v_task.request := v_task.request #- '{origin,latest}' #- '{origin,requested_at}';
+		end if;
 		if export_tasks.keep_newer and y.on_duplicate = 'LATEST' then
 			v_task.request := jsonb '{"on_duplicate": "REUSE"}' || v_task.request;
 		end if;
@@ -42,4 +50,5 @@ $$;
 comment on function pgqueue.export_tasks is
 'Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a follower has on_duplicate LATEST. It lacks the task''s window key, dependencies, steps and signals; see explain_copies. If the type requires a key that the item would lack, that key is export:ID.
 keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending payload; default false.
+with_origin: if true, each item has the field origin, which names its task and, for a LATEST one, the time of its payload, in place of on_duplicate LATEST. Pass it for a repair: a corrected item then runs whatever keys its type takes from the payload, and the newest LATEST payload of a key wins; see enqueue_many. Default false.
 task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default ''default''. Errors: 22023 bad argument.';
