@@ -462,9 +462,10 @@ type CopyExplanation struct {
 	EarlierCopyID *uuid.UUID
 	// With resolve: why no copy would be made, if it exists already or is invalid, or its window key is in use.
 	Refusal *string
-	// With resolve: the copy's sequence key.
+	// With resolve: the copy's sequence key. Null if the copy would replace the payload of another task, which keeps its place.
 	SequenceKey *string
-	// With resolve: identifies the copy's active and window keys. Of two replacing copies that share one, the second is refused.
+	// With resolve: identifies the copy's window key, and its active key unless it is LATEST. Of two replacing copies that share
+	// one, the second is refused.
 	KeyHashes []uuid.UUID
 	// With resolve: the other tasks that have the copy's active key, and must end before the task can be replaced.
 	HolderIDs []uuid.UUID
@@ -940,6 +941,33 @@ const keyExplanationColumns = "r.kind, r.task_id, r.status, r.held, r.since, r.u
 func keyExplanationTargets(r *KeyExplanation) []any {
 	return []any{
 		&r.Kind, nullUUID{&r.TaskID}, (*label)(&r.Status), &r.Held, &r.Since, &r.Until, &r.Worker, &r.Explanation,
+	}
+}
+
+// LatestTask is a row of pgqueue.latest_task.
+//
+// How new the payload of a LATEST task is; see explain_latest.
+type LatestTask struct {
+	// The task.
+	TaskID uuid.UUID
+	// Its status.
+	Status TaskStatus
+	// Identifies its active key.
+	KeyHash uuid.UUID
+	// When its payload was requested. A copy or an import has the time of its original.
+	RequestedAt time.Time
+	// The task with the newest payload for that key, if that is newer and not DISCARDED.
+	NewerID *uuid.UUID
+	// That task's status.
+	NewerStatus TaskStatus
+}
+
+const latestTaskColumns = "r.task_id, r.status, r.key_hash, r.requested_at, r.newer_id, r.newer_status"
+
+func latestTaskTargets(r *LatestTask) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.Status, (*[16]byte)(&r.KeyHash), &r.RequestedAt, nullUUID{&r.NewerID},
+		(*label)(&r.NewerStatus),
 	}
 }
 
@@ -2730,9 +2758,10 @@ type CopyTaskParams struct {
 //
 // Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy
 // has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request,
-// so REUSED means that nothing was enqueued. But it needs no window key, does not conflict with the original's window, and
-// neither replaces nor follows a newer LATEST payload unless options has on_duplicate. Repeating a call returns the first
-// call's copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
+// so REUSED means that nothing was enqueued. But it needs no window key, and does not conflict with the original's window. If
+// the original's request or the copy's type is LATEST, the copy replaces (REPLACED) or follows only an older payload, unless
+// options has on_duplicate. Repeating a call returns the first call's copy as REUSED. Other arguments make another copy, even
+// of a replaced task, and leave the first as it is.
 //
 // The copy is a new task. It has no steps or signals, so it repeats the work that the original has done. It expires when the
 // original does. See explain_copies for a preview, and edit_task for a change in place.
@@ -2743,9 +2772,9 @@ type CopyTaskParams struct {
 // the original's, such as {"queue": "mail"}; null removes one.
 //
 // discard_original: if true, first discard the original if discard accepts it, which frees its active key. Its discard reason
-// is replaced, and it gets a failure task only if it has started. The copy takes its place in their sequence, and waits for its
-// failure task, unless that is a dead letter: one that has not started, in another queue that is paused or has no worker for
-// it. Default false.
+// is replaced, and it gets a failure task only if it has started. The copy, unless it is REPLACED, takes its place in their
+// sequence. It waits for its failure task, unless that is a dead letter: one that has not started, in another queue that is
+// paused or has no worker for it. Default false.
 //
 // join_groups: if true, the copy also takes the original's place in groups, and revives dependent tasks as retry does. That
 // always happens for a child or a failure task. Otherwise groups see a discarded member. Default false. namespace: default
@@ -2755,8 +2784,8 @@ type CopyTaskParams struct {
 // it. A payload that a codec has encoded can only be replaced by another such payload. Both checks raise PQ009.
 //
 // Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its
-// group, the copy would have expired, or discard_original is true and another task has the copy's key, the copy would be behind
-// a suspended task that waits for it, or the copy was made without it.
+// group, the copy would have expired, or discard_original is true and another task has the copy's key and no older LATEST
+// payload, the copy would be behind a suspended task that waits for it, or the copy was made without it.
 func CopyTask(ctx context.Context, db DB, p CopyTaskParams) (Receipt, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -3725,6 +3754,11 @@ type EnqueueManyParams struct {
 // items: a JSON array of objects whose fields are the arguments of pgqueue.enqueue, except group_id, wait and namespace. Times
 // and intervals are strings. "unique": true derives the active key if neither key is given.
 //
+// An item with the field origin, from export_tasks, repeats an earlier task. An active key that its type takes from the payload
+// follows a corrected payload. If the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one
+// import pass. A LATEST payload replaces or follows only an older one, unless the item has on_duplicate LATEST. The work of a
+// REUSED item does not run again.
+//
 // group_id: an open group that all the tasks join.
 //
 // continue_on_conflict: if false (default), the first rejected item fails the call, nothing is written, and DETAIL has its
@@ -3928,6 +3962,30 @@ func ExplainKey(ctx context.Context, db DB, p ExplainKeyParams) ([]KeyExplanatio
 	return many(ctx, db, keyExplanationColumns, "pgqueue.explain_key", &a, keyExplanationTargets)
 }
 
+// ExplainLatestParams are the arguments of pgqueue.explain_latest, which [ExplainLatest] describes. Nil fields are omitted, so
+// the function's defaults apply.
+type ExplainLatestParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ExplainLatest calls pgqueue.explain_latest.
+//
+// Returns those of the tasks whose request or type is LATEST, oldest payload first, and tells whether a newer task has had the
+// same active key. Retrying or copying such a task would run an outdated payload.
+//
+// It searches the pending tasks, up to 1000 archived ones of each key, and up to 5000 that await archiving. A pruned task is
+// not found.
+//
+// task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
+func ExplainLatest(ctx context.Context, db DB, p ExplainLatestParams) ([]LatestTask, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, latestTaskColumns, "pgqueue.explain_latest", &a, latestTaskTargets)
+}
+
 // ExplainRateParams are the arguments of pgqueue.explain_rate, which [ExplainRate] describes. Nil fields are omitted, so the
 // function's defaults apply.
 type ExplainRateParams struct {
@@ -4042,8 +4100,9 @@ func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplana
 type ExportTasksParams struct {
 	TaskIDs []uuid.UUID
 
-	Namespace *string
-	KeepNewer *bool
+	Namespace  *string
+	KeepNewer  *bool
+	WithOrigin *bool
 }
 
 // ExportTasks calls pgqueue.export_tasks.
@@ -4056,12 +4115,17 @@ type ExportTasksParams struct {
 // keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending
 // payload; default false.
 //
+// with_origin: if true, each item has the field origin, which names its task and, for a LATEST one, the time of its payload, in
+// place of on_duplicate LATEST. Pass it for a repair: a corrected item then runs whatever keys its type takes from the payload,
+// and the newest LATEST payload of a key wins; see enqueue_many. Default false.
+//
 // task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
 func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "keep_newer", "boolean", p.KeepNewer)
+	optional(&a, "with_origin", "boolean", p.WithOrigin)
 	return many(ctx, db, exportedTaskColumns, "pgqueue.export_tasks", &a, exportedTaskTargets)
 }
 

@@ -231,9 +231,10 @@ create table pgqueue.copy_explanation ( -- type
 	earlier_copy_id uuid,
 	-- With resolve: why no copy would be made, if it exists already or is invalid, or its window key is in use.
 	refusal text,
-	-- With resolve: the copy's sequence key.
+	-- With resolve: the copy's sequence key. Null if the copy would replace the payload of another task, which keeps its place.
 	sequence_key text,
-	-- With resolve: identifies the copy's active and window keys. Of two replacing copies that share one, the second is refused.
+	-- With resolve: identifies the copy's window key, and its active key unless it is LATEST. Of two replacing copies that share one, the
+	-- second is refused.
 	key_hashes uuid[],
 	-- With resolve: the other tasks that have the copy's active key, and must end before the task can be replaced.
 	holder_ids uuid[]
@@ -487,6 +488,22 @@ create table pgqueue.key_explanation ( -- type
 	worker text,
 	-- A human-readable summary, including what would release the key.
 	explanation text not null
+);
+
+-- How new the payload of a LATEST task is; see explain_latest.
+create table pgqueue.latest_task ( -- type
+	-- The task.
+	task_id uuid not null,
+	-- Its status.
+	status pgqueue.task_status not null,
+	-- Identifies its active key.
+	key_hash uuid not null,
+	-- When its payload was requested. A copy or an import has the time of its original.
+	requested_at timestamptz not null,
+	-- The task with the newest payload for that key, if that is newer and not DISCARDED.
+	newer_id uuid,
+	-- That task's status.
+	newer_status pgqueue.task_status
 );
 
 -- The result of renew_lease.
@@ -1499,9 +1516,9 @@ create function pgqueue.complete_many(
 
 -- Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy has the
 -- options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that
--- nothing was enqueued. But it needs no window key, does not conflict with the original's window, and neither replaces nor follows a newer
--- LATEST payload unless options has on_duplicate. Repeating a call returns the first call's copy as REUSED. Other arguments make another
--- copy, even of a replaced task, and leave the first as it is.
+-- nothing was enqueued. But it needs no window key, and does not conflict with the original's window. If the original's request or the
+-- copy's type is LATEST, the copy replaces (REPLACED) or follows only an older payload, unless options has on_duplicate. Repeating a call
+-- returns the first call's copy as REUSED. Other arguments make another copy, even of a replaced task, and leave the first as it is.
 create function pgqueue.copy_task(
 	task_id uuid,
 	payload jsonb default null,
@@ -1835,6 +1852,10 @@ create function pgqueue.explain_key(
 	namespace text default null
 ) returns setof pgqueue.key_explanation;
 
+-- Returns those of the tasks whose request or type is LATEST, oldest payload first, and tells whether a newer task has had the same active
+-- key. Retrying or copying such a task would run an outdated payload.
+create function pgqueue.explain_latest(task_ids uuid[], namespace text default null) returns setof pgqueue.latest_task;
+
 -- Returns how much of a resource key's rate is used, how much is reserved for an expensive task, and how many tasks cost more than all of
 -- it. explain_scope returns the limits.
 create function pgqueue.explain_rate(key text, namespace text default null) returns pgqueue.rate_state;
@@ -1867,7 +1888,8 @@ create function pgqueue.explain_task(task_id uuid, namespace text default null) 
 create function pgqueue.export_tasks(
 	task_ids uuid[],
 	namespace text default null,
-	keep_newer boolean default null
+	keep_newer boolean default null,
+	with_origin boolean default null
 ) returns setof pgqueue.exported_task;
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
@@ -3538,7 +3560,10 @@ create table pgqueue.task ( -- table
 	-- The number of the task's row in sequence_entry when it last ended without success. A bulk retry restores this order.
 	sequence_number bigint,
 	-- The copy in favor of which copy_task discarded this task. If the copy takes its place in groups, superseded_by names the copy too.
-	replaced_by uuid
+	replaced_by uuid,
+	-- If the payload came from a LATEST request, the time of that request, which copies and imports keep. Otherwise null; see
+	-- _payload_time.
+	requested_at timestamptz
 );
 
 -- Links a task to the copies that copy_task made of it. A row is deleted with its original.
@@ -3616,7 +3641,8 @@ create table pgqueue.task_history ( -- table
 	expires_at timestamptz,
 	expired boolean,
 	sequence_number bigint,
-	replaced_by uuid
+	replaced_by uuid,
+	requested_at timestamptz
 );
 
 -- Pending tasks, and finished tasks that maintenance has not archived yet.
@@ -3695,7 +3721,8 @@ create table pgqueue.task_live ( -- table
 	expires_at timestamptz,
 	expired boolean,
 	sequence_number bigint,
-	replaced_by uuid
+	replaced_by uuid,
+	requested_at timestamptz
 );
 
 -- Declared task types, with their defaults and key rules. Change them with declare_task.

@@ -340,6 +340,27 @@ type SequencePosition = gen.SequencePosition
 //	}
 type ExportedTask = gen.ExportedTask
 
+// LatestTask tells how new the payload of a LATEST task is, and is returned by
+// [Client.ExplainLatest].
+//
+// It is an alias of [gen.LatestTask]:
+//
+//	struct {
+//		// The task.
+//		TaskID uuid.UUID
+//		// Its status.
+//		Status TaskStatus
+//		// Identifies its active key.
+//		KeyHash uuid.UUID
+//		// When its payload was requested. A copy or an import has the time of its original.
+//		RequestedAt time.Time
+//		// The task with the newest payload for that key, if that is newer and not DISCARDED.
+//		NewerID *uuid.UUID
+//		// That task's status.
+//		NewerStatus TaskStatus
+//	}
+type LatestTask = gen.LatestTask
+
 // CopyLink links a task to a copy of it, and is returned by [Client.Copies].
 //
 // It is an alias of [gen.CopyLink]:
@@ -409,10 +430,11 @@ type EditExplanation = gen.EditExplanation
 //		// With resolve: why no copy would be made, if it exists already or is invalid, or its window
 //		// key is in use.
 //		Refusal *string
-//		// With resolve: the copy's sequence key.
+//		// With resolve: the copy's sequence key. Nil if the copy would replace the payload of another
+//		// task, which keeps its place.
 //		SequenceKey *string
-//		// With resolve: identifies the copy's active and window keys. Of two replacing copies that
-//		// share one, the second is refused.
+//		// With resolve: identifies the copy's window key, and its active key unless it is LATEST. Of
+//		// two replacing copies that share one, the second is refused.
 //		KeyHashes []uuid.UUID
 //		// With resolve: the other tasks that have the copy's active key, and must end before the task
 //		// can be replaced.
