@@ -43,7 +43,8 @@ func (o CopyOptions) edit() PayloadEdit {
 // enqueue has held one of the copy's keys for over two seconds. CopyTask returns [ErrInvalidState] in these cases:
 //   - The task is RUNNING, or waits for the members of its group.
 //   - The copy would already have expired.
-//   - DiscardOriginal is set, and another task has the copy's key, or the copy would be behind its suspended parent in a sequence.
+//   - DiscardOriginal is set, and another task has the copy's key and no older LATEST payload, or the copy would be behind its suspended
+//     parent in a sequence.
 //   - DiscardOriginal is set, but an earlier call made the same copy without it, and the original is still READY, FAILED or LOST, or
 //     halts its sequence.
 func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receipt, error) {
@@ -88,6 +89,46 @@ func (c *Client) ExportTasks(ctx context.Context, ids []TaskID) ([]ExportedTask,
 func (c *Client) ExportTasksKeepingNewer(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {
 	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) {
 		return gen.ExportTasks(ctx, db, gen.ExportTasksParams{TaskIDs: ids, KeepNewer: new(true), Namespace: &c.namespace})
+	})
+}
+
+// ExportTasksWithOrigin is like [Client.ExportTasksKeepingNewer], and each item also has the field origin. With it, a corrected item runs
+// whatever keys its type takes from the payload, and the newest LATEST payload of a key wins. See pgqueue.export_tasks.
+func (c *Client) ExportTasksWithOrigin(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {
+	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) {
+		return gen.ExportTasks(ctx, db, gen.ExportTasksParams{TaskIDs: ids, KeepNewer: new(true), WithOrigin: new(true), Namespace: &c.namespace})
+	})
+}
+
+// Import is like [Client.Enqueue], for a request that repeats an exported task. The argument origin is that field of an item from
+// [Client.ExportTasksWithOrigin]. See pgqueue.enqueue_many for its effects.
+func (c *Client) Import(ctx context.Context, r Request, origin json.RawMessage) (Receipt, error) {
+	if err := checkJSON("origin", origin); err != nil {
+		return Receipt{}, err
+	}
+	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
+		item, err := c.codec.encodeRequest(r).item()
+		if err != nil {
+			return Receipt{}, err
+		}
+		item["origin"] = origin
+		p := gen.EnqueueManyParams{ContinueOnConflict: new(true), Wait: new(!r.NoWait), GroupID: optional(r.GroupID), Namespace: &c.namespace}
+		if p.Items, err = json.Marshal([]any{item}); err != nil {
+			return Receipt{}, err
+		}
+		receipts, err := call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueMany(ctx, db, p) })
+		if err != nil {
+			return Receipt{}, err
+		}
+		return receiptOrError(receipts[0], nil)
+	})
+}
+
+// ExplainLatest returns those of the tasks whose request or type is LATEST, and tells whether a newer task has had the same active key. See
+// pgqueue.explain_latest.
+func (c *Client) ExplainLatest(ctx context.Context, ids []TaskID) ([]LatestTask, error) {
+	return callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]LatestTask, error) {
+		return gen.ExplainLatest(ctx, db, gen.ExplainLatestParams{TaskIDs: page, Namespace: &c.namespace})
 	})
 }
 

@@ -26,8 +26,8 @@ Without --status, a filter selects FAILED, LOST and RETRYING tasks.
 
 The copy has the original's options, but none of its attempts, steps or signals,
 so it repeats work that the original has done. It passes through deduplication
-like any new task, but needs no window key and displaces no newer LATEST
-payload. pgqueue task links the two. If no key has to change, prefer
+like any new task, but needs no window key. Of the LATEST payloads of a key, the
+newest wins. pgqueue task links the two. If no key has to change, prefer
 pgqueue edit.
 
 The copy takes the original's place in its sequence, and as a child or failure

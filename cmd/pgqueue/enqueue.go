@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +45,13 @@ transaction, and each prints one of:
   ERROR line N: MESSAGE
 
 Empty lines are numbered but skipped. An error does not stop the import unless
---fail-fast is set. The exit code is 1 if any line failed.`
+--fail-fast is set. The exit code is 1 if any line failed. A warning on stderr
+counts the lines that will not run, such as REUSED ones.
+
+With --replace-originals, the lines must come from pgqueue export. Each replaces
+its task by a copy with the line's corrections, as pgqueue copy does. A line
+that would not run fails, and its task stays as it is. If the task has a copy
+already, the line is REUSED with the match COPY.`
 
 // enqueueOptions holds the flags of pgqueue enqueue.
 type enqueueOptions struct {
@@ -53,6 +60,7 @@ type enqueueOptions struct {
 	resourceCosts []string
 	file          string
 	failFast      bool
+	replace       bool
 }
 
 func newEnqueueCommand(a *app) *cobra.Command {
@@ -94,6 +102,7 @@ func newEnqueueCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.file, "ndjson", "", "enqueue a task for each line or array item of this `file`, or of stdin (-)")
 	complete(cmd, "queue", a.queueNames)
 	flags.BoolVar(&o.failFast, "fail-fast", false, "with --ndjson, stop at the first line that fails")
+	flags.BoolVar(&o.replace, "replace-originals", false, "with --ndjson, discard the task that a line was exported from if the line will run")
 	return cmd
 }
 
@@ -149,8 +158,11 @@ func (a *app) runEnqueue(cmd *cobra.Command, o enqueueOptions) error {
 	if o.file == "" && cmd.Flags().Changed("ndjson") {
 		return usagef("--ndjson needs the name of a file, or -")
 	}
+	if o.replace && (o.file == "" || len(o.given) > 0) {
+		return usagef("--replace-originals requires --ndjson, and takes no TASK or defaults")
+	}
 	if o.file != "" {
-		return a.enqueueLines(cmd.Context(), o.file, o.given, o.failFast)
+		return a.enqueueLines(cmd.Context(), o)
 	}
 	if o.given["task"] == nil {
 		return usagef("expected a TASK, or --ndjson with a file of tasks")
@@ -220,7 +232,7 @@ type enqueueOut struct {
 
 func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
-		receipt, err := enqueue(ctx, c, r)
+		receipt, err := enqueue(ctx, c, r, nil)
 		if err != nil {
 			return err
 		}
@@ -229,11 +241,15 @@ func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 }
 
 // enqueue enqueues a request, making up to 10 attempts while the error is ErrRace. It does not retry a request with NoWait, because that
-// option asks for an immediate error instead of a wait.
-func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request) (pgqueue.Receipt, error) {
+// option asks for an immediate error instead of a wait. origin is nil unless the request repeats an exported task.
+func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request, origin json.RawMessage) (pgqueue.Receipt, error) {
 	const tries = 10
+	send := c.Enqueue
+	if origin != nil {
+		send = func(ctx context.Context, r pgqueue.Request) (pgqueue.Receipt, error) { return c.Import(ctx, r, origin) }
+	}
 	for try := 1; ; try++ {
-		receipt, err := c.Enqueue(ctx, r)
+		receipt, err := send(ctx, r)
 		if !errors.Is(err, pgqueue.ErrRace) || r.NoWait || try == tries {
 			return receipt, err
 		}
@@ -267,6 +283,7 @@ func (a *app) printReceipt(line int, r pgqueue.Receipt) error {
 	if r.PolicyDrift {
 		status += " POLICY_DRIFT"
 	}
-	a.printf("%s %s %s %s\n", r.Disposition, r.TaskID, r.DuplicateMatch, status)
+	match := cmp.Or(string(r.DuplicateMatch), "COPY") // --replace-originals has found the line's copy
+	a.printf("%s %s %s %s\n", r.Disposition, r.TaskID, match, status)
 	return nil
 }

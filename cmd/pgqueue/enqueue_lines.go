@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
@@ -17,18 +20,21 @@ type lineEnqueuer struct {
 	app      *app
 	client   *pgqueue.Client
 	defaults request
+	replace  bool // see --replace-originals
 
 	record                  parse.Record // the record being processed
 	lines                   int64
 	created, reused, failed int64
 	progress                *progress
-	own                     map[pgqueue.TaskID]bool // the tasks that lines with on_duplicate REUSE have created
+	losses                  losses
+	// own has the time of the payload of each task that a line with on_duplicate REUSE and no origin has created.
+	own map[pgqueue.TaskID]time.Time
 }
 
-func (a *app) enqueueLines(ctx context.Context, file string, defaults request, failFast bool) (err error) {
+func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 	in, size := a.in, int64(0)
-	if file != "-" {
-		opened, openErr := os.Open(file)
+	if o.file != "-" {
+		opened, openErr := os.Open(o.file)
 		if openErr != nil {
 			return openErr
 		}
@@ -39,12 +45,16 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 		}
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
-		b := &lineEnqueuer{app: a, client: c, defaults: defaults, progress: &progress{}, own: map[pgqueue.TaskID]bool{}}
+		b := &lineEnqueuer{app: a, client: c, defaults: o.given, replace: o.replace, progress: &progress{}, own: map[pgqueue.TaskID]time.Time{}}
 		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
-		err := b.run(ctx, in, failFast)
+		err := b.run(ctx, in, o.failFast)
 		b.progress.end()
+		b.losses.warn(a, b.noun())
+		if err == nil {
+			err = b.losses.warnOfOutdated(ctx, a, c)
+		}
 		switch {
 		case errors.Is(err, context.Canceled):
 			return fmt.Errorf("interrupted; %s", b.summary())
@@ -68,13 +78,14 @@ type abortedFileError struct {
 func (s abortedFileError) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.err) }
 func (s abortedFileError) Unwrap() error { return s.err }
 
-func (b *lineEnqueuer) summary() string {
-	noun := "line"
+func (b *lineEnqueuer) noun() string {
 	if b.record.Item > 0 {
-		noun = "item"
+		return "item"
 	}
-	return plural(b.lines, noun) + " tried: " + b.counts()
+	return "line"
 }
+
+func (b *lineEnqueuer) summary() string { return plural(b.lines, b.noun()) + " tried: " + b.counts() }
 
 func (b *lineEnqueuer) counts() string {
 	return fmt.Sprintf("%d created, %d reused, %d failed", b.created, b.reused, b.failed)
@@ -133,34 +144,51 @@ func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool,
 	if err != nil {
 		return true, b.reject(err)
 	}
-	receipt, err := b.send(ctx, r)
+	var from origin
+	if parsed[originField] != nil {
+		if err := json.Unmarshal(parsed[originField], &from); err != nil {
+			return true, b.reject(fmt.Errorf("origin: it is not as pgqueue export writes it: %w", err))
+		}
+	}
+	var receipt pgqueue.Receipt
+	switch {
+	case b.replace:
+		receipt, err = replaceOriginal(ctx, b.client, line, from)
+	case parsed[originField] != nil:
+		receipt, err = enqueue(ctx, b.client, r, parsed[originField])
+	default:
+		receipt, err = b.send(ctx, r)
+	}
 	switch {
 	case err == nil && receipt.Created():
 		b.created++
 	case err == nil:
 		b.reused++
-	case bulk.IsRejection(err):
+	case bulk.IsRejection(err), errors.Is(err, errNotReplaced):
 		return true, b.reject(err)
 	default:
 		b.lines--
 		return true, abortedFileError{b.record.Line, b.summary(), err}
 	}
+	b.losses.add(cmp.Or(b.record.Item, b.record.Line), r, from, receipt)
 	return false, b.app.printReceipt(b.record.Line, receipt)
 }
 
-// send enqueues a line's request. REUSE protects only the tasks that the file did not create. Among its own lines the type's setting
-// applies, so that the newest of several exported LATEST payloads wins.
+// send enqueues a line that has no origin. Schema 38 exported the tasks of a LATEST type as such lines, with REUSE, which therefore
+// protects only the payloads that the file did not write. Among its own lines the type's setting applies.
 func (b *lineEnqueuer) send(ctx context.Context, r pgqueue.Request) (pgqueue.Receipt, error) {
-	receipt, err := enqueue(ctx, b.client, r)
+	receipt, err := enqueue(ctx, b.client, r, nil)
 	if err != nil || !r.Reuse || r.Latest {
 		return receipt, err
 	}
-	if b.own[receipt.TaskID] {
-		r.Reuse = false
-		receipt, err = enqueue(ctx, b.client, r)
+	written := receipt.CreatedAt
+	if earlier, own := b.own[receipt.TaskID]; own {
+		// This payload is only just newer than the earlier line's, so the database keeps any that a producer has sent since.
+		r.Reuse, written = false, earlier.Add(time.Microsecond)
+		receipt, err = enqueue(ctx, b.client, r, fmt.Appendf(nil, `{"requested_at": %q}`, written.UTC().Format(time.RFC3339Nano)))
 	}
-	if err == nil && receipt.Created() {
-		b.own[receipt.TaskID] = true
+	if err == nil && receipt.Disposition != pgqueue.Reused {
+		b.own[receipt.TaskID] = written
 	}
 	return receipt, err
 }

@@ -23,9 +23,11 @@ are written in the order in which they would run.
 
 pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
 results, steps, signals, dependencies and window keys are not exported. An
-imported task expires when its original does. If its type is LATEST, it does not
-replace a payload that was pending before the import, unless it was exported
-while waiting for its predecessor.`,
+imported task expires when its original does. A line's field origin names its
+task. With it, an active key that the type takes from the payload follows your
+corrections, and of the LATEST payloads of a key, the newest wins.
+
+To repair tasks, correct the lines and import them with --replace-originals.`,
 		Example: `  pgqueue export --status FAILED --name send_invoice > failed.ndjson
   pgqueue export 1b2c3d4e | jq .payload
   pgqueue export --status READY | pgqueue enqueue --ndjson - --namespace test`,
@@ -69,6 +71,11 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 	if len(dropped) > 0 {
 		a.note("warning: not exported: " + dropped.String())
 	}
+	outdated, err := bulk.Outdated(ctx, c, ids)
+	if err != nil {
+		return err
+	}
+	a.warnOfOutdated(outdated)
 	p := &progress{}
 	if !isTerminal(a.out) {
 		p = a.newProgress(int64(total))

@@ -34,6 +34,13 @@ func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	a.note(fmt.Sprintf("warning: a failure task may have undone the work of %s. %s", plural(int64(w.Compensated), "task"), consequence))
 }
 
+// warnOfOutdated prints a warning if a repair repeats LATEST tasks that newer ones have overtaken.
+func (a *app) warnOfOutdated(tasks int) {
+	if tasks > 0 {
+		a.note("warning: the payload of " + plural(int64(tasks), "LATEST task") + " is outdated, and can overwrite the work of a newer task with the same key")
+	}
+}
+
 // warnOfFailureTasks prints a warning if the tasks to cancel or discard include failure tasks. A failure task is enqueued when another task
 // fails permanently, for example to issue a refund (see docs/guide/failures.md).
 func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {

@@ -247,6 +247,7 @@ func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, task
 	} else {
 		s.app.warnOfLoss(s.change)
 	}
+	s.app.warnOfOutdated(plan.Warnings.Outdated)
 	if s.warn != nil {
 		s.warn(plan.Warnings, tasks)
 	}

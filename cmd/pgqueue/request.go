@@ -18,6 +18,9 @@ import (
 // request holds the unparsed fields of one enqueue request, keyed by field name. They are read from a line of JSON or from flags.
 type request map[string]json.RawMessage
 
+// originField is the field of an exported line that names its task. It is no part of a pgqueue.Request; see pgqueue.Client.Import.
+const originField = "origin"
+
 // requestField describes one field of a request. name is the field's key in a line of JSON. With dashes instead of underscores, it is also
 // the name of the flag.
 type requestField struct {
@@ -129,10 +132,10 @@ func parseLine(line []byte) (request, error) {
 		}
 		seen[name] = true
 		i := slices.IndexFunc(requestFields, func(m requestField) bool { return m.name == name })
-		if i < 0 {
+		if i < 0 && name != originField {
 			return nil, unknownField(name)
 		}
-		if string(value) != "null" || requestFields[i].kind == kindJSON {
+		if string(value) != "null" || i >= 0 && requestFields[i].kind == kindJSON {
 			r[name] = value
 		}
 	}

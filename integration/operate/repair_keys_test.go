@@ -109,3 +109,103 @@ func TestQ14_RepairIsNoNewRequest(t *testing.T) {
 		},
 	})
 }
+
+func (q repairEnv) replaceAsIs(t *testing.T, id pgqueue.TaskID) pgqueue.TaskID {
+	t.Helper()
+	receipt, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{DiscardOriginal: true})
+	NoError(t, err)
+	return receipt.TaskID
+}
+
+func TestQ52_ReplacingCopiesShareOneTask(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const latest = `"active_key": "k", "on_duplicate": "LATEST", "max_attempts": 1`
+	replacing := pgqueue.CopyOptions{DiscardOriginal: true, JoinGroups: true}
+	versions := func(t *testing.T, q repairEnv, members ...string) (ids []pgqueue.TaskID) {
+		t.Helper()
+		for i, m := range members {
+			ids = append(ids, q.failedWith(t, fmt.Sprintf(`"payload": %d, %s`, i+1, m)))
+			q.Clock.Forward(t, time.Second)
+		}
+		return ids
+	}
+	// wantOnly runs the only task that is due.
+	wantOnly := func(t *testing.T, q repairEnv, payload string) {
+		t.Helper()
+		due := q.ClaimAllDue(t)
+		for _, task := range due {
+			if len(due) == 1 && Show(task.Payload) == payload {
+				q.Complete(t, q.Pool, task)
+				return
+			}
+		}
+		t.Fatalf("%s is due, want the payload %s", Show(due), payload)
+	}
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"in a sequence": func(t *testing.T, q repairEnv) {
+			const members = latest + `, "sequence_key": "s", "continue_sequence": true`
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 3, versions(t, q, members, members, members)...)
+			wantOnly(t, q, "3")
+		},
+		"a plain request is a duplicate": func(t *testing.T, q repairEnv) {
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 2, versions(t, q, latest, latest, `"active_key": "k", "max_attempts": 1`)...)
+			wantOnly(t, q, "2")
+		},
+		"behind an older one that runs": func(t *testing.T, q repairEnv) {
+			ids := versions(t, q, latest, latest, latest)
+			running := q.WantDue(t, q.replaceAsIs(t, ids[0]))[0]
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 2, ids[1:]...)
+			q.WantDue(t)
+			q.Complete(t, q.Pool, running)
+			wantOnly(t, q, "3")
+		},
+		"not over a newer one": func(t *testing.T, q repairEnv) {
+			ids := versions(t, q, latest, latest, latest)
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 1, ids[1])
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 1, ids[0], ids[2])
+			wantOnly(t, q, "3")
+		},
+		"with their dependent tasks": func(t *testing.T, q repairEnv) {
+			var ids []pgqueue.TaskID
+			for n := range 2 {
+				id := q.EnqueueItems(t, fmt.Sprintf(`[{"task_name": "send", "payload": %d, %s}, {"task_name": "next", "after": [1]}]`, n+1, latest))[0]
+				q.Fail(t, q.Pool, q.WantDue(t, id)[0], gen.TaskStatusFailed)
+				q.Clock.Forward(t, time.Second)
+				ids = append(ids, id)
+			}
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 2, ids...)
+			wantOnly(t, q, "2")
+			if released := len(q.ClaimAllDue(t)); released != 2 {
+				t.Errorf("%d dependent tasks have started, want 2", released)
+			}
+		},
+		"after all their failure tasks": func(t *testing.T, q repairEnv) {
+			q.run(t, q.Pool, "select pgqueue.declare_task('undo', namespace => $1::text)")
+			q.declareSend(t, "on_failure => 'undo'")
+			var ids []pgqueue.TaskID
+			var undoing []gen.ClaimedTask
+			for n := range 2 {
+				id := q.failedWith(t, fmt.Sprintf(`"payload": %d, %s`, n+1, latest))
+				ids, undoing = append(ids, id), append(undoing, q.WantDue(t, q.FailureTask(t, id))...)
+				q.Clock.Forward(t, time.Second)
+			}
+			applyAsPreviewed(t, q.Env, bulk.Copy(replacing), 2, ids...)
+			for _, task := range undoing {
+				q.WantDue(t)
+				q.Complete(t, q.Pool, task)
+				q.Wake(t) // maintenance follows a member that was running when it joined
+			}
+			wantOnly(t, q, "2")
+		},
+		"a locked holder is a race": func(t *testing.T, q repairEnv) {
+			ids := versions(t, q, latest, latest)
+			holder, locker := q.replaceAsIs(t, ids[0]), q.open(t)
+			q.run(t, locker, "select from pgqueue.task_live where namespace = $1::text and id = $2::uuid for update", holder)
+			_, err := gen.CopyTask(t.Context(), q.Pool, gen.CopyTaskParams{TaskID: ids[1], DiscardOriginal: new(true), Namespace: &q.NS})
+			WantInOutput(t, fmt.Sprint(err), "40001")
+			Exec(t, locker, "commit")
+			q.WantStatus(t, ids[1], gen.TaskStatusFailed)
+		},
+	})
+}

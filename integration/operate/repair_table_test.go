@@ -21,6 +21,7 @@ import (
 var copiedState = map[string]string{
 	"Type, payload, metadata and options":  "name queue priority max_attempts payload metadata policy",
 	"Active key":                           "lock_key active_key unique_lock.key unique_lock.task_id unique_lock.beside",
+	"LATEST, and the time of the request":  "requested_at",
 	"Resource, fairness and sequence keys": "resource_keys fairness_key lane sequence_key",
 	"Costs":                                "policy",
 	"Window key":                           "unique_window.key unique_window.task_id",
@@ -104,6 +105,9 @@ func TestQ42_TableCoversSchema(t *testing.T) {
 			for _, column := range kept {
 				query := fmt.Sprintf("select coalesce(%s::text, '') from pgqueue.task where id = $1::uuid", column)
 				value := func(id uuid.UUID) string { return Value[string](t, q.Pool, query, id) }
+				if column == "requested_at" { // see TestQ52_NewestPayloadWins
+					continue
+				}
 				if want := value(id); want == "" || value(copied) != want || value(imported) != want {
 					t.Errorf("%s is %q, in the copy %q, and in the import %q; want one value that is not null", column, want, value(copied), value(imported))
 				}

@@ -69,6 +69,8 @@ type Warnings struct {
 	// Superseded, Dependent, Compensated, Withdrawn and Expired are set only by the action Retry, which copies them from the fields of
 	// retry.Plan with the same names. They are documented there.
 	Superseded, Dependent, Compensated, Withdrawn, Expired int
+	// Outdated counts the LATEST tasks whose payload the action would run although a newer task has had their key.
+	Outdated int
 	// FailureTasks counts the failure tasks (see TaskOptions.OnFailure) that the action would cancel or discard.
 	FailureTasks int
 	// Dropped is set by Copy, and lists what the originals have and the copies would lack; see [Dropped].
@@ -120,6 +122,13 @@ func Prepare(ctx context.Context, c *pgqueue.Client, a Action, ids []pgqueue.Tas
 	}
 	if err := a.plan(ctx, p); err != nil {
 		return nil, err
+	}
+	if a.effect == revives || a.effect == resumes {
+		latest, err := readLatest(ctx, c, p.ids)
+		if err != nil {
+			return nil, err
+		}
+		p.Warnings.Outdated = latest.outdatedRetries()
 	}
 	return p, nil
 }

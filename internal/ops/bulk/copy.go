@@ -27,7 +27,7 @@ func Copy(options pgqueue.CopyOptions) Action {
 		if err != nil {
 			return err
 		}
-		c := &copying{Plan: p, options: options, repeated: map[pgqueue.TaskID]bool{}}
+		c := &copying{Plan: p, options: options, repeated: map[pgqueue.TaskID]bool{}, created: map[pgqueue.TaskID]bool{}}
 		p.each(c.copy)
 		return c.prepare(ctx)
 	}
@@ -37,6 +37,8 @@ func Copy(options pgqueue.CopyOptions) Action {
 		edit: &pgqueue.PayloadEdit{Payload: options.Payload, Patch: options.Patch, MergePatch: options.MergePatch},
 	}
 }
+
+const droppedReason = "this newer payload will not run, because the copy of an older task has its key"
 
 func (c *copying) copy(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 	if c.repeated[id] {
@@ -51,8 +53,11 @@ func (c *copying) copy(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 		if earlier := c.earlier[id]; earlier != nil && *earlier != receipt.TaskID {
 			r.EarlierCopyID = earlier
 		}
+		c.created[receipt.TaskID] = true
 	case receipt.TaskID == id:
 		r.Outcome, r.Reason = Unchanged, "the copy would be a duplicate of the original"
+	case c.created[receipt.TaskID]:
+		r.Outcome, r.Reason = Unchanged, droppedReason
 	default:
 		r.Outcome, r.Reason = Unchanged, "the copy exists, or another task has its key"
 		if receipt.DuplicateMatch == "" && !options.DiscardOriginal {
@@ -129,13 +134,22 @@ type copying struct {
 	earlier      map[pgqueue.TaskID]*pgqueue.TaskID
 	// repeated has the copies that an earlier run of this action made. Its filter finds them too, and copying them would double their work.
 	repeated map[pgqueue.TaskID]bool
+	// created has the copies that this run has made.
+	created map[pgqueue.TaskID]bool
+	latest  latestTasks
+	// forced is true if the options have on_duplicate, so that the payloads' times do not matter.
+	forced bool
 }
 
 // prepare sets the order, and what the preview needs: the tasks that would be refused, what the copies lack, and the consequences.
-func (c *copying) prepare(ctx context.Context) error {
+func (c *copying) prepare(ctx context.Context) (err error) {
 	c.ranks, c.joins = map[pgqueue.TaskID]int{}, map[pgqueue.TaskID]bool{}
 	c.failureTypes, c.earlier = map[pgqueue.TaskID]string{}, map[pgqueue.TaskID]*pgqueue.TaskID{}
-	ids, heads, err := enqueueOrder(ctx, c.client, c.ids)
+	if c.latest, err = readLatest(ctx, c.client, c.ids); err != nil {
+		return err
+	}
+	c.Warnings.Outdated = c.latest.outdatedCopies()
+	ids, heads, err := enqueueOrder(ctx, c.client, c.ids, c.latest)
 	if err == nil && c.options.DiscardOriginal {
 		err = explainCopies(ctx, c.client, slices.Collect(maps.Keys(heads)), &c.options, func(e pgqueue.CopyExplanation) {
 			if e.SequenceKey != nil && *e.SequenceKey == heads[e.TaskID] {
@@ -151,7 +165,7 @@ func (c *copying) prepare(ctx context.Context) error {
 	c.refusal = func(_ context.Context, t pgqueue.TaskSummary) (string, error) {
 		return cmp.Or(statusRefusal(c.action.From, t), c.unfit.reason(t.ID)), nil
 	}
-	c.play = func(ctx context.Context, r *rehearsed) error { return c.rehearseCopies(ctx, r, c.options) }
+	c.play = func(ctx context.Context, r *rehearsed) error { return c.rehearseCopies(ctx, r) }
 	return err
 }
 
@@ -162,6 +176,7 @@ func (c *copying) readOriginals(ctx context.Context, ids []pgqueue.TaskID) error
 			return fmt.Errorf("%w: the options of a copy: %w", pgqueue.ErrInvalidArgument, err)
 		}
 	}
+	c.forced = overrides["on_duplicate"] != nil && string(overrides["on_duplicate"]) != "null"
 	keepsExpiry := overrides["expires_at"] == nil && overrides["expires_after"] == nil
 	dropped := Dropped{}
 	err := explainCopies(ctx, c.client, ids, nil, func(e pgqueue.CopyExplanation) {

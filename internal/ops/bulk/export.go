@@ -18,11 +18,15 @@ const exportPageSize = 100
 // the tasks with enqueueOrder, and omits those that no longer exist. Each write to w consists of whole lines. progress, if not nil, is
 // called with the number of tasks written so far.
 func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.Writer, progress func(done int)) (written int, err error) {
-	if ids, _, err = enqueueOrder(ctx, c, ids); err != nil {
+	latest, err := readLatest(ctx, c, ids)
+	if err != nil {
+		return 0, err
+	}
+	if ids, _, err = enqueueOrder(ctx, c, ids, latest); err != nil {
 		return 0, err
 	}
 	for page := range slices.Chunk(ids, exportPageSize) {
-		tasks, err := c.ExportTasksKeepingNewer(ctx, page)
+		tasks, err := c.ExportTasksWithOrigin(ctx, page)
 		if err != nil {
 			return written, err
 		}

@@ -9,13 +9,16 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// enqueueOrder returns the order in which to enqueue copies of the tasks ids: oldest first, except that the tasks of each sequence are in
-// sequence order. Sorting by ID is not enough for this: IDs from the same millisecond are unordered, and a copy that has taken its
+// enqueueOrder returns the order in which to enqueue copies of the tasks ids: oldest first, except that the LATEST tasks of a key are in
+// the order of their payloads, and the tasks of each sequence in sequence order.
+// Sorting by ID is not enough for this: IDs from the same millisecond are unordered, and a copy that has taken its
 // original's position in a sequence has a newer ID than the tasks after it.
 //
 // heads has the sequence key of each task that has the turn, and is ahead of another of the tasks.
-func enqueueOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (_ []pgqueue.TaskID, heads map[pgqueue.TaskID]string, _ error) {
+func enqueueOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, latest latestTasks,
+) (_ []pgqueue.TaskID, heads map[pgqueue.TaskID]string, _ error) {
 	ids, heads = oldestFirst(ids), map[pgqueue.TaskID]string{}
+	latest.sort(ids)
 	keyOf := map[pgqueue.TaskID]string{}
 	numbers := map[pgqueue.TaskID]int64{}
 	sequences := map[string][]pgqueue.TaskID{}

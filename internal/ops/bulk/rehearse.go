@@ -3,6 +3,7 @@ package bulk
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -131,22 +132,22 @@ func (p *Plan) playRetries(ctx context.Context, r *rehearsed, rehearsal *waitgra
 	r.reordered = rehearsal.Reordered()
 }
 
-func (p *Plan) rehearseCopies(ctx context.Context, r *rehearsed, options pgqueue.CopyOptions) error {
-	if options.DiscardOriginal {
-		return p.rehearseReplacements(ctx, r, options)
+func (c *copying) rehearseCopies(ctx context.Context, r *rehearsed) error {
+	if c.options.DiscardOriginal {
+		return c.rehearseReplacements(ctx, r)
 	}
-	return explainCopies(ctx, p.client, p.rounds[0], &options, func(e pgqueue.CopyExplanation) {
+	return explainCopies(ctx, c.client, c.rounds[0], &c.options, func(e pgqueue.CopyExplanation) {
 		if e.Refusal != nil {
 			r.refused.add(e.TaskID, *e.Refusal)
 		}
 	})
 }
 
-func (p *Plan) rehearseReplacements(ctx context.Context, r *rehearsed, options pgqueue.CopyOptions) error {
+func (c *copying) rehearseReplacements(ctx context.Context, r *rehearsed) error {
 	var related []*waitgraph.Node
 	unfit := map[pgqueue.TaskID]bool{}
-	graph, err := waitgraph.Load(ctx, p.client, p.rounds[0], func(n *waitgraph.Node) error {
-		fit, err := p.acceptsNode(ctx, n)
+	graph, err := waitgraph.Load(ctx, c.client, c.rounds[0], func(n *waitgraph.Node) error {
+		fit, err := c.acceptsNode(ctx, n)
 		if !fit {
 			unfit[n.TaskID] = true
 		} else if n.Related() {
@@ -157,23 +158,23 @@ func (p *Plan) rehearseReplacements(ctx context.Context, r *rehearsed, options p
 	if err != nil {
 		return err
 	}
-	revivable, err := p.revivable(ctx, related)
+	revivable, err := c.revivable(ctx, related)
 	if err != nil {
 		return err
 	}
-	rehearsal, err := graph.Rehearse(ctx, p.client, revivable)
+	rehearsal, err := graph.Rehearse(ctx, c.client, revivable)
 	if err != nil {
 		return err
 	}
-	keys := copyKeys{taken: map[uuid.UUID]bool{}, replaced: map[pgqueue.TaskID]bool{}}
-	err = explainCopies(ctx, p.client, p.rounds[0], &options, func(e pgqueue.CopyExplanation) {
+	keys := copyKeys{copying: c, taken: map[uuid.UUID]time.Time{}, replaced: map[pgqueue.TaskID]bool{}}
+	err = explainCopies(ctx, c.client, c.rounds[0], &c.options, func(e pgqueue.CopyExplanation) {
 		switch {
 		case unfit[e.TaskID]:
 		case e.Refusal != nil:
 			r.refused.add(e.TaskID, *e.Refusal)
 		case !keys.free(e):
 			r.refused.add(e.TaskID, "another task or an earlier copy has the copy's key")
-		case !rehearsal.Replace(e.TaskID, e.SequenceKey, takesOver(options, e)):
+		case !rehearsal.Replace(e.TaskID, keys.sequence(e), takesOver(c.options, e)):
 			r.refused.add(e.TaskID, behindReason)
 		default:
 			keys.take(e)
@@ -185,18 +186,44 @@ func (p *Plan) rehearseReplacements(ctx context.Context, r *rehearsed, options p
 
 // copyKeys records the keys that the earlier copies of a plan have taken, and their originals, which hold none any more.
 type copyKeys struct {
-	taken    map[uuid.UUID]bool
+	*copying
+
+	// taken has the time of each key's payload. It is zero unless that is a LATEST payload which has kept its original's time.
+	taken    map[uuid.UUID]time.Time
 	replaced map[pgqueue.TaskID]bool
 }
 
+// latestCopy returns the original of a copy that is LATEST, whose active key is not among the explanation's.
+func (k copyKeys) latestCopy(e pgqueue.CopyExplanation) (pgqueue.LatestTask, bool) {
+	t, found := k.latest[e.TaskID]
+	return t, found && !slices.Contains(e.KeyHashes, t.KeyHash)
+}
+
 func (k copyKeys) free(e pgqueue.CopyExplanation) bool {
-	return !slices.ContainsFunc(e.KeyHashes, func(key uuid.UUID) bool { return k.taken[key] }) &&
+	if t, latest := k.latestCopy(e); latest && !k.forced {
+		if at, taken := k.taken[t.KeyHash]; taken && (at.IsZero() || !at.Before(t.RequestedAt)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(e.KeyHashes, func(key uuid.UUID) bool { _, taken := k.taken[key]; return taken }) &&
 		!slices.ContainsFunc(e.HolderIDs, func(id pgqueue.TaskID) bool { return !k.replaced[id] })
+}
+
+// sequence returns the sequence in which the copy takes a place. It takes none if it replaces the payload of an earlier copy.
+func (k copyKeys) sequence(e pgqueue.CopyExplanation) *string {
+	t, latest := k.latestCopy(e)
+	if _, taken := k.taken[t.KeyHash]; latest && taken {
+		return nil
+	}
+	return e.SequenceKey
 }
 
 func (k copyKeys) take(e pgqueue.CopyExplanation) {
 	k.replaced[e.TaskID] = true
 	for _, key := range e.KeyHashes {
-		k.taken[key] = true
+		k.taken[key] = time.Time{}
+	}
+	if t, latest := k.latestCopy(e); latest {
+		k.taken[t.KeyHash] = t.RequestedAt
 	}
 }
