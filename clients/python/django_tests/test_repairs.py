@@ -61,6 +61,11 @@ class Previews(AdminCase):
         self.assertNotContains(page, 'type="submit" class="default"')
         self.assertContains(self.act(action, task_id, confirmed=1), 'class="error"')
 
+    def test_retry_warns_of_a_newer_task_that_has_run(self) -> None:
+        old = end(enqueue(payload=10, active_key="price", on_duplicate="LATEST"))
+        new = end(enqueue(payload=12, active_key="price", on_duplicate="LATEST"), SUCCEED)
+        self.assert_announced("retry", [old], f"The newer task {new} has had the same key")
+
     def test_retry_warns_of_other_tasks_with_the_same_work(self) -> None:
         old, new = replaced()
         original, discarded, plain = end(enqueue()), end(enqueue()), end(enqueue())

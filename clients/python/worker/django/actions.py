@@ -33,6 +33,8 @@ SUCCESSORS = f"""{GIVEN} select t.id,
     (select h.task_id from pgqueue.pending_holder(t.name, t.active_key, t.namespace) h
         where t.active_key is not null) as key_holder
     from g, unnest(g.ids) i, lateral (select * from pgqueue.get_task(i, g.namespace) limit 1) t"""
+OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
+    where newer_id is not null"""
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
 RETRY = """select * from pgqueue.retry(%s::uuid, keep_order_with => nullif(%s::text[]::uuid[], '{}'),
     namespace => %s::text)"""
@@ -175,6 +177,10 @@ class Retry(Action):
     def _successors(self) -> dict[str, Row]:
         return {row["id"]: row for row in self._read(SUCCESSORS, self.accepted)}
 
+    @cached_property
+    def _newer(self) -> dict[str, str]:
+        return {row["task_id"]: row["newer_id"] for row in self._read(OUTDATED, self.accepted)}
+
     def _warnings(self, task: Row) -> Iterator[str]:
         if found := self._successors.get(task["task_id"]):
             if newer := found["superseded_by"]:
@@ -183,6 +189,8 @@ class Retry(Action):
                 yield f"It was copied to {', '.join(copies)}, so its work may be done twice."
             if found["key_holder"]:
                 yield same_key(found["key_holder"])
+            elif not newer and (latest := self._newer.get(task["task_id"])):
+                yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
         if task["failure_task_status"] == "READY":
             yield "A retry discards its failure task, which has not started."
 
