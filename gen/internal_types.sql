@@ -238,6 +238,13 @@ create type pgqueue._membership as (
 	task_id uuid
 );
 
+-- The field origin of an item of enqueue_many.
+create type pgqueue._origin as (
+	id uuid,
+	latest boolean,
+	requested_at timestamptz
+);
+
 -- A request to enqueue one task: the caller's arguments, and what _resolve adds to them.
 create type pgqueue._request as (
 	task_name text,
@@ -305,7 +312,9 @@ create type pgqueue._request as (
 	tick timestamptz,
 	resource_costs jsonb,
 	-- Set by _resolve if it has changed the spelling of a key: the request's own active key and window key; see _respell_keys.
-	own_spellings text[]
+	own_spellings text[],
+	-- Of a copy or an import of a LATEST task: the time of its payload. It replaces or follows only an older one.
+	requested_at timestamptz
 );
 
 -- Tasks that a claim wants to start, by resource key.

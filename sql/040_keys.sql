@@ -39,6 +39,7 @@ from (
 	left join pgqueue.task_type y on y.namespace = t.namespace and y.name = t.name and y.key_name is not null
 ) t
 left join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id;
+
 -- Repairs that keep the newest payload of a key.
 alter table pgqueue.task add column requested_at timestamptz;
 comment on column pgqueue.task.requested_at is

@@ -185,7 +185,7 @@ func TestD9_D10_EverySettingOfAType(t *testing.T) {
 		t.Helper()
 		Exec(t, e.Pool, inNamespace(e, call))
 		return Value[string](t, e.Pool, `with y as materialized (select * from pgqueue.task_type where namespace = $1::text and name = 'x')
-			select (to_jsonb(y) - 'declared_at')::text from y`, e.NS)
+			select (to_jsonb(y) - 'declared_at' - 'former_keys')::text from y`, e.NS)
 	}
 	Exec(t, e.Pool, inNamespace(e, "declare_task('undo')"))
 	Exec(t, e.Pool, inNamespace(e, "share_keys('x', 'undo')"))

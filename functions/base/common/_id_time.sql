@@ -2,6 +2,6 @@
 create or replace function pgqueue._id_time(p_id uuid)
 returns timestamptz
 language sql
-stable
+immutable
 parallel safe
-as $$ select to_timestamp(('x' || encode(substring(uuid_send(p_id) for 6), 'hex'))::bit(48)::bigint / 1000.0) $$;
+as $$ select to_timestamp(('x' || encode(substring(uuid_send(p_id) for 6), 'hex'))::bit(48)::bigint / float8 '1000') $$;

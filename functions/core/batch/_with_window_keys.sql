@@ -15,6 +15,7 @@ begin
 		end if;
 		r.window_key := p_window_keys[r.ordinal];
 		r.window_hash := pgqueue._window_key(v_key_names ->> r.task_name, r.window_key);
+		r.own_spellings := nullif(array[r.own_spellings[1], null], '{null,null}');
 		p_requests[r.ordinal] := r;
 	end loop;
 	return p_requests;

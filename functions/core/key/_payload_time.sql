@@ -12,7 +12,6 @@ immutable
 parallel safe
 as $$
 select coalesce(p_requested_at,
-	case when p_generation <> p_id and get_byte(uuid_send(p_generation), 6) / 16 = 7 then
-		to_timestamp(('x' || encode(substring(uuid_send(p_generation) for 6), 'hex'))::bit(48)::bigint / float8 '1000') end,
+	case when p_generation <> p_id and get_byte(uuid_send(p_generation), 6) / 16 = 7 then pgqueue._id_time(p_generation) end,
 	p_created_at)
 $$;

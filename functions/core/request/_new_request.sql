@@ -73,5 +73,5 @@ select row(p_task_name, p_payload, p_queue, p_priority, p_run_after, p_delay, p_
 	p_backoff, p_max_backoff, p_timeout, p_lease, p_resource_keys, p_metadata, p_scheduled_at, p_on_duplicate, p_delay_at_most, p_group_id,
 	p_grouped, null, p_unique, p_ordinal, null, p_error_receipt, p_fairness_key, null, null, null, null, null, null, null,
 	p_sequence_key, p_continue_sequence,
-	p_expires_at, p_expires_after, p_window_key_only, null, p_resource_costs, null)::pgqueue._request
+	p_expires_at, p_expires_after, p_window_key_only, null, p_resource_costs, null, null)::pgqueue._request
 $$;

@@ -1,5 +1,5 @@
 -- Builds the request for a copy of a task, and returns it resolved (see _resolve). It has a refusal if it is invalid or the copy would
--- already have expired. The function reads no table.
+-- already have expired. It reads only what _resolve does.
 -- p_original: the task, as _task_requests returns it. p_type, p_new_type: its type and the copy's.
 -- p_payload, p_patch, p_merge, p_options: the arguments of copy_task, which have passed _check_copy_arguments.
 -- If the original or the copy's type is LATEST, and p_options has no on_duplicate, the request has the original's time in requested_at.
