@@ -3756,8 +3756,8 @@ type EnqueueManyParams struct {
 //
 // An item with the field origin, from export_tasks, repeats an earlier task. An active key that its type takes from the payload
 // follows a corrected payload. If the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one
-// import pass. A LATEST payload replaces or follows only an older one, unless the item has on_duplicate LATEST. The work of a
-// REUSED item does not run again.
+// import pass. A LATEST payload replaces or follows only an older one, unless the item's on_duplicate has been changed since
+// the export. The work of a REUSED item does not run again.
 //
 // group_id: an open group that all the tasks join.
 //
@@ -3975,7 +3975,7 @@ type ExplainLatestParams struct {
 // Returns those of the tasks whose request or type is LATEST, oldest payload first, and tells whether a newer task has had the
 // same active key. Retrying or copying such a task would run an outdated payload.
 //
-// It searches the pending tasks, up to 1000 archived ones of each key, and up to 5000 that await archiving. A pruned task is
+// It searches the pending tasks, the 20 last archived ones of each key, and up to 5000 that await archiving. A pruned task is
 // not found.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
@@ -4100,9 +4100,9 @@ func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplana
 type ExportTasksParams struct {
 	TaskIDs []uuid.UUID
 
-	Namespace  *string
-	KeepNewer  *bool
-	WithOrigin *bool
+	Namespace *string
+	KeepNewer *bool
+	Origins   *string
 }
 
 // ExportTasks calls pgqueue.export_tasks.
@@ -4115,9 +4115,9 @@ type ExportTasksParams struct {
 // keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending
 // payload; default false.
 //
-// with_origin: if true, each item has the field origin, which names its task and, for a LATEST one, the time of its payload, in
-// place of on_duplicate LATEST. Pass it for a repair: a corrected item then runs whatever keys its type takes from the payload,
-// and the newest LATEST payload of a key wins; see enqueue_many. Default false.
+// origins: which items get the field origin, which names their task: 'all', as replace_originals requires, or 'needed' for
+// LATEST tasks and types that take a key from the payload; default none. With it, a corrected item runs however its keys are
+// declared, and the newest LATEST payload of a key wins; see enqueue_many.
 //
 // task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
 func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
@@ -4125,7 +4125,7 @@ func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTas
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "keep_newer", "boolean", p.KeepNewer)
-	optional(&a, "with_origin", "boolean", p.WithOrigin)
+	optional(&a, "origins", "text", p.Origins)
 	return many(ctx, db, exportedTaskColumns, "pgqueue.export_tasks", &a, exportedTaskTargets)
 }
 
@@ -6140,6 +6140,31 @@ func RenewLease(ctx context.Context, db DB, p RenewLeaseParams) (LeaseRenewal, e
 	a.add("lease_id", "uuid", p.LeaseID)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, leaseRenewalColumns, "pgqueue.renew_lease", &a, leaseRenewalTargets)
+}
+
+// ReplaceOriginalsParams are the arguments of pgqueue.replace_originals, which [ReplaceOriginals] describes. Nil fields are
+// omitted, so the function's defaults apply.
+type ReplaceOriginalsParams struct {
+	Items json.RawMessage
+
+	Namespace *string
+}
+
+// ReplaceOriginals calls pgqueue.replace_originals.
+//
+// Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would
+// not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending.
+//
+// items: up to 250000, from export_tasks with origins => 'all'. Several may have the same origin. Each original must be in a
+// state that discard accepts, and must not have got a newer LATEST payload since the export. namespace: default 'default'.
+//
+// Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original cannot be
+// discarded, or an item is a duplicate or has expired.
+func ReplaceOriginals(ctx context.Context, db DB, p ReplaceOriginalsParams) ([]Receipt, error) {
+	var a args
+	a.add("items", "jsonb", p.Items)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, receiptColumns, "pgqueue.replace_originals", &a, receiptTargets)
 }
 
 // ReplaceSignalParams are the arguments of pgqueue.replace_signal, which [ReplaceSignal] describes. Nil fields are omitted, so

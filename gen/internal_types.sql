@@ -238,11 +238,12 @@ create type pgqueue._membership as (
 	task_id uuid
 );
 
--- The field origin of an item of enqueue_many.
+-- The field origin of an item of enqueue_many. on_duplicate is the one that the item was exported with.
 create type pgqueue._origin as (
 	id uuid,
 	latest boolean,
-	requested_at timestamptz
+	requested_at timestamptz,
+	on_duplicate text
 );
 
 -- A request to enqueue one task: the caller's arguments, and what _resolve adds to them.

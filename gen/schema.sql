@@ -1889,7 +1889,7 @@ create function pgqueue.export_tasks(
 	task_ids uuid[],
 	namespace text default null,
 	keep_newer boolean default null,
-	with_origin boolean default null
+	origins text default null
 ) returns setof pgqueue.exported_task;
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
@@ -2443,6 +2443,10 @@ create function pgqueue.renew_grants() returns integer;
 -- renewed is false, the lease was reaped or closed, and the worker should stop its tasks because their outcomes would be rejected.
 -- cancelled lists running tasks with a cancellation request and, for one lease length, tasks cancelled by force.
 create function pgqueue.renew_lease(lease_id uuid, namespace text default null) returns pgqueue.lease_renewal;
+
+-- Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would not run, it
+-- raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending.
+create function pgqueue.replace_originals(items jsonb, namespace text default null) returns setof pgqueue.receipt;
 
 -- Sends a signal in place of an earlier one or its timeout, if any. Returns false if the task has this value already. The handler receives
 -- the new value when it next runs, and does not repeat its saved steps. A task that waits for the signal becomes due; an unsuccessful one

@@ -38,7 +38,7 @@ var rolesMatrix = map[string]string{
 	"get_expiry": "--RA", "count_expired": "--RA", "list_past_expiry": "--RA", "explain_latest": "--RA", "list_sequence_positions": "--RA",
 	"list_waits": "--RA", "list_wait_states": "--RA", "discard_many": "---A",
 
-	"change_tasks": "---A", "copy_task": "---A", "edit_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",
+	"change_tasks": "---A", "copy_task": "---A", "replace_originals": "---A", "edit_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",
 	"delete_signal": "---A", "replace_signal": "---A", "delete_step": "---A",
 	"list_payloads": "--RA",
 	"list_pauses":   "--RA", "list_copies": "--RA", "export_tasks": "--RA", "explain_copies": "--RA", "explain_edits": "--RA", "scope_warning": "--RA", "explain_signal": "P-RA",

@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -92,29 +93,27 @@ func (c *Client) ExportTasksKeepingNewer(ctx context.Context, ids []TaskID) ([]E
 	})
 }
 
-// ExportTasksWithOrigin is like [Client.ExportTasksKeepingNewer], and each item also has the field origin. With it, a corrected item runs
-// whatever keys its type takes from the payload, and the newest LATEST payload of a key wins. See pgqueue.export_tasks.
-func (c *Client) ExportTasksWithOrigin(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {
-	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) {
-		return gen.ExportTasks(ctx, db, gen.ExportTasksParams{TaskIDs: ids, KeepNewer: new(true), WithOrigin: new(true), Namespace: &c.namespace})
-	})
+// ExportTasksWithOrigin is like [Client.ExportTasksKeepingNewer], and adds the field origin to the items that need it, or to all. With it,
+// a corrected item runs whatever keys its type takes from the payload, and the newest LATEST payload of a key wins. See
+// pgqueue.export_tasks.
+func (c *Client) ExportTasksWithOrigin(ctx context.Context, ids []TaskID, all bool) ([]ExportedTask, error) {
+	p := gen.ExportTasksParams{TaskIDs: ids, KeepNewer: new(true), Origins: new("needed"), Namespace: &c.namespace}
+	if all {
+		p.Origins = new("all")
+	}
+	return call(ctx, c, func(db gen.DB) ([]ExportedTask, error) { return gen.ExportTasks(ctx, db, p) })
 }
 
 // Import is like [Client.Enqueue], for a request that repeats an exported task. The argument origin is that field of an item from
 // [Client.ExportTasksWithOrigin]. See pgqueue.enqueue_many for its effects.
 func (c *Client) Import(ctx context.Context, r Request, origin json.RawMessage) (Receipt, error) {
-	if err := checkJSON("origin", origin); err != nil {
-		return Receipt{}, err
-	}
 	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
-		item, err := c.codec.encodeRequest(r).item()
+		items, err := c.importedItems([]Request{r}, []json.RawMessage{origin})
 		if err != nil {
 			return Receipt{}, err
 		}
-		item["origin"] = origin
-		p := gen.EnqueueManyParams{ContinueOnConflict: new(true), Wait: new(!r.NoWait), GroupID: optional(r.GroupID), Namespace: &c.namespace}
-		if p.Items, err = json.Marshal([]any{item}); err != nil {
-			return Receipt{}, err
+		p := gen.EnqueueManyParams{
+			Items: items, ContinueOnConflict: new(true), Wait: new(!r.NoWait), GroupID: optional(r.GroupID), Namespace: &c.namespace,
 		}
 		receipts, err := call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueMany(ctx, db, p) })
 		if err != nil {
@@ -122,6 +121,43 @@ func (c *Client) Import(ctx context.Context, r Request, origin json.RawMessage) 
 		}
 		return receiptOrError(receipts[0], nil)
 	})
+}
+
+// ReplaceOriginals discards the tasks that origins name, and imports the requests, each with the origin at its index. If any of them would
+// not run, it changes nothing and returns an error. It does not wait for keys, so repeat it after [ErrRace]. See pgqueue.replace_originals.
+func (c *Client) ReplaceOriginals(ctx context.Context, requests []Request, origins []json.RawMessage) ([]Receipt, error) {
+	if len(origins) != len(requests) {
+		return nil, invalidArgument("each request needs one origin")
+	}
+	items, err := c.importedItems(requests, origins)
+	if err != nil {
+		return nil, err
+	}
+	found, err := auditedCall(ctx, c, func(db gen.DB) ([]gen.Receipt, error) {
+		return gen.ReplaceOriginals(ctx, db, gen.ReplaceOriginalsParams{Items: items, Namespace: &c.namespace})
+	})
+	if err != nil {
+		return nil, err
+	}
+	receipts := make([]Receipt, len(found))
+	for i, g := range found {
+		if receipts[i], err = receiptOrError(g, nil); err != nil {
+			return nil, err
+		}
+	}
+	return receipts, nil
+}
+
+func (c *Client) importedItems(requests []Request, origins []json.RawMessage) (json.RawMessage, error) {
+	items := make([]map[string]any, len(requests))
+	for i, r := range requests {
+		item, err := c.codec.encodeRequest(r).item()
+		if err = cmp.Or(err, checkJSON("origin", origins[i])); err != nil {
+			return nil, err
+		}
+		item["origin"], items[i] = origins[i], item
+	}
+	return json.Marshal(items)
 }
 
 // ExplainLatest returns those of the tasks whose request or type is LATEST, and tells whether a newer task has had the same active key. See

@@ -49,8 +49,8 @@ alter type pgqueue._request add attribute requested_at timestamptz;
 comment on column pgqueue._request.requested_at is
 'Of a copy or an import of a LATEST task: the time of its payload. It replaces or follows only an older one.';
 
-create type pgqueue._origin as (id uuid, latest boolean, requested_at timestamptz);
-comment on type pgqueue._origin is 'The field origin of an item of enqueue_many.';
+create type pgqueue._origin as (id uuid, latest boolean, requested_at timestamptz, on_duplicate text);
+comment on type pgqueue._origin is 'The field origin of an item of enqueue_many. on_duplicate is the one that the item was exported with.';
 
 create type pgqueue.latest_task as (
 	task_id uuid,

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,10 +47,9 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 --fail-fast is set. The exit code is 1 if any line failed. A warning on stderr
 counts the lines that will not run, such as REUSED ones.
 
-With --replace-originals, the lines must come from pgqueue export. Each replaces
-its task by a copy with the line's corrections, as pgqueue copy does. A line
-that would not run fails, and its task stays as it is. If the task has a copy
-already, the line is REUSED with the match COPY.`
+With --replace-originals, the lines must come from pgqueue export --with-origin.
+One transaction discards their tasks and enqueues them. If any line would not
+run, nothing changes, and the exit code is 1.`
 
 // enqueueOptions holds the flags of pgqueue enqueue.
 type enqueueOptions struct {
@@ -102,7 +100,7 @@ func newEnqueueCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.file, "ndjson", "", "enqueue a task for each line or array item of this `file`, or of stdin (-)")
 	complete(cmd, "queue", a.queueNames)
 	flags.BoolVar(&o.failFast, "fail-fast", false, "with --ndjson, stop at the first line that fails")
-	flags.BoolVar(&o.replace, "replace-originals", false, "with --ndjson, discard the task that a line was exported from if the line will run")
+	flags.BoolVar(&o.replace, "replace-originals", false, "with --ndjson, discard the exported tasks too, if all lines will run")
 	return cmd
 }
 
@@ -158,8 +156,8 @@ func (a *app) runEnqueue(cmd *cobra.Command, o enqueueOptions) error {
 	if o.file == "" && cmd.Flags().Changed("ndjson") {
 		return usagef("--ndjson needs the name of a file, or -")
 	}
-	if o.replace && (o.file == "" || len(o.given) > 0) {
-		return usagef("--replace-originals requires --ndjson, and takes no TASK or defaults")
+	if o.replace && o.file == "" {
+		return usagef("--replace-originals requires --ndjson")
 	}
 	if o.file != "" {
 		return a.enqueueLines(cmd.Context(), o)
@@ -240,22 +238,32 @@ func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 	})
 }
 
-// enqueue enqueues a request, making up to 10 attempts while the error is ErrRace. It does not retry a request with NoWait, because that
-// option asks for an immediate error instead of a wait. origin is nil unless the request repeats an exported task.
+// enqueue enqueues a request, and repeats that after ErrRace. It does not retry a request with NoWait, because that option asks for an
+// immediate error instead of a wait. origin is nil unless the request repeats an exported task.
 func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request, origin json.RawMessage) (pgqueue.Receipt, error) {
-	const tries = 10
-	send := c.Enqueue
-	if origin != nil {
-		send = func(ctx context.Context, r pgqueue.Request) (pgqueue.Receipt, error) { return c.Import(ctx, r, origin) }
+	send := func() (pgqueue.Receipt, error) {
+		if origin != nil {
+			return c.Import(ctx, r, origin)
+		}
+		return c.Enqueue(ctx, r)
 	}
+	if r.NoWait {
+		return send()
+	}
+	return retryRaces(ctx, send)
+}
+
+// retryRaces makes up to 10 attempts while the error is ErrRace.
+func retryRaces[T any](ctx context.Context, send func() (T, error)) (T, error) {
+	const tries = 10
 	for try := 1; ; try++ {
-		receipt, err := send(ctx, r)
-		if !errors.Is(err, pgqueue.ErrRace) || r.NoWait || try == tries {
-			return receipt, err
+		result, err := send()
+		if !errors.Is(err, pgqueue.ErrRace) || try == tries {
+			return result, err
 		}
 		select {
 		case <-ctx.Done():
-			return receipt, ctx.Err()
+			return result, ctx.Err()
 		case <-time.After(time.Duration(try) * 10 * time.Millisecond):
 		}
 	}
@@ -283,7 +291,6 @@ func (a *app) printReceipt(line int, r pgqueue.Receipt) error {
 	if r.PolicyDrift {
 		status += " POLICY_DRIFT"
 	}
-	match := cmp.Or(string(r.DuplicateMatch), "COPY") // --replace-originals has found the line's copy
-	a.printf("%s %s %s %s\n", r.Disposition, r.TaskID, match, status)
+	a.printf("%s %s %s %s\n", r.Disposition, r.TaskID, r.DuplicateMatch, status)
 	return nil
 }

@@ -29,6 +29,9 @@ type lineEnqueuer struct {
 	losses                  losses
 	// own has the time of the payload of each task that a line with on_duplicate REUSE and no origin has created.
 	own map[pgqueue.TaskID]time.Time
+	// repeats counts the lines that were made from each LATEST task.
+	repeats      map[pgqueue.TaskID]int
+	replacements []parsedLine
 }
 
 func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
@@ -45,12 +48,18 @@ func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 		}
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
-		b := &lineEnqueuer{app: a, client: c, defaults: o.given, replace: o.replace, progress: &progress{}, own: map[pgqueue.TaskID]time.Time{}}
+		b := &lineEnqueuer{
+			app: a, client: c, defaults: o.given, replace: o.replace, progress: &progress{},
+			own: map[pgqueue.TaskID]time.Time{}, repeats: map[pgqueue.TaskID]int{},
+		}
 		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
 		err := b.run(ctx, in, o.failFast)
 		b.progress.end()
+		if err == nil && b.replace {
+			err = b.replaceOriginals(ctx)
+		}
 		b.losses.warn(a, b.noun())
 		if err == nil {
 			err = b.losses.warnOfOutdated(ctx, a, c)
@@ -150,28 +159,54 @@ func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool,
 			return true, b.reject(fmt.Errorf("origin: it is not as pgqueue export writes it: %w", err))
 		}
 	}
+	accepted := parsedLine{b.record.Line, cmp.Or(b.record.Item, b.record.Line), r, from}
+	if b.replace {
+		if from.ID == (pgqueue.TaskID{}) {
+			return true, b.reject(errNoOrigin)
+		}
+		b.replacements = append(b.replacements, accepted)
+		return false, nil
+	}
 	var receipt pgqueue.Receipt
-	switch {
-	case b.replace:
-		receipt, err = replaceOriginal(ctx, b.client, line, from)
-	case parsed[originField] != nil:
-		receipt, err = enqueue(ctx, b.client, r, parsed[originField])
-	default:
+	if parsed[originField] != nil {
+		receipt, err = b.sendExported(ctx, r, from)
+	} else {
 		receipt, err = b.send(ctx, r)
 	}
 	switch {
-	case err == nil && receipt.Created():
-		b.created++
 	case err == nil:
-		b.reused++
-	case bulk.IsRejection(err), errors.Is(err, errNotReplaced):
+		return false, b.accept(accepted, receipt)
+	case bulk.IsRejection(err):
 		return true, b.reject(err)
 	default:
 		b.lines--
 		return true, abortedFileError{b.record.Line, b.summary(), err}
 	}
-	b.losses.add(cmp.Or(b.record.Item, b.record.Line), r, from, receipt)
-	return false, b.app.printReceipt(b.record.Line, receipt)
+}
+
+// accept counts a line that the database has accepted, and prints its receipt.
+func (b *lineEnqueuer) accept(l parsedLine, receipt pgqueue.Receipt) error {
+	if receipt.Created() {
+		b.created++
+	} else {
+		b.reused++
+	}
+	b.losses.add(l.number, l.request, l.from, receipt)
+	return b.app.printReceipt(l.line, receipt)
+}
+
+// sendExported enqueues a line that has an origin. As in one call of enqueue_many, a later line that was made from the same LATEST task
+// counts as newer.
+func (b *lineEnqueuer) sendExported(ctx context.Context, r pgqueue.Request, from origin) (pgqueue.Receipt, error) {
+	if !from.RequestedAt.IsZero() {
+		from.RequestedAt = from.RequestedAt.Add(time.Duration(b.repeats[from.ID]) * time.Microsecond)
+		b.repeats[from.ID]++
+	}
+	text, err := json.Marshal(from)
+	if err != nil {
+		return pgqueue.Receipt{}, err
+	}
+	return enqueue(ctx, b.client, r, text)
 }
 
 // send enqueues a line that has no origin. Schema 38 exported the tasks of a LATEST type as such lines, with REUSE, which therefore

@@ -20,7 +20,6 @@ const (
 	earlierLine
 	newerPayload
 	otherTask
-	copiedBefore
 	expiredLine
 )
 
@@ -29,7 +28,6 @@ var lossTexts = [...]string{
 	earlierLine:  "the key was taken earlier in the import, so the earlier payload runs instead",
 	newerPayload: "the key's pending task has a payload that is at least as new",
 	otherTask:    "another task has the key",
-	copiedBefore: "the original has a copy already",
 	expiredLine:  "the expiry has passed",
 }
 
@@ -61,8 +59,6 @@ func (l *losses) add(number int, r pgqueue.Request, from origin, receipt pgqueue
 		cause = expiredLine
 	case !reused:
 		return
-	case receipt.DuplicateMatch == "":
-		cause = copiedBefore
 	case receipt.DuplicateMatch == pgqueue.MatchWindow && unsuccessful(receipt.Status):
 		cause = failedWindow
 	case from.Latest && receipt.DuplicateMatch == pgqueue.MatchActive:

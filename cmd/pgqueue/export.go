@@ -13,6 +13,7 @@ import (
 
 func newExportCommand(a *app) *cobra.Command {
 	var filter filterFlags
+	var withOrigin bool
 	cmd := &cobra.Command{
 		Use:   "export [ID...]",
 		Short: "Write tasks in the format that enqueue reads",
@@ -23,11 +24,12 @@ are written in the order in which they would run.
 
 pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
 results, steps, signals, dependencies and window keys are not exported. An
-imported task expires when its original does. A line's field origin names its
-task. With it, an active key that the type takes from the payload follows your
-corrections, and of the LATEST payloads of a key, the newest wins.
+imported task expires when its original does. The field origin names the task
+of a line that is LATEST, or whose type takes a key from the payload. With it,
+the key follows your corrections, and the newest LATEST payload of a key wins.
 
-To repair tasks, correct the lines and import them with --replace-originals.`,
+To repair tasks, export them with --with-origin, correct the lines, and import
+them with --replace-originals.`,
 		Example: `  pgqueue export --status FAILED --name send_invoice > failed.ndjson
   pgqueue export 1b2c3d4e | jq .payload
   pgqueue export --status READY | pgqueue enqueue --ndjson - --namespace test`,
@@ -41,14 +43,15 @@ To repair tasks, correct the lines and import them with --replace-originals.`,
 			if err := checkIDs(args); err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.export(cmd.Context(), c, args, &filter) })
+			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.export(cmd.Context(), c, args, &filter, withOrigin) })
 		},
 	}
 	a.addFilter(cmd, &filter)
+	cmd.Flags().BoolVar(&withOrigin, "with-origin", false, "name the task in every line, for enqueue --replace-originals")
 	return cmd
 }
 
-func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flags *filterFlags) error {
+func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flags *filterFlags, withOrigin bool) error {
 	ids, err := expandIDs(ctx, c, args)
 	if err == nil && len(args) == 0 {
 		var filter pgqueue.TaskFilter
@@ -71,16 +74,12 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 	if len(dropped) > 0 {
 		a.note("warning: not exported: " + dropped.String())
 	}
-	outdated, err := bulk.Outdated(ctx, c, ids)
-	if err != nil {
-		return err
-	}
-	a.warnOfOutdated(outdated)
 	p := &progress{}
 	if !isTerminal(a.out) {
 		p = a.newProgress(int64(total))
 	}
-	written, err := bulk.Export(ctx, c, ids, a.out, func(done int) { p.show(fmt.Sprintf("%d of %d tasks", done, total), int64(done)) })
+	show := func(done int) { p.show(fmt.Sprintf("%d of %d tasks", done, total), int64(done)) }
+	written, err := bulk.Export(ctx, c, ids, withOrigin, a.out, show)
 	p.end()
 	switch missing := plural(int64(total-written), "task"); {
 	case err != nil:

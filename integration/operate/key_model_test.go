@@ -284,8 +284,11 @@ func (h *keyHistory) copy(t *testing.T, s *keySubject) {
 
 func (h *keyHistory) exportAndImport(t *testing.T, s *keySubject) {
 	h.repair(t, s, func() {
-		lines := h.command(t, "", "export", "--name", "index", "--status", "FAILED")
-		h.command(t, "", "discard", "--name", "index", "--status", "FAILED", "--yes")
-		h.command(t, strings.ReplaceAll(lines, `"german"`, `"de"`), "enqueue", "--ndjson", "-")
+		atOnce := h.random.IntN(2) == 0
+		lines := h.command(t, "", "export", "--name", "index", "--status", "FAILED", fmt.Sprint("--with-origin=", atOnce))
+		if !atOnce {
+			h.command(t, "", "discard", "--name", "index", "--status", "FAILED", "--yes")
+		}
+		h.command(t, strings.ReplaceAll(lines, `"german"`, `"de"`), "enqueue", "--ndjson", "-", fmt.Sprint("--replace-originals=", atOnce))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	osexec "os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -137,20 +138,21 @@ func TestQ51_CorrectedExportRunsOnce(t *testing.T) {
 				}
 				original := q.send(1, key.members).ID
 				q.failAll()
-				lines := corrected(q.run("", "export --status FAILED"))
+				export := "export --status FAILED --with-origin=" + strconv.FormatBool(way == "replace")
+				lines := corrected(q.run("", export))
 				if way != "replace" {
 					q.Discard(t, q.Pool, original)
 				}
 				load(q, lines)
-				load(q, lines)
+				importers["import"](q, lines)
 
 				// The corrected task fails too, and is repaired in the same way.
 				q.failAll()
-				again := strings.ReplaceAll(q.run("", "export --status FAILED"), `"unit":"EUR"`, `"unit":"GBP"`)
+				again := strings.ReplaceAll(q.run("", export), `"unit":"EUR"`, `"unit":"GBP"`)
 				load(q, again)
 				q.wantRuns("1GBP")
 				if key.window {
-					load(q, lines+again)
+					importers["import"](q, lines+again)
 					if q.send(1, key.members).ID != original {
 						t.Error("the window no longer answers the producer")
 					}
@@ -173,7 +175,7 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 			q.says(0, "1 line will not run (line 1): another task has the key", lines, importLines)
 			q.wantRuns("1euro")
 			q.says(0, "1 line will not run", lines, importLines)
-			WantInOutput(q.t, q.says(1, "1 failed", lines, replaceLines), "has succeeded")
+			q.says(1, "SUCCESSFUL", lines, replaceLines)
 			q.wantRuns("")
 		},
 		"copied, and then imported": func(q importEnv) {
@@ -181,7 +183,7 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 			lines := corrected(q.run("", "export"))
 			q.run("", "copy --name send --yes")
 			q.says(0, "will not run", lines, importLines)
-			WantInOutput(q.t, q.says(0, "has a copy already", lines, replaceLines), "COPY READY")
+			q.says(1, "DISCARDED", lines, replaceLines)
 			q.wantRuns("1euro")
 		},
 		"imported, and then copied": func(q importEnv) {
@@ -189,7 +191,7 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 			lines := corrected(q.run("", "export"))
 			q.run(lines, importLines)
 			q.wantRuns("1EUR")
-			q.says(1, "1 failed", lines, replaceLines)
+			q.says(1, "would not run", lines, replaceLines)
 			q.run("", "copy --name send --keep-original --yes")
 			q.wantRuns("")
 		},
@@ -204,7 +206,7 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 		"a file of schema 38": func(q importEnv) {
 			q.failVersions(1, "")
 			q.says(0, "belongs to a task that was not successful", fromSchema38(q.run("", "export")), importLines)
-			WantInOutput(q.t, q.says(1, "1 failed", fromSchema38(q.run("", "export")), replaceLines), "no origin")
+			WantInOutput(q.t, q.says(1, "nothing was changed", fromSchema38(q.run("", "export")), replaceLines), "no origin")
 		},
 		"another namespace": func(q importEnv) {
 			q.send(1, `, "active_key": "k"`)
@@ -222,9 +224,11 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 		"a line that fails keeps its original": func(q importEnv) {
 			id := q.send(1, `, "sequence_key": "s"`).ID
 			lines := corrected(q.run("", "export"))
-			q.says(1, "1 failed", strings.Replace(lines, `"id":"a:1",`, "", 1), replaceLines)
+			q.says(1, "item 2: uniqueness_required", lines+strings.Replace(lines, `"id":"a:1",`, "", 1), replaceLines)
+			q.says(1, "item 2: it would not run, because an earlier item has its key; 1 more", lines+lines+lines, replaceLines)
+			q.says(1, "its expiry has passed", strings.Replace(lines, "{", `{"expires_at":"2001-01-01T00:00:00Z",`, 1), replaceLines)
 			q.WantStatus(q.t, id, gen.TaskStatusReady)
-			q.run(strings.Replace(lines, `"priority":0`, `"priority":7`, 1), replaceLines)
+			q.run(strings.Replace(lines, `"priority":0`, `"priority":"7"`, 1), replaceLines)
 			WantInOutput(q.t, q.run("", "export --status READY"), `"priority":7`, `"sequence_key":"s"`)
 			q.wantRuns("1EUR")
 		},
@@ -236,6 +240,32 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { test(newImportEnv(t, cli, e, webhook)) })
 	}
+}
+
+// Q51: a halted sequence goes on only with all its tasks corrected, and a task that a worker has taken is not replaced.
+func TestQ51_OriginalsAreReplacedTogether(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	q := newImportEnv(t, cli, e, "")
+	for version := range 3 {
+		q.send(version+1, `, "sequence_key": "s"`)
+	}
+	q.failAll()
+	other := q.send(4, "").ID
+	if lines := q.run("", "export"); strings.Contains(lines, "origin") {
+		t.Errorf("these lines need no origin: %s", lines)
+	}
+	lines := corrected(q.run("", "export --with-origin"))
+	running := q.ClaimAllDue(t)[other]
+	q.says(1, "RUNNING", lines, replaceLines)
+	q.Complete(t, q.Pool, running)
+	q.wantRuns("")
+	lines = lines[:strings.LastIndex(strings.TrimSpace(lines), "\n")+1]
+	q.run(lines, replaceLines)
+	q.says(1, "DISCARDED", lines, replaceLines)
+	q.Wake(t)
+	q.wantRuns("1EUR 2EUR 3EUR")
 }
 
 func TestQ52_NewestPayloadWins(t *testing.T) {
@@ -270,6 +300,23 @@ func TestQ52_NewestPayloadWins(t *testing.T) {
 			q.says(0, "at least as new", lines[1]+lines[0], importLines)
 			q.wantRuns("2euro")
 		})
+		for way, load := range importers {
+			t.Run(source+"/one line as a pattern/"+way, func(t *testing.T) {
+				q := newImportEnv(t, cli, e, key.declaration)
+				q.failVersions(1, key.members)
+				line := q.run("", "export")
+				load(q, line+strings.Replace(line, `"version":1`, `"version":2`, 1)+strings.Replace(line, `"version":1`, `"version":3`, 1))
+				q.wantRuns("3euro")
+			})
+		}
+		t.Run(source+"/on_duplicate edited", func(t *testing.T) {
+			q := newImportEnv(t, cli, e, key.declaration)
+			q.failVersions(1, key.members)
+			line := strings.Replace(q.run("", "export"), `,"on_duplicate":"REUSE",`, ",", 1)
+			q.send(2, key.members)
+			q.run(strings.Replace(line, `"task_name"`, `"on_duplicate":"LATEST","task_name"`, 1), importLines)
+			q.wantRuns("1euro")
+		})
 		t.Run(source+"/replaced since the export", func(t *testing.T) {
 			q := newImportEnv(t, cli, e, key.declaration)
 			q.send(1, key.members)
@@ -279,7 +326,7 @@ func TestQ52_NewestPayloadWins(t *testing.T) {
 			WantInOutput(t, q.run(lines, importLines), "REPLACED")
 			q.send(3, key.members)
 			q.says(0, "at least as new", lines, importLines)
-			WantInOutput(t, q.says(1, "1 failed", lines, replaceLines), "newer payload since the export")
+			q.says(1, "newer payload since the export", lines, replaceLines)
 			for _, task := range running {
 				q.Complete(t, q.Pool, task)
 			}
@@ -335,7 +382,6 @@ func TestQ53_OutdatedPayloadIsReported(t *testing.T) {
 				for _, command := range []string{"retry", "copy", "edit --retry --merge {}"} {
 					q.says(0, outdated, "", command+" --status FAILED --dry-run")
 				}
-				q.says(0, outdated, "", "export --status FAILED")
 				q.ArchiveAll(q.t)
 			}
 			q.says(0, outdated, lines, importLines)

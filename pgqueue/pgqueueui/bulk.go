@@ -382,7 +382,7 @@ func (s *Handler) export(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Content-Disposition", `attachment; filename="tasks.ndjson"`)
-	if _, err := bulk.Export(r.Context(), s.client, ids, w, nil); err != nil {
+	if _, err := bulk.Export(r.Context(), s.client, ids, false, w, nil); err != nil {
 		s.options.Logger.Warn("an export failed", "error", err)
 		panic(http.ErrAbortHandler) // breaks the connection, so that a partial file does not look complete
 	}

@@ -9,7 +9,8 @@ stable
 as $$
 declare
 	v_now constant timestamptz := pgqueue._now();
-	v_origins pgqueue._origin[];
+	v_origins constant pgqueue._origin[] := pgqueue._item_origins(p_items);
+	v_by_time boolean;
 	v_origin pgqueue._origin;
 	v_names text[];
 	v_types pgqueue.task_type[];
@@ -20,13 +21,6 @@ declare
 	r pgqueue._request;
 	y pgqueue.task_type;
 begin
-	begin
-		v_origins := array(
-			select jsonb_populate_record(null::pgqueue._origin, coalesce(nullif(i.item -> 'origin', 'null'), '{}'))
-			from jsonb_array_elements(p_items) i (item));
-	exception when data_exception then
-		raise exception using errcode = '22023', message = 'an item''s origin is not as export_tasks returns it: ' || sqlerrm;
-	end;
 	select d.names, d.types into v_names, v_types from pgqueue._declared_types(p_namespace, p_requests) d;
 	requests := p_requests;
 	foreach r in array p_requests loop
@@ -34,6 +28,7 @@ begin
 		continue when v_origin is null or (r.refusal).error_code is not null;
 		v_origin.id := coalesce(v_origin.id, uuid '00000000-0000-0000-0000-000000000000'); -- Citus would look for null on every node
 		y := v_types[array_position(v_names, r.task_name)];
+		v_by_time := v_origin.requested_at is not null and r.on_duplicate is not distinct from v_origin.on_duplicate;
 
 		-- 1. The active key. If a correction has changed a key that the type takes from the payload, the item still has the old one.
 		if r."unique" and r.active_key is null and y.window_required and (r.on_duplicate is null or v_origin.latest) then
@@ -44,8 +39,8 @@ begin
 			r.active_key := null;
 			v_resolved := pgqueue._resolve(p_namespace, r, y);
 		end if;
-		if (v_resolved.refusal).error_code is null and (v_resolved.window_hash is not null or v_origin.requested_at is not null) then
-			select t.status, t.created_at, t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'task') as follows,
+		if (v_resolved.refusal).error_code is null and (v_resolved.window_hash is not null or v_by_time) then
+			select t.status, t.created_at, t.lock_key,
 				coalesce(t.replaced_by, t.superseded_by) is not null or (
 					select true from pgqueue.task_copy c
 					where c.namespace = p_namespace and c.original_id = v_origin.id limit 1) is not null as continued,
@@ -54,13 +49,13 @@ begin
 			from pgqueue.task t
 			where t.namespace = p_namespace and t.id = v_origin.id;
 
-			-- 2. LATEST, unless the item asks for it itself. _supersede compares the payloads' times under the key's lock.
-			if v_origin.requested_at is not null and v_resolved.lock_key is not null and r.on_duplicate is distinct from 'LATEST'
-					and (v_origin.latest or v_resolved.on_duplicate = 'LATEST') then
+			-- 2. LATEST, unless the item's on_duplicate has been edited. _supersede compares the payloads' times under the key's lock.
+			if v_by_time and v_resolved.lock_key is not null and (v_origin.latest or v_resolved.on_duplicate = 'LATEST') then
 				-- The import of a follower replaces its original's payload. Any other pending original would run as well.
-				r.requested_at := v_origin.requested_at + case when v_original.follows then interval '1 microsecond' else '0' end;
-				r.on_duplicate := case when v_original.status in ('READY', 'RUNNING') and v_original.follows is not true
-					then 'REUSE' else 'LATEST' end;
+				r.requested_at := v_origin.requested_at
+					+ case when v_origin.on_duplicate = 'LATEST' then interval '1 microsecond' else '0' end;
+				r.on_duplicate := case when v_original.status in ('READY', 'RUNNING') and v_original.lock_key = v_resolved.lock_key
+					and v_origin.on_duplicate is distinct from 'LATEST' then 'REUSE' else 'LATEST' end;
 			end if;
 
 			-- 3. The window. Only a task whose work is undone, and that no other task has taken over, may run again within it.

@@ -59,7 +59,7 @@ comment on function pgqueue.enqueue_many is
 To declare dependencies, set an item''s after field to the 1-based positions of earlier items. Its task starts once theirs have succeeded, and is discarded if one does not. With "needs_success": false it starts whatever their outcome. A REUSED task gains no dependencies; a REPLACED task adds them to its own.
 
 items: a JSON array of objects whose fields are the arguments of pgqueue.enqueue, except group_id, wait and namespace. Times and intervals are strings. "unique": true derives the active key if neither key is given.
-An item with the field origin, from export_tasks, repeats an earlier task. An active key that its type takes from the payload follows a corrected payload. If the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one import pass. A LATEST payload replaces or follows only an older one, unless the item has on_duplicate LATEST. The work of a REUSED item does not run again.
+An item with the field origin, from export_tasks, repeats an earlier task. An active key that its type takes from the payload follows a corrected payload. If the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one import pass. A LATEST payload replaces or follows only an older one, unless the item''s on_duplicate has been changed since the export. The work of a REUSED item does not run again.
 group_id: an open group that all the tasks join.
 continue_on_conflict: if false (default), the first rejected item fails the call, nothing is written, and DETAIL has its position as ordinal. If true, a rejected item''s error is returned in its receipt and the other items are enqueued.
 wait: see pgqueue.enqueue. namespace: default ''default''.

@@ -57,7 +57,7 @@ begin
 			from pgqueue.task_history o
 			where o.namespace = v_namespace and o.lock_key between k.key and k.key
 			order by o.lock_key desc
-			limit 1000)
+			limit 20)
 		) c
 		where c.status <> 'DISCARDED'
 		order by c.payload_time desc, c.id
@@ -89,5 +89,5 @@ end
 $$;
 comment on function pgqueue.explain_latest is
 'Returns those of the tasks whose request or type is LATEST, oldest payload first, and tells whether a newer task has had the same active key. Retrying or copying such a task would run an outdated payload.
-It searches the pending tasks, up to 1000 archived ones of each key, and up to 5000 that await archiving. A pruned task is not found.
+It searches the pending tasks, the 20 last archived ones of each key, and up to 5000 that await archiving. A pruned task is not found.
 task_ids: up to 10000 IDs. namespace: default ''default''. Errors: 22023 bad argument.';

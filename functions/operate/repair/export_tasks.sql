@@ -2,7 +2,7 @@ create or replace function pgqueue.export_tasks(
 	task_ids uuid[],
 	namespace text default null,
 	keep_newer boolean default null,
-	with_origin boolean default null)
+	origins text default null)
 returns setof pgqueue.exported_task
 language plpgsql
 stable
@@ -23,6 +23,10 @@ declare
 	y pgqueue.task_type;
 begin
 	perform pgqueue._check_repair_ids(export_tasks.task_ids);
+	if export_tasks.origins not in ('all', 'needed') then
+		raise exception using errcode = '22023',
+			message = format('origins is %s, it must be all or needed', to_jsonb(export_tasks.origins));
+	end if;
 	select d.names, d.types into v_names, v_types from pgqueue._types_of_tasks(v_namespace, export_tasks.task_ids, null) d;
 	for v_task in select r.* from pgqueue._task_requests(v_namespace, export_tasks.task_ids, v_now) r loop
 		y := v_types[array_position(v_names, v_task.request ->> 'task_name')];
@@ -33,15 +37,19 @@ begin
 		if y.active_required and num_nonnulls(y.active_selector, y.active_key_template) = 0 then
 			v_task.request := jsonb_build_object('active_key', 'export:' || v_task.task_id) || v_task.request;
 		end if;
-		if export_tasks.with_origin is not true then
-			v_task.request := v_task.request - 'origin';
-		elsif v_task.request ?| '{active_key,unique}' and (v_task.request -> 'origin' ? 'latest' or y.on_duplicate = 'LATEST') then
-			v_task.request := jsonb_set(v_task.request - 'on_duplicate', '{origin,latest}', 'true');
-		else
-			v_task.request := v_task.request #- '{origin,latest}' #- '{origin,requested_at}';
-		end if;
 		if export_tasks.keep_newer and y.on_duplicate = 'LATEST' then
 			v_task.request := jsonb '{"on_duplicate": "REUSE"}' || v_task.request;
+		end if;
+		if export_tasks.origins is not null and v_task.request ?| '{active_key,unique}'
+				and (v_task.request -> 'origin' ? 'latest' or y.on_duplicate = 'LATEST') then
+			v_task.request := jsonb_set(v_task.request, '{origin}', v_task.request -> 'origin'
+				|| jsonb_strip_nulls(jsonb_build_object('latest', true, 'on_duplicate', v_task.request -> 'on_duplicate')));
+		elsif export_tasks.origins = 'all' or export_tasks.origins = 'needed' and (v_task.request ? 'unique' and y.window_required
+				or num_nonnulls(y.window_selector, y.window_key_template, nullif(y.active_selector::text, '$'), y.active_key_template) > 0)
+		then
+			v_task.request := v_task.request #- '{origin,latest}' #- '{origin,requested_at}';
+		else
+			v_task.request := v_task.request - 'origin';
 		end if;
 		return next v_task;
 	end loop;
@@ -50,5 +58,5 @@ $$;
 comment on function pgqueue.export_tasks is
 'Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start time only if the task is still waiting for its first one. Its expiry is always a time (expires_at), and a follower has on_duplicate LATEST. It lacks the task''s window key, dependencies, steps and signals; see explain_copies. If the type requires a key that the item would lack, that key is export:ID.
 keep_newer: if true, the other items of a LATEST type have on_duplicate REUSE, so that enqueuing them replaces no pending payload; default false.
-with_origin: if true, each item has the field origin, which names its task and, for a LATEST one, the time of its payload, in place of on_duplicate LATEST. Pass it for a repair: a corrected item then runs whatever keys its type takes from the payload, and the newest LATEST payload of a key wins; see enqueue_many. Default false.
+origins: which items get the field origin, which names their task: ''all'', as replace_originals requires, or ''needed'' for LATEST tasks and types that take a key from the payload; default none. With it, a corrected item runs however its keys are declared, and the newest LATEST payload of a key wins; see enqueue_many.
 task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default ''default''. Errors: 22023 bad argument.';

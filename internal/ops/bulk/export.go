@@ -16,8 +16,9 @@ const exportPageSize = 100
 
 // Export writes one line of JSON per task, in the format that "pgqueue enqueue --ndjson" reads, and returns the number of lines. It sorts
 // the tasks with enqueueOrder, and omits those that no longer exist. Each write to w consists of whole lines. progress, if not nil, is
-// called with the number of tasks written so far.
-func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.Writer, progress func(done int)) (written int, err error) {
+// called with the number of tasks written so far. allOrigins: see [pgqueue.Client.ExportTasksWithOrigin].
+func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, allOrigins bool, w io.Writer, progress func(done int),
+) (written int, err error) {
 	latest, err := readLatest(ctx, c, ids)
 	if err != nil {
 		return 0, err
@@ -26,7 +27,7 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.W
 		return 0, err
 	}
 	for page := range slices.Chunk(ids, exportPageSize) {
-		tasks, err := c.ExportTasksWithOrigin(ctx, page)
+		tasks, err := c.ExportTasksWithOrigin(ctx, page, allOrigins)
 		if err != nil {
 			return written, err
 		}
