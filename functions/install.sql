@@ -798,6 +798,7 @@ $$;
 {{ template "operate/repair/list_copies.sql" . }}
 {{ template "operate/repair/explain_latest.sql" . }}
 {{ template "operate/repair/_lock_originals.sql" . }}
+{{ template "operate/repair/_check_originals.sql" . }}
 {{ template "operate/repair/replace_originals.sql" . }}
 {{ template "operate/repair/time_out_signals.sql" . }}
 {{ template "operate/repair/_lock_steps.sql" . }}

@@ -6153,13 +6153,16 @@ type ReplaceOriginalsParams struct {
 // ReplaceOriginals calls pgqueue.replace_originals.
 //
 // Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would
-// not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending.
+// not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its
+// original has that, it stays.
 //
 // items: up to 250000, from export_tasks with origins => 'all'. Several may have the same origin. Each original must be in a
-// state that discard accepts, and must not have got a newer LATEST payload since the export. namespace: default 'default'.
+// state that discard accepts. One that needs edit_task or copy_task is refused: it has a copy, or steps, signals or links to
+// other tasks (see explain_copies), its discard would enqueue a failure task, or a later task of its sequence is not replaced
+// too. namespace: default 'default'.
 //
-// Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original cannot be
-// discarded, or an item is a duplicate or has expired.
+// Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original is refused,
+// or an item is a duplicate or has expired.
 func ReplaceOriginals(ctx context.Context, db DB, p ReplaceOriginalsParams) ([]Receipt, error) {
 	var a args
 	a.add("items", "jsonb", p.Items)

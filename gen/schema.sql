@@ -2445,7 +2445,7 @@ create function pgqueue.renew_grants() returns integer;
 create function pgqueue.renew_lease(lease_id uuid, namespace text default null) returns pgqueue.lease_renewal;
 
 -- Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would not run, it
--- raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending.
+-- raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its original has that, it stays.
 create function pgqueue.replace_originals(items jsonb, namespace text default null) returns setof pgqueue.receipt;
 
 -- Sends a signal in place of an earlier one or its timeout, if any. Returns false if the task has this value already. The handler receives

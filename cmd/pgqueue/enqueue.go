@@ -250,11 +250,11 @@ func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request, origin j
 	if r.NoWait {
 		return send()
 	}
-	return retryRaces(ctx, send)
+	return retryRaces(ctx, 10*time.Millisecond, send)
 }
 
-// retryRaces makes up to 10 attempts while the error is ErrRace.
-func retryRaces[T any](ctx context.Context, send func() (T, error)) (T, error) {
+// retryRaces makes up to 10 attempts while the error is ErrRace. Each pause is longer by step.
+func retryRaces[T any](ctx context.Context, step time.Duration, send func() (T, error)) (T, error) {
 	const tries = 10
 	for try := 1; ; try++ {
 		result, err := send()
@@ -264,7 +264,7 @@ func retryRaces[T any](ctx context.Context, send func() (T, error)) (T, error) {
 		select {
 		case <-ctx.Done():
 			return result, ctx.Err()
-		case <-time.After(time.Duration(try) * 10 * time.Millisecond):
+		case <-time.After(time.Duration(try) * step):
 		}
 	}
 }

@@ -39,7 +39,10 @@ func (b *lineEnqueuer) replaceOriginals(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	receipts, err := retryRaces(ctx, func() ([]pgqueue.Receipt, error) { return b.client.ReplaceOriginals(ctx, requests, origins) })
+	// The call does not wait for a producer's open transaction, so the pauses do.
+	receipts, err := retryRaces(ctx, 500*time.Millisecond, func() ([]pgqueue.Receipt, error) {
+		return b.client.ReplaceOriginals(ctx, requests, origins)
+	})
 	if err != nil {
 		return err
 	}

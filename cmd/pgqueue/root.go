@@ -99,7 +99,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 			root.AddCommand(c)
 		}
 	}
-	add(groupTasks, newEnqueueCommand(a), newExportCommand(a), audited(newSignalCommand(a)), newWorkCommand(a))
+	add(groupTasks, audited(newEnqueueCommand(a)), newExportCommand(a), audited(newSignalCommand(a)), newWorkCommand(a))
 	add(groupInspect, newUICommand(a), newDoctorCommand(a), newAuditCommand(a), newStatsCommand(a), newTasksCommand(a), newTaskCommand(a),
 		newErrorsCommand(a), newHaltsCommand(a), newGroupCommand(a), newWindowsCommand(a), newFairnessCommand(a), newPausesCommand(a), newWorkersCommand(a))
 	for _, c := range []*cobra.Command{newKeyCommand(a), newScopesCommand(a), newWeightsCommand(a), newSchedulesCommand(a), newReleasesCommand(a)} {

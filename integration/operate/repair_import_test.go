@@ -262,10 +262,34 @@ func TestQ51_OriginalsAreReplacedTogether(t *testing.T) {
 	q.Complete(t, q.Pool, running)
 	q.wantRuns("")
 	lines = lines[:strings.LastIndex(strings.TrimSpace(lines), "\n")+1]
-	q.run(lines, replaceLines)
+	q.says(1, "would overtake it", strings.SplitAfter(lines, "\n")[0], replaceLines)
+	q.run(lines, replaceLines+" --reason units")
+	WantInOutput(t, q.run("", "audit --json"), `"replace_originals"`, `"units"`)
 	q.says(1, "DISCARDED", lines, replaceLines)
 	q.Wake(t)
 	q.wantRuns("1EUR 2EUR 3EUR")
+}
+
+// Q51: a task that needs more than a discard and a new task is left to an edit or a copy.
+func TestQ51_LinkedOriginalIsRefused(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	for message, sql := range map[string]string{
+		"memberships": `select pgqueue.enqueue_many('[{"task_name": "send"}, {"task_name": "next", "after": [1]}]', namespace => $1)`,
+		"signals":     "select pgqueue.send_signal('go', task_id => (pgqueue.enqueue('send', namespace => $1)).task_id, namespace => $1)",
+		"a copy already": `select pgqueue.copy_task((pgqueue.enqueue('send', namespace => $1)).task_id, options => '{"task_name": "next"}',
+			namespace => $1)`,
+		"a failure task": `select pgqueue.declare_task('undo', namespace => $1),
+			pgqueue.declare_task('send', on_failure => 'undo', on_failure_discarded => true, namespace => $1), pgqueue.enqueue('send', namespace => $1)`,
+	} {
+		q := newImportEnv(t, cli, e, "")
+		Exec(t, q.Pool, sql, q.NS)
+		q.says(1, message, q.run("", "export --name send --with-origin"), replaceLines)
+		if n := q.CountStatus(t, gen.TaskStatusDiscarded); n != 0 {
+			t.Errorf("with %s, %d tasks are discarded", message, n)
+		}
+	}
 }
 
 func TestQ52_NewestPayloadWins(t *testing.T) {
@@ -326,7 +350,7 @@ func TestQ52_NewestPayloadWins(t *testing.T) {
 			WantInOutput(t, q.run(lines, importLines), "REPLACED")
 			q.send(3, key.members)
 			q.says(0, "at least as new", lines, importLines)
-			q.says(1, "newer payload since the export", lines, replaceLines)
+			q.says(0, "at least as new", lines, replaceLines)
 			for _, task := range running {
 				q.Complete(t, q.Pool, task)
 			}

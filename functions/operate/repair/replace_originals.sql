@@ -30,14 +30,14 @@ begin
 	end if;
 	v_origins := pgqueue._item_origins(replace_originals.items);
 	v_ids := pgqueue._lock_originals(v_namespace, v_origins);
-	if v_ids is null then
-		return;
-	end if;
 	v_began := pgqueue._now();
-	perform pgqueue._notify(v_namespace, q)
-	from pgqueue._end_tasks(v_namespace, v_ids, array_fill('DISCARDED'::pgqueue.task_status, array[cardinality(v_ids)]), v_began) e,
-		pgqueue._on_ended(v_namespace, e.ended) q;
-	perform pgqueue._audit(v_namespace, 'discard', null, v_ids);
+	if v_ids is not null then
+		perform pgqueue._check_originals(v_namespace, v_ids, v_began);
+		perform pgqueue._notify(v_namespace, q)
+		from pgqueue._end_tasks(v_namespace, v_ids, array_fill('DISCARDED'::pgqueue.task_status, array[cardinality(v_ids)]), v_began) e,
+			pgqueue._on_ended(v_namespace, e.ended) q;
+		perform pgqueue._audit(v_namespace, 'replace_originals', null, v_ids);
+	end if;
 	-- Keys must be locked before tasks (see "Lock order" in functions/README.md), so this call must not wait for them.
 	v_receipts := array(select r from pgqueue.enqueue_many(replace_originals.items, continue_on_conflict => true, wait => false,
 		namespace => v_namespace) r);
@@ -71,6 +71,6 @@ begin
 end
 $$;
 comment on function pgqueue.replace_originals is
-'Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending.
-items: up to 250000, from export_tasks with origins => ''all''. Several may have the same origin. Each original must be in a state that discard accepts, and must not have got a newer LATEST payload since the export. namespace: default ''default''.
-Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original cannot be discarded, or an item is a duplicate or has expired.';
+'Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its original has that, it stays.
+items: up to 250000, from export_tasks with origins => ''all''. Several may have the same origin. Each original must be in a state that discard accepts. One that needs edit_task or copy_task is refused: it has a copy, or steps, signals or links to other tasks (see explain_copies), its discard would enqueue a failure task, or a later task of its sequence is not replaced too. namespace: default ''default''.
+Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original is refused, or an item is a duplicate or has expired.';
