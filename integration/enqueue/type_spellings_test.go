@@ -331,8 +331,7 @@ func wantNoActiveKeyWhileWaiting(t *testing.T, e *Env, enqueue func(gen.DB, Requ
 	r := withKeys(e, escapedOrder, plainKey)
 	r.ActiveKey, r.WindowKeyOnly = nil, Ptr(true)
 	e.Create(t, r)
-	Exec(t, e.Pool, `update pgqueue.unique_window set accepted_at = accepted_at - interval '2 hours', expires_at = expires_at - interval '2 hours'
-		where namespace = $1::text`, e.NS)
+	Exec(t, e.Pool, "update pgqueue.unique_window set accepted_at = '2001-01-01Z', expires_at = '2001-01-02Z' where namespace = $1::text", e.NS)
 	e.Declare(t, gen.DeclareTaskParams{TaskName: "ship", WindowKeyTemplate: Ptr(orderTemplate), WindowLength: Ptr(time.Hour)})
 	first, second := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
 	Exec(t, first, "begin")

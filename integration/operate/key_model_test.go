@@ -271,7 +271,8 @@ func (h *keyHistory) repair(t *testing.T, s *keySubject, action func()) {
 		h.send(t, s)
 	}
 	h.drain(t, s)
-	Exec(t, h.e.Pool, "select pgqueue.discard(id, namespace => $1) from pgqueue.task where namespace = $1::text and status = 'FAILED'", h.e.NS)
+	Exec(t, h.e.Pool, `select pgqueue.discard(id, namespace => $1::text)
+		from pgqueue.find_tasks('{FAILED}', time_limit => '1 minute', namespace => $1::text) f, unnest(f.task_ids) id`, h.e.NS)
 }
 
 func (h *keyHistory) copy(t *testing.T, s *keySubject) {

@@ -310,8 +310,8 @@ func TestQ52_NewestPayloadWins(t *testing.T) {
 				q.failVersions(3, key.members)
 				q.ArchiveAll(t)
 				// The copy of version 1 has the newest ID.
-				Exec(t, q.Pool, `select pgqueue.copy_task(id, discard_original => true, namespace => namespace)
-					from pgqueue.task where namespace = $1::text and payload -> 'version' = '1'`, q.NS)
+				Exec(t, q.Pool, `select pgqueue.copy_task(f.task_ids[1], discard_original => true, namespace => $1::text)
+					from pgqueue.find_tasks(payload_contains => '{"version": 1}', time_limit => '1 minute', namespace => $1::text) f`, q.NS)
 				q.failAll()
 				repair(q)
 				q.wantRuns("3EUR")
