@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -99,7 +98,7 @@ func (l *losses) warnOfOutdated(ctx context.Context, a *app, c *pgqueue.Client) 
 		return nil
 	}
 	outdated, err := bulk.Outdated(ctx, c, l.latest)
-	if server := conn.ServerError(err); server != nil && server.Code == "42501" { // a producer may import, but not read tasks
+	if denied(err) { // a producer may import, but not read tasks
 		a.note("this role cannot check whether newer LATEST payloads have run since the export")
 		return nil
 	}

@@ -42,12 +42,7 @@ begin
 	)
 	select array_agg(p.key) into v_placeholders from placed p;
 	if v_placeholders is not null then
-		delete from pgqueue.unique_window w
-		where w.namespace = v_namespace and w.ctid = any (array(
-			select (
-				select u.ctid from pgqueue.unique_window u
-				where u.namespace = v_namespace and u.key = k.key and (u.task_id = k.key) is true)
-			from unnest(v_placeholders) k (key)));
+		perform pgqueue._give_up_windows(v_namespace, v_placeholders, v_placeholders, null); -- a placeholder's task ID is its key
 	end if;
 	if not v_found.held and cardinality(v_placeholders) is distinct from (select count(distinct k) from unnest(v_keys) k) then
 		v_found := pgqueue._find_key(v_namespace, forget_window.task_name, 'window_key', forget_window.window_key, v_now);

@@ -12,7 +12,7 @@ declare
 	v_plain text;
 begin
 	foreach v_template in array pgqueue._key_templates(p_type, p_what) loop
-		continue when not starts_with(p_key, split_part(v_template, '{', 1));
+		continue when not starts_with(p_key, pgqueue._key_prefix(v_template));
 		v_found := pgqueue._template_key(p_type.name, p_what, v_template, p_payload, null);
 		if v_found.key is not null and coalesce(v_found.plain = v_plain, p_key in (v_found.key, v_found.plain)) then
 			v_escaped := v_escaped || v_found.key;

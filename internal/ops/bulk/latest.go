@@ -30,14 +30,7 @@ func (l latestTasks) sort(ids []pgqueue.TaskID) {
 			byKey[t.KeyHash] = append(byKey[t.KeyHash], id)
 		}
 	}
-	for _, tasks := range byKey {
-		slices.SortStableFunc(tasks, func(a, b pgqueue.TaskID) int { return l[a].RequestedAt.Compare(l[b].RequestedAt) })
-	}
-	for i, id := range ids {
-		if t, found := l[id]; found {
-			ids[i], byKey[t.KeyHash] = byKey[t.KeyHash][0], byKey[t.KeyHash][1:]
-		}
-	}
+	sortWithinGroups(ids, byKey, func(a, b pgqueue.TaskID) int { return l[a].RequestedAt.Compare(l[b].RequestedAt) })
 }
 
 // outdatedRetries counts the unsuccessful tasks that a newer one has overtaken. A retry runs them even if that one is pending or selected.

@@ -19,7 +19,6 @@ func enqueueOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, 
 ) (_ []pgqueue.TaskID, heads map[pgqueue.TaskID]string, _ error) {
 	ids, heads = oldestFirst(ids), map[pgqueue.TaskID]string{}
 	latest.sort(ids)
-	keyOf := map[pgqueue.TaskID]string{}
 	numbers := map[pgqueue.TaskID]int64{}
 	sequences := map[string][]pgqueue.TaskID{}
 	for page := range slices.Chunk(ids, summaryPageSize) {
@@ -29,7 +28,7 @@ func enqueueOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, 
 		}
 		for _, t := range tasks {
 			if t.SequenceKey != nil && t.SequenceNumber != nil {
-				keyOf[t.TaskID], numbers[t.TaskID] = *t.SequenceKey, *t.SequenceNumber
+				numbers[t.TaskID] = *t.SequenceNumber
 				sequences[*t.SequenceKey] = append(sequences[*t.SequenceKey], t.TaskID)
 				if t.HasTurn {
 					heads[t.TaskID] = *t.SequenceKey
@@ -38,13 +37,22 @@ func enqueueOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, 
 		}
 	}
 	maps.DeleteFunc(heads, func(_ pgqueue.TaskID, key string) bool { return len(sequences[key]) == 1 })
-	for _, tasks := range sequences {
-		slices.SortStableFunc(tasks, func(a, b pgqueue.TaskID) int { return cmp.Compare(numbers[a], numbers[b]) })
-	}
-	for i, id := range ids {
-		if key, found := keyOf[id]; found {
-			ids[i], sequences[key] = sequences[key][0], sequences[key][1:]
+	sortWithinGroups(ids, sequences, func(a, b pgqueue.TaskID) int { return cmp.Compare(numbers[a], numbers[b]) })
+	return ids, heads, nil
+}
+
+// sortWithinGroups sorts the tasks of each group among the places that they have in ids. Other tasks keep theirs. It consumes groups.
+func sortWithinGroups[K comparable](ids []pgqueue.TaskID, groups map[K][]pgqueue.TaskID, compare func(a, b pgqueue.TaskID) int) {
+	groupOf := map[pgqueue.TaskID]K{}
+	for key, tasks := range groups {
+		slices.SortStableFunc(tasks, compare)
+		for _, id := range tasks {
+			groupOf[id] = key
 		}
 	}
-	return ids, heads, nil
+	for i, id := range ids {
+		if key, found := groupOf[id]; found {
+			ids[i], groups[key] = groups[key][0], groups[key][1:]
+		}
+	}
 }
