@@ -58,6 +58,10 @@ tasks:
     desc: Run the examples in every language, each with what the others have produced; on Debian, with the packages of .ci/install
     cmd: bash .ci/examples
 
+  test:overload:
+    desc: Run a fleet of each worker against a simulated slow server; on Debian, with the packages of .ci/install
+    cmd: bash .ci/run --only overload
+
   test:sqlc:
     desc: Generate code with sqlc as docs/clients/sqlc.md describes, and run it
     cmd: bash .ci/sqlc
@@ -145,7 +149,7 @@ tasks:
     cmd: go run ./cmd/pgqueue demo {{.CLI_ARGS}}
 
   bench:
-    desc: Compare the queue with River, graphile-worker and bare SQL (task bench -- --quick, --only W1,W5; bench/README.md)
+    desc: Compare the queue with River, graphile-worker and bare SQL (task bench -- --quick, --only enqueue,drain; bench/README.md)
     dir: bench
     cmd: go run . {{.CLI_ARGS}}
 

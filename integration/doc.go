@@ -24,7 +24,7 @@
 //	integration  Rules for all SQL   contract_*, bystander
 //	             Privileges          roles_*
 //	             Deployment          migrate, pooler, standby*, crash, citus*
-//	             Other languages     examples*, packages
+//	             Other languages     examples*, packages*, overload*
 //	             The tests' own      documents, mutation
 //
 // The files feature/*_tools_test.go test one feature's commands and pages. A helpers*_test.go file has helpers that several files of its

@@ -56,7 +56,7 @@ type conformanceEnv struct {
 	conformanceWorker
 
 	role, gates string
-	proxy       *relay.Relay      // only on the shared server
+	proxy       *relay.Relay      // nil if the worker connects directly
 	server      *devserver.Server // only on a dedicated server
 	p           *Process
 }
@@ -82,7 +82,7 @@ func newDedicatedEnv(t *testing.T, programs string, w conformanceWorker) *confor
 // newInstalledEnv is like newDedicatedEnv, but leaves the schema to install.
 func newInstalledEnv(t *testing.T, programs string, w conformanceWorker, install func(url string)) *conformanceEnv {
 	t.Helper()
-	options := testserver.Options(map[string]string{"synchronous_commit": "on", "shared_buffers": "32MB"})
+	options := testserver.Options(map[string]string{"synchronous_commit": "on", "shared_buffers": "32MB", "max_connections": "200"})
 	options.TCP = true
 	c := &conformanceEnv{server: StartEmptyServer(t, options), conformanceWorker: w, role: "app"}
 	install(c.server.URL)

@@ -61,6 +61,12 @@ def wait(payload: str) -> None:
 
 
 @task
+def nap(payload: str) -> None:
+    say(f"started {payload}")
+    current_task().sleep(int(payload.split()[1]) / 1000)
+
+
+@task
 def write(payload: str) -> None:
     run = current_task()
     with run.transaction() as cursor:

@@ -24,6 +24,11 @@ async function wait(task) {
   }
 }
 
+async function nap({ payload, signal }) {
+  console.log('started', payload);
+  await sleep(Number(payload.split(' ')[1]), undefined, { signal });
+}
+
 const write = (task) => task.transaction(async (client) => {
   await client.query('insert into shop_invoice values (1, 1)');
   await task.complete(client);
@@ -200,7 +205,7 @@ const worker = new Worker({ ...settings, ...pool ? { pool } : { url }, strictKey
       default: throw new Error("boom '\\\0");
     }
   },
-  wait, write, order, pay, misuse, branches, parent, passon, session, hog, own, record, bug, swallow,
+  wait, nap, write, order, pay, misuse, branches, parent, passon, session, hog, own, record, bug, swallow,
   careless: (task) => careless[task.payload](task),
   fields: (task) => ({
     id: task.id, name: task.name, queue: task.queue, payload: task.payload, metadata: task.metadata, resource_keys: task.resourceKeys,

@@ -56,6 +56,11 @@ def wait(task: Task) -> None:
         say(f"ended {task.payload}")
 
 
+def nap(task: Task) -> None:
+    say(f"started {task.payload}")
+    task.sleep(int(task.payload.split()[1]) / 1000)
+
+
 def write(task: Task) -> None:
     with task.transaction() as cursor:
         cursor.execute("insert into shop_invoice values (1, 1)")
@@ -283,7 +288,7 @@ def stop(*_: object) -> None:
 logging.basicConfig(level=logging.INFO)
 logging.root.handlers[0].setFormatter(JSONFormatter())
 named = end, wait, write, hang, fields, count, order, pay, misuse, careless, passon, session, parent, own, record, bug
-handlers = {f.__name__: f for f in (*named, swallow)}
+handlers = {f.__name__: f for f in (*named, swallow, nap)}
 worker = Worker(Config.from_env(["default"]), {"echo": lambda task: task.payload, "hog": wait, **handlers})
 embedded = os.environ.get("EMBEDDED")
 signal.signal(signal.SIGTERM, stop)

@@ -17,6 +17,7 @@
 //   - end does what its payload says: "oversized", "nul" and "circular" set a result that cannot be stored, "snooze" and "retry" postpone
 //     the task by an hour, "discard" discards it, "panic" panics, and "cause" wraps an error. Any other payload makes it return an error.
 //   - wait prints "started PAYLOAD", waits until it is stopped or the file $GATES/PAYLOAD exists, and prints "ended PAYLOAD".
+//   - nap has a payload "NAME MILLISECONDS". It prints "started PAYLOAD", and waits that long or until it is stopped.
 //   - write calls Guard, inserts an invoice and completes the task, all in one transaction.
 //   - hang prints "started PAYLOAD" and ignores requests to stop.
 //   - fields returns the fields of its task under their SQL names, with times in Unix milliseconds.
@@ -87,7 +88,7 @@ func run() error {
 	for name, handler := range map[string]func(context.Context, *task) error{
 		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang, "fields": fields, "count": count,
 		"order": order, "pay": pay, "misuse": misuse, "branches": branches, "parent": parent, "session": session,
-		"hog": hog(pool), "own": own, "record": record(pool), "bug": bug, "swallow": swallow(pool),
+		"hog": hog(pool), "own": own, "record": record(pool), "bug": bug, "swallow": swallow(pool), "nap": nap,
 	} {
 		pgqueue.Handle(worker, pgqueue.Define(name, pgqueue.TaskOptions[string]{}), handler)
 	}
@@ -153,6 +154,21 @@ func wait(ctx context.Context, t *task) error {
 		time.Sleep(20 * time.Millisecond)
 	}
 	return context.Cause(ctx)
+}
+
+func nap(ctx context.Context, t *task) error {
+	fmt.Println("started", t.Args)
+	_, milliseconds, _ := strings.Cut(t.Args, " ")
+	length, err := time.ParseDuration(milliseconds + "ms")
+	if err != nil {
+		return err
+	}
+	select {
+	case <-time.After(length):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 func write(pool *pgxpool.Pool) func(context.Context, *task) error {

@@ -1,4 +1,5 @@
-// Package relay is a loopback TCP proxy that loses data on demand, for tests of clients that are given only an address.
+// Package relay is a loopback TCP proxy that loses or delays data on demand, for tests of clients that are given only
+// an address.
 package relay
 
 import (
@@ -24,7 +25,20 @@ type Relay struct {
 	Silent atomic.Bool
 	// Partitioned is like Silent, but neither side learns that the other has closed a connection, and new connections never reach the server.
 	Partitioned atomic.Bool
+
+	observer atomic.Pointer[Observer]
 }
+
+// Observer sees the traffic of PostgreSQL connections without TLS before it is forwarded, and delays it by blocking.
+// The functions are optional, run concurrently, and must return when the test's context ends.
+type Observer struct {
+	Connect func()
+	Request func(Request)
+	Reply   func(data []byte)
+}
+
+// Observe sets the observer of the connections that are opened from now on.
+func (r *Relay) Observe(o Observer) { r.observer.Store(&o) }
 
 // Start returns a relay to the server at address. If the server refuses a connection, the relay closes the client's.
 func Start(t *testing.T, network, address string) *Relay {
@@ -35,6 +49,7 @@ func Start(t *testing.T, network, address string) *Relay {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	r := &Relay{Address: listener.Addr().String(), Stop: stop}
+	r.Observe(Observer{})
 	context.AfterFunc(ctx, func() { _ = listener.Close() })
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -48,21 +63,40 @@ func Start(t *testing.T, network, address string) *Relay {
 			if r.Partitioned.Load() {
 				continue
 			}
-			server, err := net.Dial(network, address)
-			if err != nil {
-				t.Logf("relay: %v", err)
-				_ = client.Close()
-				continue
-			}
-			context.AfterFunc(ctx, func() { _ = server.Close() })
-			running.Go(func() { r.forward(client, server, &r.DropRequest) })
-			running.Go(func() { r.forward(server, client, &r.DropReply) })
+			running.Go(func() {
+				if err := r.serve(ctx, client, network, address); err != nil {
+					t.Logf("relay: %v", err)
+					_ = client.Close()
+				}
+			})
 		}
 	})
 	return r
 }
 
-func (r *Relay) forward(from, to net.Conn, drop *atomic.Pointer[string]) {
+func (r *Relay) serve(ctx context.Context, client net.Conn, network, address string) error {
+	observer := r.observer.Load()
+	if observer.Connect != nil {
+		observer.Connect()
+	}
+	server, err := net.Dial(network, address)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	var request func([]byte)
+	if observer.Request != nil {
+		requests := newDecoder()
+		request = func(data []byte) { observer.Request(requests.decode(data)) }
+	}
+	var replies sync.WaitGroup
+	replies.Go(func() { r.forward(server, client, &r.DropReply, observer.Reply) })
+	r.forward(client, server, &r.DropRequest, request)
+	replies.Wait()
+	return nil
+}
+
+func (r *Relay) forward(from, to net.Conn, drop *atomic.Pointer[string], observe func([]byte)) {
 	buffer, silenced := make([]byte, 64<<10), false
 	for {
 		n, err := from.Read(buffer)
@@ -77,6 +111,9 @@ func (r *Relay) forward(from, to net.Conn, drop *atomic.Pointer[string]) {
 		}
 		if silenced = silenced || r.Silent.Load(); silenced {
 			continue
+		}
+		if observe != nil {
+			observe(buffer[:n])
 		}
 		if _, err := to.Write(buffer[:n]); err != nil {
 			break
