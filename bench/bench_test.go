@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"math"
+	"strings"
 	"testing"
 	"time"
 )
@@ -37,12 +38,12 @@ func TestStats(t *testing.T) {
 }
 
 func TestChoose(t *testing.T) {
-	chosen, err := choose("w5, W1")
-	if err != nil || len(chosen) != 2 || chosen[0].id != "W1" || chosen[1].id != "W5" {
+	chosen, err := choose("Drain, enqueue,drain")
+	if err != nil || len(chosen) != 2 || chosen[0].name != "enqueue" || chosen[1].name != "drain" {
 		t.Errorf("%v, %v", chosen, err)
 	}
-	if _, err := choose("W1,W99"); err == nil {
-		t.Error("W99 was accepted")
+	if _, err := choose("enqueue,steady"); err == nil || !strings.Contains(err.Error(), `"steady"; choose from enqueue, duplicates, `) {
+		t.Errorf("an unknown name: %v", err)
 	}
 }
 
@@ -148,9 +149,9 @@ func drainQueue(ctx context.Context, t *testing.T, q queue, tasks int) {
 func TestWorkloadsAreDistinct(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, w := range workloads() {
-		if seen[w.id] {
-			t.Errorf("%s is listed twice", w.id)
+		if seen[w.name] {
+			t.Errorf("%s is listed twice", w.name)
 		}
-		seen[w.id] = true
+		seen[w.name] = true
 	}
 }

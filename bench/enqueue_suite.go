@@ -11,7 +11,7 @@ func (o *options) selectEnqueues() error {
 	if o.only != "" || o.cells.re != nil || o.systems.re != nil {
 		return errors.New("--enqueues cannot be combined with --only, --cells or --systems")
 	}
-	o.only, o.interleave = "W1,W2,W4,W21,W22,W23", true
+	o.only, o.interleave = "enqueue,duplicates,bulk,request-kinds,transactions,live-traffic", true
 	return errors.Join(
 		o.cells.set(`^new keys, (1|8|(16|64) callers on 8) |^duplicates of 1000 tasks, 8 |^1,000 new keys a call, . connections?$|^kinds|transaction`),
 		o.systems.set(`^(pgqueue(, (no options|window keys|key from the payload|LATEST))?|River.*|graphile.*)$`),

@@ -36,7 +36,7 @@ type env struct {
 	cpu       serverCPU
 	prefix    string
 	instances map[string]*instance
-	clusters  map[int][]*devserver.Server // the servers of each Citus cluster in workload W20, keyed by its number of worker nodes
+	clusters  map[int][]*devserver.Server // the servers of each Citus cluster in workload citus, keyed by its number of worker nodes
 	node      func() bool                 // reports whether graphile-worker can run; the first call may download it
 }
 

@@ -54,19 +54,19 @@ func parse(args []string) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "shorter cells and smaller tables: under 4 minutes, to steer by")
 	f.BoolVar(&o.enqueues, "enqueues", false, "measure the enqueue figures of the documentation, interleaved")
 	f.BoolVar(&o.interleave, "interleave", false, "measure all tables in each round, so that their rates can be compared; no round is skipped")
-	f.StringVar(&o.only, "only", "", "workloads to run, such as W1,W5 (default all)")
+	f.StringVar(&o.only, "only", "", "workloads to run, such as enqueue,drain (default all)")
 	f.Func("cells", "run only the cells whose title matches this `regexp`, such as '8 connections'", o.cells.set)
 	f.Func("systems", "run only the systems whose name matches this `regexp`, such as '^pgqueue$|tuned'", o.systems.set)
 	f.IntVar(&o.rounds, "rounds", 0, "rounds of each cell (default 5, with --quick 3; slow workloads take fewer)")
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
-	f.DurationVar(&o.long.length, "duration", 0, "how long W17 and W24 run each system, such as 20m (default: skip them)")
+	f.DurationVar(&o.long.length, "duration", 0, "how long steady-state and old-snapshot run each system, such as 20m (default: skip them)")
 	f.DurationVar(&o.long.peerLength, "peer-duration", 0, "how long they run the other queues and retention 0 (default: --duration)")
-	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that W17 starts with")
-	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long W24 runs before the snapshot")
-	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in W24")
-	f.DurationVar(&o.keyLength, "key-duration", 0, "how long W25 and W33 measure each backlog (default 15s, with --quick 1s)")
-	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 or W24 to, as SVG")
+	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that steady-state starts with")
+	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long old-snapshot runs before the snapshot")
+	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in old-snapshot")
+	f.DurationVar(&o.keyLength, "key-duration", 0, "how long key-snapshot and busy-fleet measure each backlog (default 15s, with --quick 1s)")
+	f.StringVar(&o.plot, "plot", "", "file to write the plot of steady-state or old-snapshot to, as SVG")
 	f.StringVar(&o.merge, "merge", "", "measure nothing, and report these JSON `files` of earlier runs together, such as a.json,b.json")
 	if err := f.Parse(args); err != nil {
 		return o, err
@@ -76,6 +76,9 @@ func parse(args []string) (options, error) {
 	}
 	if o.rounds < 0 {
 		return o, fmt.Errorf("--rounds is %d", o.rounds)
+	}
+	if _, err := choose(o.only); err != nil {
+		return o, err
 	}
 	if err := o.checkLongRuns(); err != nil {
 		return o, err
@@ -88,17 +91,17 @@ func parse(args []string) (options, error) {
 }
 
 func (o *options) checkLongRuns() error {
-	only := strings.ToUpper(o.only)
-	steady, live := strings.Contains(only, "W17"), strings.Contains(only, "W24")
+	only := workloadNames(o.only)
+	steady, live := slices.Contains(only, "steady-state"), slices.Contains(only, "old-snapshot")
 	switch {
 	case o.long.history < 1 || o.long.rate < 1:
 		return errors.New("--history and --rate must be positive")
 	case (o.long.length != 0 || steady || live) && o.long.length < time.Second:
-		return errors.New("W17 and W24 need a --duration of at least 1s")
+		return errors.New("steady-state and old-snapshot need a --duration of at least 1s")
 	case o.long.baseline < time.Second, o.long.peerLength != 0 && o.long.peerLength < time.Second, o.keyLength != 0 && o.keyLength < time.Second:
 		return errors.New("--baseline, --peer-duration and --key-duration must be at least 1s")
 	case o.plot != "" && o.merge == "" && steady == live:
-		return errors.New("--plot needs --only with either W17 or W24")
+		return errors.New("--plot needs --only with either steady-state or old-snapshot")
 	}
 	return nil
 }
@@ -163,23 +166,27 @@ func (r report) write(o options) error {
 	return err
 }
 
-// choose returns the workloads that the value of the --only flag names, such as "W1,W5", in their standard order. If the value is empty, it
-// returns all workloads.
+// workloadNames returns the names in the value of the --only flag.
+func workloadNames(only string) []string {
+	return strings.Split(strings.ToLower(strings.ReplaceAll(only, " ", "")), ",")
+}
+
+// choose returns the workloads that the value of the --only flag names, such as "enqueue,drain", in their standard order. If the value is
+// empty, it returns all workloads.
 func choose(only string) ([]workload, error) {
 	all := workloads()
 	if only == "" {
 		return all, nil
 	}
-	ids := strings.Split(strings.ToUpper(strings.ReplaceAll(only, " ", "")), ",")
-	var chosen []workload
+	var known []string
 	for _, w := range all {
-		if i := slices.Index(ids, w.id); i >= 0 {
-			chosen = append(chosen, w)
-			ids = slices.Delete(ids, i, i+1)
+		known = append(known, w.name)
+	}
+	names := workloadNames(only)
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("--only: there is no workload %q; choose from %s", name, strings.Join(known, ", "))
 		}
 	}
-	if len(ids) > 0 {
-		return nil, fmt.Errorf("--only: there is no workload %s", strings.Join(ids, ", "))
-	}
-	return chosen, nil
+	return slices.DeleteFunc(all, func(w workload) bool { return !slices.Contains(names, w.name) }), nil
 }

@@ -32,13 +32,13 @@ var plots = map[string]struct {
 	xLabel string
 	panels [4]panel
 }{
-	"W17": {"minutes", [4]panel{
+	"steady-state": {"minutes", [4]panel{
 		throughputPanel,
 		{title: "Enqueue-to-start latency, p99 (ms)", value: p99Of},
 		{title: "Tables and indexes (MB)", value: func(p point) float64 { return p.TableMB }},
 		{title: "Worker memory (MB)", value: func(p point) float64 { return p.WorkerMB }},
 	}},
-	"W24": {"age of the snapshot in minutes", [4]panel{
+	"old-snapshot": {"age of the snapshot in minutes", [4]panel{
 		{"Pages per task (log scale)", pagesOf, true},
 		throughputPanel,
 		{"Wait, p50 (ms, log scale)", p50Of, true},

@@ -8,42 +8,42 @@ import (
 
 // extraFormats lists, by workload, the entries of sample.Extra that the report shows, each with its format.
 var extraFormats = map[string][][2]string{
-	"W5": {{"settled_per_second", "%.0f/s up to the last completion"}},
-	"W6": {
+	"drain": {{"settled_per_second", "%.0f/s up to the last completion"}},
+	"latency": {
 		{"p99_ms", "p99 %.2f ms"}, {"peer_p50_ms", "tuned River p50 %.2f ms"}, {"peer_p99_ms", "p99 %.2f ms (WAL and CPU average both)"},
 		{"returned_p50_ms", "from the enqueue's return p50 %.2f ms"}, {"peer_returned_p50_ms", "tuned River %.2f ms"},
 	},
-	"W12": {
+	"resource-keys": {
 		{"p50_ms", "p50 %.2f ms"}, {"p99_ms", "p99 %.2f ms"},
 		{"most_in_a_second", "at most %.0f within a second"}, {"used", "%.2f of what the rate allows"},
 	},
-	"W15": {{"p99_ms", "p99 of a task of another queue %.1f ms"}},
-	"W16": {{"p50_ms", "late by p50 %.1f ms"}, {"p99_ms", "p99 %.1f ms"}},
-	"W17": {
+	"groups": {{"p99_ms", "p99 of a task of another queue %.1f ms"}},
+	"timers": {{"p50_ms", "late by p50 %.1f ms"}, {"p99_ms", "p99 %.1f ms"}},
+	"steady-state": {
 		{"upper_quartile_rate", "upper quartile %.0f/s"}, {"p99_ms", "p99 %.0f ms"}, {"last_to_first_minute", "last minute / first %.2f"},
 		{"table_mb", "tables %.0f MB"}, {"table_growth", "their peak in the last quarter / second %.2f"}, {"kept", "%.0f tasks kept"},
 		{"retention_s", "retention %.0f s"}, {"pruning_lag_s", "pruning %.0f s behind"}, {"archiving_lag_s", "archiving %.0f s behind"},
 		{"scrape_ms", "scrape %.0f ms"}, {"worker_peak_mb", "worker %.0f MB"},
 	},
-	"W18": {{"claims", "%.0f claims until it starts"}, {"share_error", "largest error of a share %.3f"}},
-	"W20": {{"coordinator_share", "coordinator's share %.3f"}},
-	"W23": {{"started_share", "the worker started %.2f of the tasks"}},
-	"W28": {{"longest_wait_ms", "longest wait of a live task %.0f ms"}},
-	"W31": {{"settled_per_second", "%.0f/s up to the last completion"}},
+	"fairness":     {{"claims", "%.0f claims until it starts"}, {"share_error", "largest error of a share %.3f"}},
+	"citus":        {{"coordinator_share", "coordinator's share %.3f"}},
+	"live-traffic": {{"started_share", "the worker started %.2f of the tasks"}},
+	"expiry":       {{"longest_wait_ms", "longest wait of a live task %.0f ms"}},
+	"end-to-end":   {{"settled_per_second", "%.0f/s up to the last completion"}},
 }
 
 // baselines lists, by workload, the rows that show pgqueue without the measured feature. The other rows of a table are compared with the
 // last of these that it has.
 var baselines = map[string][]string{
-	"W12": {pgqueueName},
-	"W15": {pgqueueName},
-	"W18": {pgqueueName},
-	"W19": {pgqueueName + baselineSuffix},
-	"W20": {oneServer},
-	"W25": {pgqueueName + baselineSuffix},
-	"W26": {pgqueueName},
-	"W27": {pgqueueName, shortSequence},
-	"W29": {notPaused},
+	"resource-keys":  {pgqueueName},
+	"groups":         {pgqueueName},
+	"fairness":       {pgqueueName},
+	"steps":          {pgqueueName + baselineSuffix},
+	"citus":          {oneServer},
+	"key-snapshot":   {pgqueueName + baselineSuffix},
+	"batch-handlers": {pgqueueName},
+	"sequences":      {pgqueueName, shortSequence},
+	"repairs":        {notPaused},
 }
 
 // remarks formats the figures that only some workloads have.
@@ -62,11 +62,11 @@ func (g group) remarks(v variant) string {
 		add(figure[1], median(pick(v.Samples, extra(figure[0]))))
 	}
 	switch g.Workload {
-	case "W5":
+	case "drain":
 		add("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
-	case "W24":
+	case "old-snapshot":
 		list = liveSnapshotRemarks(v.Samples[0])
-	case "W25":
+	case "key-snapshot":
 		add("last quarter %.0f/s", median(pick(v.Samples, lastWindow)))
 		add("%.2f times the baseline's", ratio(v.Samples, g.samples(v.Name+baselineSuffix), lastWindow))
 	}

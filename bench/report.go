@@ -37,7 +37,7 @@ func (r report) writePlot(name string) error {
 			return os.WriteFile(name, []byte(g.plot()), 0o644)
 		}
 	}
-	return errors.New("--plot: neither W17 nor W24 ran")
+	return errors.New("--plot: neither steady-state nor old-snapshot ran")
 }
 
 func (r report) writeMarkdown(w io.Writer) error {
@@ -75,15 +75,15 @@ func (r report) head(b *strings.Builder) {
 }
 
 func (g group) table(b *strings.Builder) {
-	if g.Workload == "W30" {
+	if g.Workload == "idle-fleet" {
 		g.fleetTable(b)
 		return
 	}
-	if g.Workload == "W33" {
+	if g.Workload == "busy-fleet" {
 		g.featureTable(b)
 		return
 	}
-	latency := g.Workload == "W6"
+	latency := g.Workload == "latency"
 	unit := "tasks/s"
 	if latency {
 		unit = "p50 ms"

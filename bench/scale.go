@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// scale sets how much work the benchmark does. W1, W2 and so on are the workloads in README.md. A round is one measurement of each system
+// scale sets how much work the benchmark does. A comment starts with the workloads that use the field. A round is one measurement of each system
 // or configuration that a workload compares.
 type scale struct {
 	rounds          int
 	slowRounds      int                // rounds of the workloads that need long preparation
-	latencyRounds   int                // rounds of the latency workloads, such as W6
-	longRounds      int                // rounds of the longest comparisons, such as W17: one, unless --rounds asks for more
+	latencyRounds   int                // rounds of the latency workloads, such as latency
+	longRounds      int                // rounds of the longest comparisons, such as steady-state: one, unless --rounds asks for more
 	budget          time.Duration      // time limit of the whole run, met by skipping rounds; 0 for no limit
 	weights         map[string]float64 // shares of the budget, by workload
 	cell, warm      time.Duration      // for fixed-time measurements: how long to measure, and to warm up first
-	tasks           int                // W5: tasks in the backlog
-	slowTasks       int                // W5: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
-	latencies       int                // W6: tasks whose latency is measured
-	quietLatencies  int                // W6: the same for tasks that are 2 s apart
-	pending         int                // W18, W27, W28, W29: tasks in the long backlog
-	sequencedTasks  int                // W27: tasks in the 1,000 sequences
-	waiting         int                // W12: tasks that wait for a resource key
-	serialTasks     int                // W12, W27: number of tasks that run one after another under one resource key or sequence key
-	rateLimitLength time.Duration      // W12: duration of the run under a rate limit
-	members         int                // W15: members of the group
-	keyLength       time.Duration      // W25, W33: duration of each run
-	fleets          bool               // whether to run W30 and W33
-	endToEnd        int                // W31: tasks that are sent in batches; a twentieth as many are sent one at a time
+	tasks           int                // drain: tasks in the backlog
+	slowTasks       int                // drain: a smaller backlog for slow systems (see env.tasksOf); results are per task, so they remain comparable
+	latencies       int                // latency: tasks whose latency is measured
+	quietLatencies  int                // latency: the same for tasks that are 2 s apart
+	pending         int                // fairness, sequences, expiry, repairs: tasks in the long backlog
+	sequencedTasks  int                // sequences: tasks in the 1,000 sequences
+	waiting         int                // resource-keys: tasks that wait for a resource key
+	serialTasks     int                // resource-keys, sequences: number of tasks that run one after another under one resource key or sequence key
+	rateLimitLength time.Duration      // resource-keys: duration of the run under a rate limit
+	members         int                // groups: members of the group
+	keyLength       time.Duration      // key-snapshot, busy-fleet: duration of each run
+	fleets          bool               // whether to run idle-fleet and busy-fleet
+	endToEnd        int                // end-to-end: tasks that are sent in batches; a twentieth as many are sent one at a time
 	long            longScale
 }
 
-// longScale is the size of the workloads that run for minutes, W17 and W24.
+// longScale is the size of the workloads that run for minutes, steady-state and old-snapshot.
 type longScale struct {
 	length     time.Duration // how long to run pgqueue (but see peerLength); 0 skips both workloads
 	peerLength time.Duration // run length for the other queue libraries, and for pgqueue with a retention of 0
-	history    int           // W17: finished tasks to preload
-	baseline   time.Duration // W24: how long to measure before another session opens a long-running transaction
-	rate       int           // W24: tasks to enqueue per second
+	history    int           // steady-state: finished tasks to preload
+	baseline   time.Duration // old-snapshot: how long to measure before another session opens a long-running transaction
+	rate       int           // old-snapshot: tasks to enqueue per second
 }
 
 func newScale(o options) scale {
@@ -68,7 +68,7 @@ func newScale(o options) scale {
 }
 
 // quickWeights are the workloads' relative shares of the time budget with --quick. Each is roughly the seconds that its workload takes.
-var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W4": 40, "W5": 28, "W6": 15, "W12": 35}
+var quickWeights = map[string]float64{"enqueue": 24, "duplicates": 22, "bulk": 40, "drain": 28, "latency": 15, "resource-keys": 35}
 
 // budgetOf returns the share of the remaining time budget that goes to left[0], where left lists the workloads that have yet to run. It
 // returns 0 if there is no budget.
@@ -78,7 +78,7 @@ func (s scale) budgetOf(left []workload, elapsed time.Duration) time.Duration {
 	}
 	total := 0.0
 	for _, w := range left {
-		total += s.weights[w.id]
+		total += s.weights[w.name]
 	}
-	return max(time.Millisecond, time.Duration(float64(s.budget-elapsed)*s.weights[left[0].id]/total))
+	return max(time.Millisecond, time.Duration(float64(s.budget-elapsed)*s.weights[left[0].name]/total))
 }

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// traffic is the shared state of a long run (W17 or W24). Producers record the batches that they send, observe records the task starts that
-// the worker process reports, and env.record reads the counts periodically.
+// traffic is the shared state of a long run (steady-state or old-snapshot). Producers record the batches that they send, observe records
+// the task starts that the worker process reports, and env.record reads the counts periodically.
 type traffic struct {
 	name     string
 	pool     *pgxpool.Pool

@@ -9,8 +9,8 @@ import (
 
 // workload is one benchmark. Its groups are measured sequentially.
 type workload struct {
-	id, title string
-	groups    func(e *env) []group
+	name   string // as in --only
+	groups func(e *env) []group
 }
 
 // group is one table of the report: a set of variants that do the same work, and so can be compared.
@@ -33,9 +33,11 @@ type variant struct {
 
 func workloads() []workload {
 	return []workload{
-		workload1(), workload2(), workload4(), workload5(), workload6(), workload12(), workload15(), workload16(),
-		workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(),
-		workload26(), workload27(), workload28(), workload29(), workload30(), workload31(), workload32(), workload33(),
+		enqueueWorkload(), duplicatesWorkload(), bulkWorkload(), drainWorkload(), latencyWorkload(), resourceKeysWorkload(),
+		groupsWorkload(), timersWorkload(), steadyStateWorkload(), fairnessWorkload(), stepsWorkload(), citusWorkload(),
+		requestKindsWorkload(), transactionsWorkload(), liveTrafficWorkload(), oldSnapshotWorkload(), keySnapshotWorkload(),
+		batchHandlersWorkload(), sequencesWorkload(), expiryWorkload(), repairsWorkload(), idleFleetWorkload(), endToEndWorkload(),
+		nodeWorkload(), busyFleetWorkload(),
 	}
 }
 
@@ -47,7 +49,7 @@ func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]grou
 	end := time.Now().Add(budget)
 	for g := range groups {
 		group := &groups[g]
-		group.Workload = w.id
+		group.Workload = w.name
 		orderNote = noteFor(group.payload)
 		if group.together != nil {
 			if err := group.together(ctx, group); err != nil {
@@ -93,7 +95,7 @@ func (e *env) runInOrder(ctx context.Context, chosen []workload, start time.Time
 	for n, w := range chosen {
 		groups, err := e.run(ctx, w, e.budgetOf(chosen[n:], time.Since(start)))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", w.id, err)
+			return nil, fmt.Errorf("%s: %w", w.name, err)
 		}
 		measured = append(measured, groups...)
 	}
@@ -106,9 +108,9 @@ func (e *env) runInterleaved(ctx context.Context, chosen []workload) (groups []g
 	for _, w := range chosen {
 		for _, g := range e.filter(w.groups(e)) {
 			if g.together != nil {
-				return nil, fmt.Errorf("%s cannot be interleaved", w.id)
+				return nil, fmt.Errorf("%s cannot be interleaved", w.name)
 			}
-			g.Workload = w.id
+			g.Workload = w.name
 			groups, rounds = append(groups, g), max(rounds, g.rounds)
 		}
 	}

@@ -13,22 +13,22 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// arrivalInterval is the time between the tasks that W28 enqueues behind the expired ones.
+// arrivalInterval is the time between the tasks that this workload enqueues behind the expired ones.
 const arrivalInterval = 20 * time.Millisecond
 
-// liveTask is the task type of W28. An unexpired task has its enqueue time in the payload's Sent field. The expired tasks have no Sent
-// field, which is how the handler recognizes them.
+// liveTask is the task type of this workload. An unexpired task has its enqueue time in the payload's Sent field. The expired tasks have no
+// Sent field, which is how the handler recognizes them.
 var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
 
-// W28: workers start on a queue whose whole backlog has expired, while new tasks arrive behind that backlog.
-func workload28() workload {
-	return workload{"W28", "expiry", func(e *env) []group {
+// expiryWorkload starts workers on a queue whose whole backlog has expired, while new tasks arrive behind that backlog.
+func expiryWorkload() workload {
+	return workload{"expiry", func(e *env) []group {
 		name := fmt.Sprintf("%d tasks that expired together, in front of live ones", e.pending)
 		return []group{{Name: name, rounds: 1, Variants: []variant{{Name: pgqueueName, run: e.expireBacklog}}}}
 	}}
 }
 
-// expiryRun holds the counters of a W28 run: how many unexpired tasks were sent and started, and how many expired tasks wrongly started
+// expiryRun holds the counters of an expiry run: how many unexpired tasks were sent and started, and how many expired tasks wrongly started
 // (stale). longestWait is the longest time from enqueue to start of an unexpired task.
 type expiryRun struct {
 	sent, started, stale atomic.Int64

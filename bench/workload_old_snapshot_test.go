@@ -13,7 +13,7 @@ func liveReport(name string, pages ...*float64) report {
 	for n, p := range pages {
 		s.Timeline = append(s.Timeline, point{Seconds: 60 * float64(n), Pages: p, P50: new(5.0), P99: new(10.0)})
 	}
-	return report{Groups: []group{{Workload: "W24", Name: "live", Variants: []variant{{Name: name, Samples: []sample{s}}}}}}
+	return report{Groups: []group{{Workload: "old-snapshot", Name: "live", Variants: []variant{{Name: name, Samples: []sample{s}}}}}}
 }
 
 func TestWorstInterval(t *testing.T) {

@@ -26,18 +26,18 @@ const (
 	statisticsDelay = 12 * time.Second
 )
 
-// W30: what a fleet of mostly idle workers costs the server.
+// idleFleetWorkload measures what a fleet of mostly idle workers costs the server.
 //
 // Most of a measurement is waiting, so the fleets that a table compares run at the same time. Each has its own server, because CPU time,
 // WAL and transaction IDs cannot be attributed to a database.
-func workload30() workload {
-	return workload{"W30", "fleets", func(e *env) []group {
+func idleFleetWorkload() workload {
+	return workload{"idle-fleet", func(e *env) []group {
 		if !e.fleets {
 			return nil
 		}
 		if e.local == nil || strings.HasPrefix(e.admin.PgConn().ParameterStatus("server_version"), "14") {
 			// On 14, an idle session does not report its statistics at all.
-			fmt.Fprintln(os.Stderr, "bench: W30 is left out: it starts its own servers, which must be PostgreSQL 15 or later")
+			fmt.Fprintln(os.Stderr, "bench: idle-fleet is left out: it starts its own servers, which must be PostgreSQL 15 or later")
 			return nil
 		}
 		return []group{fleetGroup(smallFleet, e.slowRounds), fleetGroup(largeFleet, e.slowRounds)}
@@ -97,7 +97,7 @@ func (f *fleet) measureRounds(ctx context.Context, v *variant, rounds int) error
 			return err
 		}
 		v.Samples = append(v.Samples, s)
-		fmt.Fprintf(os.Stderr, "W30 %s, fleet of %d, round %d/%d: %.0f ms of server CPU a second at rest, %.0f with tasks, %.0f pages per task\n",
+		fmt.Fprintf(os.Stderr, "idle-fleet %s, fleet of %d, round %d/%d: %.0f ms of server CPU a second at rest, %.0f with tasks, %.0f pages per task\n",
 			f.system.name, f.workers, round+1, rounds, s.Extra["rest_cpu_ms"], s.Extra["busy_cpu_ms"], s.Extra["task_pages"])
 	}
 	return nil

@@ -16,9 +16,10 @@ const (
 	trialLength    = 20 * time.Second
 )
 
-// W17: the highest throughput that a system sustains while it prunes a large history and a metrics exporter queries it.
-func workload17() workload {
-	return workload{"W17", "steady state", func(e *env) []group {
+// steadyStateWorkload measures the highest throughput that a system sustains while it prunes a large history and a metrics exporter queries
+// it.
+func steadyStateWorkload() workload {
+	return workload{"steady-state", func(e *env) []group {
 		if e.long.length == 0 {
 			return nil
 		}
@@ -36,7 +37,7 @@ func workload17() workload {
 // during the run, which requires a retention of about that size divided by the throughput. steadyState therefore first estimates the
 // throughput in a trial run.
 func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, err error) {
-	i, err := e.instance(ctx, system.system, " W17")
+	i, err := e.instance(ctx, system.system, " steady-state")
 	if err != nil {
 		return s, err
 	}
@@ -52,7 +53,7 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 			return s, fmt.Errorf("load the history: %w", err)
 		}
 		retention = time.Since(oldest).Truncate(time.Millisecond)
-		fmt.Fprintf(os.Stderr, "W17 %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(start).Seconds(), retention)
+		fmt.Fprintf(os.Stderr, "steady-state %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(start).Seconds(), retention)
 	} else if err := e.checkpoint(ctx); err != nil {
 		return s, err
 	}
@@ -62,8 +63,8 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 	return e.sustain(ctx, system, i, e.long.length, retention)
 }
 
-// summarize computes W17's summary figures, such as the table growth and the worker's peak memory, and returns them by name. The timeline
-// must have at least four intervals of equal length.
+// summarize computes this workload's summary figures, such as the table growth and the worker's peak memory, and returns them by name. The
+// timeline must have at least four intervals of equal length.
 func summarize(timeline []point) map[string]float64 {
 	n := len(timeline)
 	last := timeline[n-1]

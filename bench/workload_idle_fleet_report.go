@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// fleetFigures are the rows of W30's table. See fleetSample for the names.
+// fleetFigures are the rows of this workload's table. See fleetSample for the names.
 var fleetFigures = []struct{ name, title string }{
 	{"rest_cpu_ms", "At rest: server CPU, ms a second"},
 	{"rest_connections", "At rest: connections"},
@@ -28,7 +28,8 @@ var fleetFigures = []struct{ name, title string }{
 	{"task_wal_bytes", "Per task: WAL bytes"},
 }
 
-// fleetTable writes the table of one of W30's groups. Unlike the others, it has a row for each figure, and columns for the systems.
+// fleetTable writes the table of one of this workload's groups. Unlike the others, it has a row for each figure, and columns for the
+// systems.
 func (g group) fleetTable(b *strings.Builder) {
 	var workers int
 	_, _ = fmt.Sscanf(g.Name, fleetNameFormat, &workers) // fleetName made the name

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// W5: one worker process runs a preloaded backlog of tasks that do nothing.
-func workload5() workload {
-	return workload{"W5", "work off a queue", func(e *env) []group {
+// drainWorkload measures one worker process that runs a preloaded backlog of tasks that do nothing.
+func drainWorkload() workload {
+	return workload{"drain", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks, one worker of concurrency %d", e.tasks, workerConcurrency), rounds: e.rounds}
 		for _, s := range e.available([]system{
 			pgqueueSystem(), pgqueueZeroRetentionSystem(), riverSystem(), riverTunedSystem(), graphileSystem(), graphileTunedSystem(), bareSystem(), bareLoopsSystem(),

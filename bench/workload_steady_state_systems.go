@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// steadySystem is a system with the SQL that W17 needs.
+// steadySystem is a system with the SQL that this workload needs.
 type steadySystem struct {
 	system
 
@@ -29,8 +29,8 @@ const pastTasks = ` from (
 		jsonb_build_object('number', -n, 'customer', 'customer-' || n, 'note', $5::text) as payload
 	from generate_series($1::integer, $2::integer) n) p`
 
-// steadySystems returns the systems that W17 compares. They enqueue tasks without options or metadata, so that new tasks resemble the
-// preloaded ones.
+// steadySystems returns the systems that this workload compares. They enqueue tasks without options or metadata, so that new tasks resemble
+// the preloaded ones.
 func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
 	// Enqueue through SQL, which is faster than the Node client. This affects only the producers: the worker process looks its system up by

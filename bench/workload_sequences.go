@@ -17,21 +17,21 @@ const (
 	oneSequence      = "one sequence"
 )
 
-// W27: how much sequences slow down their own tasks, and tasks outside any sequence.
-func workload27() workload {
-	return workload{"W27", "sequences", func(e *env) []group {
+// sequencesWorkload measures how much sequences slow down their own tasks, and tasks outside any sequence.
+func sequencesWorkload() workload {
+	return workload{"sequences", func(e *env) []group {
 		// Archiving (moving finished tasks to task_history) starts only after a second, so both variants need enough tasks to run longer
 		// than that and not just wait for it.
-		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.sequencedTasks), rounds: e.rounds}
+		many := group{Name: fmt.Sprintf("drain with %d tasks in 1,000 sequences", e.sequencedTasks), rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
 			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.sequencedTasks, mark: 1000}))
 		}
-		others := group{Name: fmt.Sprintf("W5 beside a sequence of %d waiting tasks", e.pending), rounds: e.rounds}
+		others := group{Name: fmt.Sprintf("drain beside a sequence of %d waiting tasks", e.pending), rounds: e.rounds}
 		for _, v := range []struct {
 			name    string
 			waiting int
 		}{{pgqueueName, 0}, {withLongSequence, e.pending}} {
-			h := history{pgqueueSystem(), " W27 " + v.name, v.waiting, fillHeldSequence}
+			h := history{pgqueueSystem(), " sequences " + v.name, v.waiting, fillHeldSequence}
 			others.Variants = append(others.Variants, variant{Name: v.name, run: func(ctx context.Context, _ int) (sample, error) {
 				if err := e.fill(ctx, h); err != nil {
 					return sample{}, err
@@ -95,7 +95,7 @@ func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
 // appends e.serialTasks more, so that the sequence has its preloaded length again once the measured tasks have run, ready for the next
 // round.
 func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
-	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
+	h := history{pgqueueSystem(), fmt.Sprint(" sequences length ", length), length, fillSequence}
 	if err := e.fill(ctx, h); err != nil {
 		return s, err
 	}

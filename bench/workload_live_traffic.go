@@ -7,9 +7,9 @@ import (
 	"math"
 )
 
-// W23: single enqueues of new keys while a worker runs the tasks.
-func workload23() workload {
-	return workload{"W23", "live traffic", func(e *env) []group {
+// liveTrafficWorkload measures single enqueues of new keys while a worker runs the tasks.
+func liveTrafficWorkload() workload {
+	return workload{"live-traffic", func(e *env) []group {
 		p := producers{8, 8}
 		g := group{Name: newSingles + p.String() + ", with a worker running", rounds: e.rounds}
 		for _, s := range e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileTunedSystem()}) {

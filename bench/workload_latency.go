@@ -20,9 +20,9 @@ const (
 	pairedQuiet   = "alternating with tuned River, each system's tasks 2 s apart"
 )
 
-// W6: the latency from the enqueue call to the handler, for an idle worker and for a slow, steady stream of tasks.
-func workload6() workload {
-	return workload{"W6", "pick-up latency", func(e *env) []group {
+// latencyWorkload measures the latency from the enqueue call to the handler, for an idle worker and for a slow, steady stream of tasks.
+func latencyWorkload() workload {
+	return workload{"latency", func(e *env) []group {
 		idle, steady := group{Name: idlePickUp, rounds: e.latencyRounds}, group{Name: trickle, rounds: e.latencyRounds}
 		for _, s := range e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileSystem(), bareSystem()}) {
 			idle.Variants = append(idle.Variants, variant{Name: s.name, run: func(ctx context.Context, round int) (sample, error) {

@@ -20,9 +20,9 @@ const (
 	lifeCells = "whole life"
 )
 
-// W20: server CPU per task on Citus.
-func workload20() workload {
-	return workload{"W20", "Citus", func(e *env) []group {
+// citusWorkload measures server CPU per task on Citus.
+func citusWorkload() workload {
+	return workload{"citus", func(e *env) []group {
 		if !cluster.Available() {
 			return nil
 		}

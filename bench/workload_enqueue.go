@@ -9,9 +9,9 @@ import (
 
 const newSingles = "new keys, "
 
-// W1: unique enqueues of new keys, one per call.
-func workload1() workload {
-	return workload{"W1", "unique enqueue, new keys", func(e *env) []group {
+// enqueueWorkload measures unique enqueues of new keys, one per call.
+func enqueueWorkload() workload {
+	return workload{"enqueue", func(e *env) []group {
 		var groups []group
 		for _, p := range []producers{{1, 1}, {manyCallers, 1}, {8, 8}, {someCallers, 8}, {manyCallers, 8}} {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}

@@ -57,9 +57,9 @@ func featureCases() []featureCase {
 	}
 }
 
-// W33: the share of the allowed rate that a fleet reaches with each feature, and how it recovers from a burst.
-func workload33() workload {
-	return workload{"W33", "features in a fleet", func(e *env) (groups []group) {
+// busyFleetWorkload measures the share of the allowed rate that a fleet reaches with each feature, and how it recovers from a burst.
+func busyFleetWorkload() workload {
+	return workload{"busy-fleet", func(e *env) (groups []group) {
 		if !e.fleets {
 			return nil
 		}

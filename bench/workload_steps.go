@@ -24,16 +24,16 @@ const (
 // stepRunner starts n tasks and returns when all are complete.
 type stepRunner func(ctx context.Context, n int) error
 
-// stepSystem is a system that W19 uses to run tasks of five steps each, with the worker in the benchmark's own process.
+// stepSystem is a system that this workload uses to run tasks of five steps each, with the worker in the benchmark's own process.
 type stepSystem struct {
 	system
 	start func(ctx context.Context, pool *pgxpool.Pool) (run stepRunner, stop func() error, err error)
 	table string // the table in which the system stores one row per step
 }
 
-// W19: what steps cost, and how much tasks that wait for a signal slow down other tasks.
-func workload19() workload {
-	return workload{"W19", "steps and signals", func(e *env) []group {
+// stepsWorkload measures what steps cost, and how much tasks that wait for a signal slow down other tasks.
+func stepsWorkload() workload {
+	return workload{"steps", func(e *env) []group {
 		steps := group{Name: fiveSteps, rounds: e.slowRounds}
 		for _, s := range []stepSystem{{pgqueueSystem(), startPgqueueSteps, "pgqueue.step"}, dbosSystem(false), dbosSystem(true), bareStepSystem()} {
 			steps.Variants = append(steps.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.runSteps(ctx, s) }})
@@ -45,7 +45,7 @@ func workload19() workload {
 				name += baselineSuffix
 			}
 			s.install = withSuspended(s.install, waiting)
-			cell := workCell{system: s, label: " W19 " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true, archiveLast: true}
+			cell := workCell{system: s, label: " steps " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true, archiveLast: true}
 			others.Variants = append(others.Variants, e.workVariant(name, cell))
 		}
 		return []group{steps, others}
@@ -72,7 +72,7 @@ func withSuspended(install func(context.Context, *pgx.Conn) error, tasks int) fu
 func (e *env) runSteps(ctx context.Context, system stepSystem) (s sample, err error) {
 	const warm = 200
 	tasks := e.slowTasks / 10
-	i, err := e.instance(ctx, system.system, fmt.Sprint(" W19 ", len(e.instances))) // a new database each time
+	i, err := e.instance(ctx, system.system, fmt.Sprint(" steps ", len(e.instances))) // a new database each time
 	if err != nil {
 		return s, err
 	}

@@ -10,17 +10,17 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// endToEndCell is the traffic of one measurement of W31.
+// endToEndCell is the traffic of one measurement of this workload.
 type endToEndCell struct {
 	tasks   int // a multiple of batch
 	batch   int // tasks per enqueue call
 	callers int // each has its own connection
 }
 
-// W31: the whole life of a task. Producers send headline requests while a worker runs them, and the clock runs from the first enqueue until
-// the last task is finished and archived.
-func workload31() workload {
-	return workload{"W31", "end to end", func(e *env) []group {
+// endToEndWorkload measures the whole life of a task. Producers send headline requests while a worker runs them, and the clock runs from
+// the first enqueue until the last task is finished and archived.
+func endToEndWorkload() workload {
+	return workload{"end-to-end", func(e *env) []group {
 		batched, single := endToEndCell{e.endToEnd, steadyBatch, steadyProducers}, endToEndCell{e.endToEnd / 20, 1, 8}
 		return []group{
 			e.endToEndGroup(fmt.Sprintf("%d tasks in batches of %d on %d connections", batched.tasks, batched.batch, batched.callers), batched),

@@ -19,9 +19,9 @@ const (
 //go:embed node.mjs
 var nodeProgram []byte
 
-// W32: the worker of the Node package and graphile-worker with its defaults run a backlog of tasks that do nothing.
-func workload32() workload {
-	return workload{"W32", "Node workers", func(e *env) (groups []group) {
+// nodeWorkload has the worker of the Node package and graphile-worker with its defaults run a backlog of tasks that do nothing.
+func nodeWorkload() workload {
+	return workload{"node", func(e *env) (groups []group) {
 		for _, concurrency := range []int{1, 10, 100} {
 			tasks := min(e.slowTasks, 2000*concurrency)
 			g := group{Name: fmt.Sprintf("%d tasks, concurrency %d", tasks, concurrency), rounds: e.rounds}

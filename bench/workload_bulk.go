@@ -14,9 +14,9 @@ const (
 	newBatches = "1,000 new keys a call, "
 )
 
-// W4: bulk enqueues of 1,000 tasks per call.
-func workload4() workload {
-	return workload{"W4", "bulk of 1,000", func(e *env) []group {
+// bulkWorkload measures bulk enqueues of 1,000 tasks per call.
+func bulkWorkload() workload {
+	return workload{"bulk", func(e *env) []group {
 		var groups []group
 		for _, halfDuplicates := range []bool{false, true} {
 			groups = append(groups, e.bulkGroup(1, halfDuplicates), e.bulkGroup(8, halfDuplicates))

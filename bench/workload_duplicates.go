@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 )
 
-// W2: enqueues whose active key is already held by a pending task.
-func workload2() workload {
-	return workload{"W2", "duplicates of pending tasks", func(e *env) []group {
+// duplicatesWorkload measures enqueues whose active key is already held by a pending task.
+func duplicatesWorkload() workload {
+	return workload{"duplicates", func(e *env) []group {
 		var groups []group
 		for _, c := range []struct {
 			keys int

@@ -27,7 +27,7 @@ func TestFleetReport(t *testing.T) {
 	with := func(name string, pages float64) variant {
 		return variant{Name: name, Samples: []sample{{Extra: map[string]float64{"task_pages": pages}}}}
 	}
-	g := group{Workload: "W30", Name: fleetName(smallFleet), Variants: []variant{with(pgqueueName, 98), with(pgqueueName+singleWorker, 49), with(riverName, 196)}}
+	g := group{Workload: "idle-fleet", Name: fleetName(smallFleet), Variants: []variant{with(pgqueueName, 98), with(pgqueueName+singleWorker, 49), with(riverName, 196)}}
 	var b strings.Builder
 	g.table(&b)
 	if row := "| Per task: pages | 49.0 | 98.0 | 1.00 | - | 196 | - | 0.50 |"; !strings.Contains(b.String(), row) {

@@ -8,14 +8,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// W22: the throughput of transactions that each insert an application's row and enqueue a task.
-func workload22() workload {
-	return workload{"W22", "enqueue in a transaction", func(e *env) []group {
+// transactionsWorkload measures the throughput of transactions that each insert an application's row and enqueue a task.
+func transactionsWorkload() workload {
+	return workload{"transactions", func(e *env) []group {
 		p := producers{8, 8}
 		g := group{Name: "an insert and an enqueue in one transaction, " + p.String(), rounds: e.rounds}
 		for _, s := range e.available([]system{pgqueueSystem(), riverSystem(), graphileSystem()}) {
 			c := newKeysCell(withApplicationWrite(s), p)
-			c.label = " W22"
+			c.label = " transactions"
 			g.Variants = append(g.Variants, e.enqueueVariant(c))
 		}
 		return []group{g}

@@ -25,9 +25,9 @@ const (
 	weightedWorkers = 8
 )
 
-// W18: what fairness keys cost, and how fair they are.
-func workload18() workload {
-	return workload{"W18", "fair scheduling", func(e *env) []group {
+// fairnessWorkload measures what fairness keys cost, and how fair they are.
+func fairnessWorkload() workload {
+	return workload{"fairness", func(e *env) []group {
 		cost := group{Name: fmt.Sprintf("throughput over %d tasks", tasksPerKey*e.waiting), rounds: e.slowRounds, Variants: []variant{
 			e.drainKeys(pgqueueName, 0, 0, ""),
 			e.drainKeys(pgqueueName+", 10 keys", 10, 0, ""),
@@ -63,7 +63,7 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 // the number of further keys, each with one task that is not yet due. heavy, if not empty, is a key or a pattern such as "tenant:*" that
 // gets weight 10.
 func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
-	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
+	cell := workCell{system: pgqueueSystem(), label: " fairness", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 		i, err := e.instance(ctx, cell.system, cell.label)
 		if err != nil {
@@ -122,7 +122,7 @@ func (e *env) onBacklog(name, figure string, h history, measure func(ctx context
 // tasks that a key started and the number that its weight entitles it to.
 func (e *env) shares(claimSize int) variant {
 	name := fmt.Sprintf("%s, claims of %d", pgqueueName, claimSize)
-	h := history{pgqueueSystem(), " W18 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
+	h := history{pgqueueSystem(), " fairness " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 3, "{}")
 	}}
 	return e.onBacklog(name, "share_error", h, func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error) {
@@ -152,7 +152,7 @@ func (e *env) shares(claimSize int) variant {
 // The backlog's tasks share a resource key with the given capacity, and 5 of them are already running. The parameter state appears in the
 // variant's name, and describes whether those 5 exhaust the capacity.
 func (e *env) newKeyDelay(state string, capacity int) variant {
-	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
+	h := history{pgqueueSystem(), " fairness backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)
 	}}
 	name := fmt.Sprintf("%s, %d tasks, %s", pgqueueName, e.pending, state)

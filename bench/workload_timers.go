@@ -19,15 +19,15 @@ func (q delayedQueue) enqueuePlain(ctx context.Context, number int) error {
 	return err
 }
 
-// W16: how late an idle worker starts a delayed task.
-func workload16() workload {
+// timersWorkload measures how late an idle worker starts a delayed task.
+func timersWorkload() workload {
 	delayed := pgqueueSystem()
 	delayed.name = "pgqueue, delayed"
 	delayed.open = func(ctx context.Context, pool *pgxpool.Pool) (queue, error) {
 		q, err := openPgqueue(ctx, pool)
 		return delayedQueue{q}, err
 	}
-	return workload{"W16", "timers", func(e *env) []group {
+	return workload{"timers", func(e *env) []group {
 		run := func(ctx context.Context, _ int) (sample, error) {
 			s, err := e.latency(ctx, delayed, func(time.Duration) time.Duration { return 50 * time.Millisecond })
 			for name := range s.Extra {

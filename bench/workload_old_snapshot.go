@@ -21,10 +21,10 @@ const (
 	liveWarmUp   = 5 * time.Second
 )
 
-// W24: tasks are enqueued at a fixed rate while a worker runs them. After a baseline period, another session holds a snapshot open, which
-// keeps vacuum from removing dead rows.
-func workload24() workload {
-	return workload{"W24", "live traffic with an old snapshot", func(e *env) []group {
+// oldSnapshotWorkload enqueues tasks at a fixed rate while a worker runs them. After a baseline period, another session holds a snapshot
+// open, which keeps vacuum from removing dead rows.
+func oldSnapshotWorkload() workload {
+	return workload{"old-snapshot", func(e *env) []group {
 		if e.long.length == 0 {
 			return nil
 		}
@@ -43,7 +43,7 @@ func workload24() workload {
 }
 
 func (e *env) liveWithSnapshot(ctx context.Context, system system, length time.Duration) (s sample, err error) {
-	i, err := e.instance(ctx, system, " W24")
+	i, err := e.instance(ctx, system, " old-snapshot")
 	if err != nil {
 		return s, err
 	}
@@ -108,14 +108,14 @@ func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, lengt
 	return s, nil
 }
 
-// liveFigures lists the metrics that W24 reports. Each is measured both before and while another session holds a snapshot open.
+// liveFigures lists the metrics that this workload reports. Each is measured both before and while another session holds a snapshot open.
 var liveFigures = []struct {
 	name string
 	of   func(point) float64
 }{{"pages per task", pagesOf}, {"p50 wait in ms", p50Of}, {"p99 wait in ms", p99Of}}
 
-// extremes returns three values of one metric in a W24 sample: the value before the snapshot, the value in the last interval, and the
-// highest value in any interval with the snapshot. If the metric is NaN in any interval with the snapshot, worst is NaN.
+// extremes returns three values of one metric in an old-snapshot sample: the value before the snapshot, the value in the last interval, and
+// the highest value in any interval with the snapshot. If the metric is NaN in any interval with the snapshot, worst is NaN.
 // The function passed as "of" extracts the metric from a point of the sample's timeline.
 func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
 	values := make([]float64, len(s.Timeline))

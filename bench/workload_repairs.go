@@ -18,12 +18,13 @@ const (
 	notPaused    = "no pause"
 )
 
-// W29: how fast a backlog can be moved to another queue while workers run it, and how much a backlog of paused tasks slows a worker.
-func workload29() workload {
-	return workload{"W29", "repairs", func(e *env) []group {
+// repairsWorkload measures how fast a backlog can be moved to another queue while workers run it, and how much a backlog of paused tasks
+// slows a worker.
+func repairsWorkload() workload {
+	return workload{"repairs", func(e *env) []group {
 		return []group{
 			{Name: fmt.Sprintf("moving %d tasks beside workers", e.pending), rounds: 1, Variants: []variant{{Name: pgqueueName, run: e.moveBacklog}}},
-			{Name: fmt.Sprintf("W5 beside %d paused tasks", e.pending), rounds: e.longRounds, Variants: []variant{
+			{Name: fmt.Sprintf("drain beside %d paused tasks", e.pending), rounds: e.longRounds, Variants: []variant{
 				e.drainWithPausedTenant(notPaused, 0), e.drainWithPausedTenant(pgqueueName, e.pending),
 			}},
 		}
@@ -98,7 +99,7 @@ func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 
 // moveAll moves the READY tasks of the default queue to the queue "moved", as one action in the audit log, and returns how many it moved.
 func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error) {
-	ctx = pgqueue.WithBulkAction(ctx, "W29")
+	ctx = pgqueue.WithBulkAction(ctx, "repairs")
 	filter := pgqueue.TaskFilter{Queue: "default", Statuses: []pgqueue.TaskStatus{pgqueue.Ready}}
 	var page pgqueue.TaskPage
 	for more := true; more; more = page.NextID != nil {
@@ -122,7 +123,7 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 // holds the older tasks of one more tenant, which is paused. The parameter paused is the number of that tenant's tasks; if it is 0, nothing
 // is paused.
 func (e *env) drainWithPausedTenant(name string, paused int) variant {
-	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
+	cell := workCell{system: pgqueueSystem(), label: " repairs", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 		i, err := e.instance(ctx, cell.system, cell.label)
 		if err != nil {

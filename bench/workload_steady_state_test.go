@@ -20,7 +20,7 @@ func TestSummarize(t *testing.T) {
 
 func TestPlot(t *testing.T) {
 	timeline := []point{{Seconds: 30, Rate: 100}, {Seconds: 60, Rate: 50, P99: new(4.0)}}
-	g := group{Workload: "W17", Variants: []variant{{Name: "a < b", Samples: []sample{{Timeline: timeline}}}}}
+	g := group{Workload: "steady-state", Variants: []variant{{Name: "a < b", Samples: []sample{{Timeline: timeline}}}}}
 	var svg struct {
 		Lines []struct {
 			Points string `xml:"points,attr"`

@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// keyBacklog is how many tasks W25 preloads for each second that it will run. The tasks run one at a time, and each start waits for two
-// commits: that of the previous task's outcome, and that of the claim. Workers therefore start fewer than keyBacklog tasks per second, and
-// the backlog never runs out.
+// keyBacklog is how many tasks this workload preloads for each second that it will run. The tasks run one at a time, and each start waits
+// for two commits: that of the previous task's outcome, and that of the claim. Workers therefore start fewer than keyBacklog tasks per
+// second, and the backlog never runs out.
 const keyBacklog = 1500
 
-// W25: the throughput of a backlog whose tasks share one resource key of capacity 1, with and without an old snapshot in another session.
-func workload25() workload {
-	return workload{"W25", "one resource key with an old snapshot", func(e *env) []group {
+// keySnapshotWorkload measures the throughput of a backlog whose tasks share one resource key of capacity 1, with and without an old
+// snapshot in another session.
+func keySnapshotWorkload() workload {
+	return workload{"key-snapshot", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("one resource key of capacity 1 with a backlog, for %s with an old snapshot", e.keyLength), rounds: e.longRounds}
 		for _, name := range []string{pgqueueName, pgqueueName + baselineSuffix} {
 			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

@@ -1,9 +1,9 @@
 package main
 
-// W21: enqueue throughput with various options, such as a window key or TaskOptions.Latest, compared with the benchmark's default request
-// (see headline in requests.go).
-func workload21() workload {
-	return workload{"W21", "kinds of request", func(e *env) []group {
+// requestKindsWorkload measures enqueue throughput with various options, such as a window key or TaskOptions.Latest, compared with the
+// benchmark's default request (see headline in requests.go).
+func requestKindsWorkload() workload {
+	return workload{"request-kinds", func(e *env) []group {
 		var groups []group
 		for _, p := range []producers{{1, 1}, {8, 8}} {
 			g := group{Name: "kinds of request, " + p.String(), rounds: e.rounds}

@@ -16,9 +16,10 @@ const (
 	callSlots    = 2
 )
 
-// W26: the throughput of a batch handler, compared with a plain handler. Each handler call takes callTime, however many tasks it receives.
-func workload26() workload {
-	return workload{"W26", "batch handlers", func(e *env) []group {
+// batchHandlersWorkload measures the throughput of a batch handler, compared with a plain handler. Each handler call takes callTime,
+// however many tasks it receives.
+func batchHandlersWorkload() workload {
+	return workload{"batch-handlers", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("calls of %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}
 		for _, name := range []string{pgqueueName, batchedCalls} {
 			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

@@ -25,17 +25,18 @@ const (
 	keyHold    = 5 * time.Millisecond // how long a handler runs, and so holds the key
 )
 
-// W12: the cost of resource keys, and how close workers come to the throughput that a key's capacity or rate limit allows.
-func workload12() workload {
-	return workload{"W12", "limits per resource key", func(e *env) []group {
-		cost := group{Name: fmt.Sprintf("W5 with resource keys, and beside %d tasks that wait for one", e.waiting), rounds: e.rounds}
+// resourceKeysWorkload measures the cost of resource keys, and how close workers come to the throughput that a key's capacity or rate limit
+// allows.
+func resourceKeysWorkload() workload {
+	return workload{"resource-keys", func(e *env) []group {
+		cost := group{Name: fmt.Sprintf("drain with resource keys, and beside %d tasks that wait for one", e.waiting), rounds: e.rounds}
 		for _, v := range []struct {
 			name string
 			history
 		}{
-			{pgqueueName, history{pgqueueSystem(), " W12", 0, fillWaiting}},
-			{keyedTasks, history{pgqueueKeysSystem(), " W12", 0, fillWaiting}},
-			{withWaiting, history{pgqueueSystem(), " W12, waiting", e.waiting, fillWaiting}},
+			{pgqueueName, history{pgqueueSystem(), " resource-keys", 0, fillWaiting}},
+			{keyedTasks, history{pgqueueKeysSystem(), " resource-keys", 0, fillWaiting}},
+			{withWaiting, history{pgqueueSystem(), " resource-keys, waiting", e.waiting, fillWaiting}},
 		} {
 			cost.Variants = append(cost.Variants, variant{Name: v.name, run: func(ctx context.Context, _ int) (sample, error) {
 				if err := e.fill(ctx, v.history); err != nil {

@@ -21,9 +21,9 @@ const (
 	completers = 64
 )
 
-// W15: the extra cost of tasks that are members of a group.
-func workload15() workload {
-	return workload{"W15", "groups", func(e *env) []group {
+// groupsWorkload measures the extra cost of tasks that are members of a group.
+func groupsWorkload() workload {
+	return workload{"groups", func(e *env) []group {
 		work, end := group{Name: oneWorker, rounds: e.rounds}, group{Name: oneByOne, rounds: e.rounds}
 		for _, s := range []system{pgqueueSystem(), pgqueueGroupSystem()} {
 			work.Variants = append(work.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) {
