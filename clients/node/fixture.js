@@ -13,12 +13,32 @@ export const perform = async (name, payload, options) => resultOf(await enqueue(
 beforeEach(() => pool.query("delete from shop_order; select pgqueue.delete_namespace(namespace => 'default', force => true)"));
 after(() => pool.end());
 
-/** Waits until a SQL condition is true. */
-export async function until(condition, ...values) {
-  for (let tries = 0; !(await rows(`select ${condition}`, ...values))[0][0]; tries++) {
-    if (tries > 3000) throw new Error(`never true: ${condition}`);
+/** Matches a poll for no tasks, whether or not it is prepared. */
+export const FULL_POLL = /max_tasks => '0'|execute "pgqueue.poll \w+"\('[^']+', '0'/;
+
+export async function eventually(check, description = check) {
+  for (let tries = 0; !await check(); tries++) {
+    if (tries > 3000) throw new Error(`never true: ${description}`);
     await setTimeout(20);
   }
+}
+
+/** Waits until a SQL condition is true. */
+export const until = (condition, ...values) => eventually(async () => (await rows(`select ${condition}`, ...values))[0]?.[0], condition);
+
+export function newPool(t, options) {
+  const own = new pg.Pool({ connectionString: url, ...options });
+  t.after(() => own.end());
+  return own;
+}
+
+/** Replaces the worker's first calls that contain text. replacement gets a function that makes the real call, its SQL and its client. */
+export function intercept(t, text, times, replacement) {
+  const { query } = pg.Client.prototype;
+  return t.mock.method(pg.Client.prototype, 'query', function intercepted(...args) {
+    const send = () => query.apply(this, args);
+    return args[0].query_timeout && args[0].text.includes(text) && times-- > 0 ? replacement(send, args[0].text, this) : send();
+  }).mock;
 }
 
 /** Returns a logger that keeps its warnings and errors. */

@@ -2,30 +2,14 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, on, once } from 'node:events';
 import { test } from 'node:test';
-import pg from 'pg';
 import pino from 'pino';
-import { perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
+import { FULL_POLL, intercept, newPool, perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { awaitResult, connect, Discard, enqueue, enqueueMany, Worker } from './worker/index.js';
 
 const one = ({ transaction }) => transaction(async () => 1);
 const bug = ({ payload }) => payload.email;
 const lost = () => Promise.reject(new Error('Connection terminated unexpectedly'));
 const openLeases = async () => (await rows('select count(*)::int from pgqueue.lease where closed_at is null'))[0][0];
-
-function newPool(t, options) {
-  const own = new pg.Pool({ connectionString: url, ...options });
-  t.after(() => own.end());
-  return own;
-}
-
-/** Replaces the worker's first calls that contain text. replacement gets a function that makes the real call, and its SQL. */
-function intercept(t, text, times, replacement) {
-  const { query } = pg.Client.prototype;
-  return t.mock.method(pg.Client.prototype, 'query', function intercepted(...args) {
-    const send = () => query.apply(this, args);
-    return args[0].text?.includes(text) && times-- > 0 ? replacement(send, args[0].text) : send();
-  }).mock;
-}
 
 test('a full pool delays no step, and costs few connections, which get its hooks', async (t) => {
   let [opened, verified] = [0, 0];
@@ -92,9 +76,9 @@ test('a full worker polls at its timer, when it loses or regains notifications, 
   const timers = [0.01, 0.01];
   intercept(t, 'pgqueue.poll', Infinity, async (send, sql) => {
     const results = await send();
-    const full = sql.includes("max_tasks => '0'");
+    const full = FULL_POLL.test(sql);
     results.at(-1).rows.at(-1).next_poll = (full && timers.pop()) || null;
-    if (full) events.emit('poll', !sql.includes('wait_for => null'));
+    if (full) events.emit('poll', sql.includes("'6.000 s'"));
     return results;
   });
   await enqueue(pool, 'hold');
@@ -102,7 +86,7 @@ test('a full worker polls at its timer, when it loses or regains notifications, 
   const running = worker.run();
   t.after(() => Promise.all([events.emit('end'), worker.stop(), running]));
   assert.deepEqual([await waits(), await waits(), await waits()], [true, true, true]);
-  await until("count(pg_terminate_backend(pid)) > 0 from pg_stat_activity where query = 'select 1' and datname = current_database()");
+  await until("count(pg_terminate_backend(pid)) > 0 from pg_stat_activity where query ~ '^listen|pgqueue[.]heartbeat' and datname = current_database()");
   assert.deepEqual([await waits(), await waits()], [false, true]);
   worker.stop();
   assert.equal(await waits(), false);

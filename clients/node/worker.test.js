@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
-import { perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
+import { FULL_POLL, newPool, perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { awaitResult, enqueue, enqueueMany, ResultTimeout, UnknownTaskError, Worker } from './worker/index.js';
 
 const bad = () => assert.fail();
@@ -69,6 +69,7 @@ for (const [name, reused, open] of [
   ['options', true, (config) => new pg.Pool({ ...config, options: '-c search_path=shop' })],
   ['onConnect', false, (config) => new pg.Pool({ ...config, onConnect: (client) => client.query(setUp) })],
   ['a listener', false, (config) => new pg.Pool(config).on('connect', (client) => client.query(setUp))],
+  ['options beside a tracer', true, (config) => new pg.Pool({ ...config, options: '-c search_path=shop' }).on('connect', () => {})],
 ]) {
   test(`a pool keeps the settings from ${name}, and gets none from a task`, async (t) => {
     const own = open({ connectionString: url, max: 1, application_name: name, types: { getTypeParser: () => String } });
@@ -81,6 +82,19 @@ for (const [name, reused, open] of [
     assert.deepEqual((await own.query('show search_path')).rows, [{ search_path: 'shop' }]);
     await until('count(*) = 1 from pg_stat_activity where application_name = $1 and datname = current_database()', name);
   });
+}
+
+const setTenant = (client) => client.query("set app.tenant = 'shop'");
+for (const [name, hook] of Object.entries({
+  'rest parameters': (...args) => setTenant(...args),
+  'a default parameter': (client = null) => setTenant(client),
+  arguments: function wrapper() { return setTenant(arguments[0]); },
+  bind: ((...args) => setTenant(...args)).bind(null),
+})) {
+  test(`a listener that gets the client through ${name} keeps its custom setting`, (t) => (
+    withWorker({ pool: newPool(t, { max: 1 }).on('connect', hook) }, { sql }, async () => {
+      for (let i = 0; i < 2; i++) assert.deepEqual(await perform('sql', 'show app.tenant'), ['shop']);
+    })));
 }
 
 test('an exhausted pool delays neither heartbeats nor a cancellation', async (t) => {
@@ -193,7 +207,8 @@ test('with one slot, a task takes one poll and one plain completion', async (t) 
   const { mock } = t.mock.method(pg.Client.prototype, 'query');
   const worker = new Worker({ url, queues: ['default'], concurrency: 1 }, { one: ({ payload }) => payload && worker.stop() });
   await worker.run();
-  const calls = mock.calls.flatMap((call) => /pgqueue\.(poll(?!.*max_tasks => '0')|complete\w*)/.exec(call.arguments[0].text)?.[1] ?? []);
+  const calls = mock.calls.map((call) => call.arguments[0].text).filter((text) => !FULL_POLL.test(text))
+    .flatMap((text) => /pgqueue\.(poll|complete\w*)/.exec(text)?.[1] ?? []);
   assert.equal(calls.join(), 'poll,complete,poll,complete,poll,complete');
 });
 

@@ -33,19 +33,17 @@ export function parse(url) {
 /** pg reads the password file and the certificates again for each connection. */
 export class Connector {
   #url;
-  #limit;
   #first = 0; // the host that worked last, so that a silent one delays only one connection
 
-  /** @param {string} url @param {number} limit the longest that one host may take, in seconds */
-  constructor(url, limit = Infinity) {
+  /** @param {string} url */
+  constructor(url) {
     this.#url = url;
-    this.#limit = limit;
   }
 
-  /** @returns {Promise<pg.Client>} */
-  async connect() {
+  /** @param {number} limit the longest that one host may take, in seconds @returns {Promise<pg.Client>} */
+  async connect(limit = Infinity) {
     const { urls, params } = parse(this.#url);
-    const timeout = this.#timeout(params.get('connect_timeout'), urls.length);
+    const timeout = this.#timeout(params.get('connect_timeout'), urls.length, limit);
     const order = urls.map((_, i) => (this.#first + i) % urls.length);
     const errors = [];
     for (const i of order) {
@@ -62,12 +60,12 @@ export class Connector {
     throw errors.length + notes.length === 1 ? errors[0] : new AggregateError(errors, `cannot connect: ${[...errors, ...notes].join('; ')}`);
   }
 
-  /** Returns the milliseconds for each host, or 0 for no limit. @param {string | null} setting @param {number} hosts */
-  #timeout(setting, hosts) {
+  /** Returns the milliseconds for each host, or 0 for no limit. @param {string | null} setting @param {number} hosts @param {number} limit */
+  #timeout(setting, hosts, limit) {
     const wanted = Number(setting);
     if (Number.isNaN(wanted)) throw new RangeError(`connect_timeout is '${setting}', it must be a number of seconds`);
     const fallback = hosts > 1 ? HOST_TIMEOUT : Infinity;
-    const seconds = Math.min(this.#limit, wanted > 0 ? wanted : fallback);
+    const seconds = Math.min(limit, wanted > 0 ? wanted : fallback);
     return seconds < Infinity ? 1000 * seconds : 0;
   }
 }

@@ -153,6 +153,12 @@ export function sqlstate(error) {
 export const isTransient = (error) => /^(08|53|57|55P03|25006|25P03|$)/.test(sqlstate(error));
 
 /**
+ * Whether the server has rolled a statement back because of a lock, a timeout or a cancel request. The connection still works.
+ * @param {unknown} error
+ */
+export const isInterrupted = (error) => ['55P03', '57014'].includes(sqlstate(error));
+
+/**
  * Whether the application's library has lost a connection or cannot open one. Unlike isTransient, it is false for an unknown error,
  * such as that of a client which will never reconnect.
  * @param {unknown} error

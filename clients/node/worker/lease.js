@@ -1,8 +1,9 @@
 // The lease under which a worker holds its tasks.
 import { hostname } from 'node:os';
-import { withRemedy } from './errors.js';
+import { isInterrupted, withRemedy } from './errors.js';
 import { countTasks, reportLost } from './log.js';
-import { interval, now } from './time.js';
+import { PreparedCall } from './prepared.js';
+import { interval, jitter, now } from './time.js';
 
 /** @import { Database } from './database.js' */
 /**
@@ -12,7 +13,7 @@ import { interval, now } from './time.js';
  */
 /**
  * @typedef {{cancelled: string[] | null, lost_ids: string[] | null, lost_numbers: number[], orphan_ids: string[] | null,
- *   orphan_numbers: number[]}} Heartbeat
+ *   orphan_numbers: number[], renewed: boolean, server_changed: boolean}} Heartbeat
  */
 const COLUMNS = [
   'id, name, queue, payload, metadata, priority, attempt, max_attempts, lease_number, fence',
@@ -20,13 +21,22 @@ const COLUMNS = [
   ...['timeout', 'run_after', 'scheduled_at', 'created_at', 'claimed_at', 'next_poll']
     .map((name) => `extract(epoch from ${name})::float8 as ${name}`),
 ].join(', ');
+const POLL = new PreparedCall('poll',
+  ['lease_id', 'max_tasks', 'wait_for', 'routine', 'runner', 'prefetch', 'prefetch_bytes', 'namespace'], COLUMNS);
 const PREFETCH_BYTES = 4 << 20;
+
+/** The pause after a failed call on a lease. @param {number} length of the lease */
+export const retryPause = (length) => jitter(Math.min(1, length / 10));
 
 export class Lease {
   #db;
   #expiresAt = 0;
   #retiredAt = -Infinity;
-  renewAt = 0;
+  #renewAt = 0;
+  #sentAt = 0; // the newest heartbeat
+  #claiming = false;
+  #listed = false; // a heartbeat has listed its tasks
+  #serverChanged = false;
   retired = false; // the server may disagree about its tasks, so it takes no more
   listening = false; // notifications on the lease's channel reach the worker
   mustPoll = false; // even without a free slot: a task has woken this worker and no other, or whether it can be woken has changed
@@ -34,7 +44,7 @@ export class Lease {
   /** @param {Database} db @param {string[]} taskNames @param {string} instance */
   static async open(db, taskNames, instance) {
     const sent = now();
-    const [{ r: id }] = await db.urgent(db.statement('open_lease', {
+    const [{ r: id }] = await db.queryOwn(db.statement('open_lease', {
       worker: `${hostname()}:${process.pid}`, length: interval(db.config.lease), queues: db.config.queues, task_names: taskNames,
       details: JSON.stringify({ pgqueue_instance: instance }), // lists the worker once, whatever leases it has
     })).catch((error) => Promise.reject(withRemedy(error)));
@@ -45,19 +55,19 @@ export class Lease {
   constructor(db, id, sent) {
     this.#db = db;
     this.id = id;
+    this.#renewAt = sent + db.config.lease / 3;
     this.#extend(sent);
   }
 
   /** @param {string} name @param {import('./database.js').Args} args @param {string} [columns] */
-  #call(name, args, columns) {
-    return this.#db.urgent(this.#db.statement(name, args, columns));
+  #call(name, args, columns, urgent = false) {
+    return this.#db.queryOwn(this.#db.statement(name, args, columns), { urgent });
   }
 
   /** @param {number} sent */
   #extend(sent) {
-    // A failed claim may still be committing, so comparisons repeat after pauses that double.
-    this.renewAt = sent + Math.min(this.#db.config.lease / 3, Math.max(1, sent - this.#retiredAt));
-    this.#expiresAt = sent + 0.9 * this.#db.config.lease; // handlers stop before the server reclaims their tasks
+    // Handlers stop before the server reclaims their tasks. Replies can arrive out of order.
+    this.#expiresAt = Math.max(this.#expiresAt, sent + 0.9 * this.#db.config.lease);
   }
 
   /** Once false it stays false, even if a late heartbeat succeeds. */
@@ -71,21 +81,47 @@ export class Lease {
   }
 
   #retire() {
-    if (!this.retired) this.renewAt = this.#retiredAt = now();
+    if (!this.retired) this.#retiredAt = now();
     this.retired = true;
+  }
+
+  /** The tasks of a claim in flight would look like orphans. */
+  #comparable() {
+    return this.retired && !this.#claiming;
+  }
+
+  heartbeatDue() {
+    return now() >= this.#renewAt || (this.#comparable() && !this.#listed);
   }
 
   /**
    * Renews the lease. If it is retired, the result says how the server's tasks differ from those running.
-   * @param {{id: string, leaseNumber: number}[]} running @returns {Promise<Heartbeat>}
+   * @param {import('./heartbeats.js').Heartbeats} heartbeats @param {{id: string, leaseNumber: number}[]} running
    */
-  async heartbeat(running) {
-    const sent = now();
-    const tasks = this.retired ? { task_ids: running.map((task) => task.id), lease_numbers: running.map((task) => task.leaseNumber) } : {};
-    const [{ result }] = await this.#call('heartbeat', { lease_id: this.id, ...tasks }, 'to_jsonb(r) as result');
+  async heartbeat(heartbeats, running) {
+    const { lease: length } = this.#db.config;
+    const sent = this.#sentAt = now();
+    const renewBy = (/** @type {number} */ time) => {
+      if (sent === this.#sentAt) this.#renewAt = Math.min(this.#renewAt, time);
+    };
+    this.#renewAt = sent + length / 3;
+    this.#listed = this.#comparable();
+    const tasks = this.#listed ? { task_ids: running.map((task) => task.id), lease_numbers: running.map((task) => task.leaseNumber) } : {};
+    const sql = this.#db.statement('heartbeat', { lease_id: this.id, ...tasks }, 'to_jsonb(r) as result');
+    const result = await heartbeats.send(sql).catch((error) => {
+      const backOffUntil = Math.min(this.#db.throttle.retryAt, (now() + this.#expiresAt) / 2);
+      renewBy(Math.max(now() + retryPause(length), backOffUntil));
+      throw error;
+    });
+    // A failed claim may still be committing, so comparisons repeat after pauses that double.
+    renewBy(sent + Math.max(1, sent - this.#retiredAt));
     if (result.renewed && this.held()) this.#extend(sent);
     else this.#expiresAt = 0;
-    if (result.server_changed) this.#retire();
+    if (result.server_changed && !this.#serverChanged) {
+      this.#serverChanged = true;
+      this.#db.lag.forget();
+      this.#retire();
+    }
     return result;
   }
 
@@ -98,19 +134,22 @@ export class Lease {
   }
 
   /**
-   * Claims tasks.
+   * Claims tasks. The caller must record them in the same turn of the event loop, before a heartbeat can list its tasks.
    * @param {{slots: number, prefetch: number}} room @param {boolean} routine @param {string | undefined} runner
    * @returns {Promise<{rows: Claimed[], nextPoll: number | null, overdue: string[] | null}>}
    */
   async poll({ slots, prefetch }, routine, runner) {
+    this.#claiming = true;
     try {
       const ahead = prefetch ? { prefetch, prefetch_bytes: PREFETCH_BYTES } : {};
       const rows = await this.#poll({ max_tasks: slots + prefetch, ...ahead, routine, runner }, this.listening);
       const { next_poll: nextPoll, overdue } = rows.pop();
       return { rows, nextPoll, overdue };
     } catch (error) {
-      this.#retire(); // the claim may have committed, or may still do so
+      if (!isInterrupted(error)) this.#retire(); // the claim may have committed, or may still do so
       throw error;
+    } finally {
+      this.#claiming = false;
     }
   }
 
@@ -122,7 +161,9 @@ export class Lease {
   /** @param {import('./database.js').Args} args @param {boolean} listening */
   #poll(args, listening) {
     this.mustPoll = false;
-    return this.#call('poll', { lease_id: this.id, wait_for: listening ? interval(3 * this.#db.config.poll) : undefined, ...args }, COLUMNS);
+    const { namespace, poll } = this.#db.config;
+    const call = POLL.with({ lease_id: this.id, wait_for: listening ? interval(3 * poll) : undefined, ...args, namespace });
+    return this.#db.queryOwn(call, { small: true });
   }
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */
@@ -136,10 +177,10 @@ export class Lease {
 
   /**
    * Returns all other tasks to the queue. The lease stays open while a kept task is running.
-   * @param {string[]} keep
+   * @param {string[]} keep @param {boolean} [urgent]
    */
-  async close(keep) {
-    const [{ count }] = await this.#call('close_lease', { lease_id: this.id, keep }, 'r::integer as count');
+  async close(keep, urgent) {
+    const [{ count }] = await this.#call('close_lease', { lease_id: this.id, keep }, 'r::integer as count', urgent);
     if (count) this.#db.log.warn(`handed ${countTasks(count)} back to the queue`, {});
   }
 }

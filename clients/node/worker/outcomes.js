@@ -3,8 +3,9 @@ import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { causes, messageOf, storable } from './error-copy.js';
 import { Discard, isBadValue, RetryAfter, sqlstate } from './errors.js';
+import { SMALL_BATCH } from './lag.js';
 import { about } from './log.js';
-import { pause } from './time.js';
+import { jitter, pause } from './time.js';
 
 /** @import { Args, Database } from './database.js' */
 /** @import { Lease } from './lease.js' */
@@ -76,12 +77,13 @@ export class OutcomeWriter {
   /**
    * Retrying is safe: lease_number makes a repeated write a no-op.
    * @param {Task} task @param {Lease} lease @param {Outcome} outcome
+   * @returns {Promise<boolean>} whether the outcome was a success, and was stored as one
    */
   async write(task, lease, outcome) {
     const result = /** @type {string | undefined} */ (outcome.args.result);
     const { concurrency, prefetch } = this.#db.config;
     const alone = concurrency + prefetch === 1; // no batch can form, and complete is cheaper than complete_many
-    if (outcome.name === 'complete' && !alone && (result?.length ?? 0) <= MAX_BATCHED_RESULT && await this.#join(task, result)) return;
+    if (outcome.name === 'complete' && !alone && (result?.length ?? 0) <= MAX_BATCHED_RESULT && await this.#join(task, result)) return true;
     let unanswered = false;
     do {
       const { name, args } = outcome;
@@ -90,15 +92,16 @@ export class OutcomeWriter {
         const [{ r, status }] = await this.#db.call(name, { ...key, ...args }, name === 'fail' ? 'result as r, status' : 'r');
         if (r !== 'OK') this.#tooLate(task);
         if (name === 'fail' && (r === 'OK' || unanswered)) this.#reportIfFinal(task, outcome, r === 'OK' ? status : undefined);
-        return;
+        return name === 'complete';
       } catch (error) {
         this.#db.log.warn(`task ${task.id}: ${name}: ${error}`, about(task, error));
         if (isBadValue(error)) outcome = failure(name === 'complete' ? unstorable('the handler', error) : error);
         else unanswered = true;
       }
-      await pause(0.5);
+      await pause(jitter(0.5));
     } while (lease.held() && !this.#db.pool.closed);
     this.#db.log.error(`task ${task.id} (${task.name}): its outcome could not be written, so it may run again`, about(task));
+    return false;
   }
 
   /** @param {Task} task @param {Outcome} outcome @param {string} [status] unknown if the answer to the write was lost */
@@ -140,9 +143,9 @@ export class OutcomeWriter {
     this.#writing = false;
   }
 
-  /** @param {string} name @param {Args} args */
+  /** @param {string} name @param {Args & {task_ids: string[]}} args */
   async #ids(name, args) {
-    return new Set((await this.#db.call(name, args, 'r')).map(({ r }) => r));
+    return new Set((await this.#db.call(name, args, 'r', { small: args.task_ids.length <= SMALL_BATCH })).map(({ r }) => r));
   }
 
   /** @param {Task} task */

@@ -1,10 +1,19 @@
 // Where a worker's connections come from: a pool of its own, or the application's.
-import { now, within } from './time.js';
+import { hasConnectHook } from './hooks.js';
+import { now, pause, within } from './time.js';
 
 /** @import pg from 'pg' */
 /** @import { Logger } from './api.js' */
+/** @import { Throttle } from './throttle.js' */
+/**
+ * @typedef {object} Request
+ * @property {AbortSignal} [signal] ends the wait
+ * @property {boolean} [urgent] connects at once if no connection is idle, whatever the throttle says
+ * @property {boolean} [fresh] takes no idle connection
+ */
 
 const CLOSE_TIMEOUT = 1; // seconds for the server to acknowledge the end of a connection
+const RECHECK = 0.05; // seconds between questions to the throttle
 const LANES = 4;
 const SLOW_CALL = 1; // seconds
 
@@ -28,32 +37,69 @@ export class Lanes {
   }
 }
 
-/** Has no limit, so that a heartbeat never waits for a handler. */
+/** Has no limit, so a call waits for a handler's connection only while the throttle holds it back. */
 export class OwnPool {
   #connect;
+  #throttle;
   #log;
   /** @type {Set<pg.Client>} */
   #open = new Set();
   /** @type {{client: pg.Client, since: number}[]} the most recently used is last */
   #idle = [];
+  /** @type {Set<pg.Client>} those that will never be released */
+  #reserved = new Set();
+  /** @type {Set<(client: pg.Client) => void>} the longest waiting is first */
+  #waiting = new Set();
   closed = false;
   /** SQL for whether the application has set up the session, in a way that a reset would undo. */
   customized = 'false';
   available = true;
 
-  /** @param {() => Promise<pg.Client>} connect @param {Logger} log */
-  constructor(connect, log) {
+  /** @param {() => Promise<pg.Client>} connect @param {Throttle} throttle @param {Logger} log */
+  constructor(connect, throttle, log) {
+    this.#throttle = throttle;
     this.#connect = connect;
     this.#log = log;
   }
 
-  async acquire() {
-    return this.#idle.pop()?.client ?? this.connect();
+  /** For how long even the most recently used connection has been idle, or 0 while one is in use. */
+  get unusedFor() {
+    return this.#inUse || !this.#idle.length ? 0 : now() - this.#idle[this.#idle.length - 1].since;
   }
 
-  async connect() {
+  get #inUse() {
+    return this.#open.size > this.#idle.length + this.#reserved.size;
+  }
+
+  /** @param {Request} request @returns {Promise<pg.Client>} */
+  async acquire({ signal, urgent, fresh }) {
+    let client = fresh ? undefined : this.#idle.pop()?.client;
+    if (client || urgent) return client ?? this.#add();
+    const served = new AbortController();
+    const take = (/** @type {pg.Client} */ released) => {
+      client = released;
+      served.abort();
+    };
+    this.#waiting.add(take);
+    const since = now();
+    while (!client && !this.closed && !signal?.aborted && this.#throttle.holds(since, this.#inUse)) await pause(RECHECK, served.signal);
+    this.#waiting.delete(take);
+    if (!client) signal?.throwIfAborted();
+    return client ?? this.#add();
+  }
+
+  /** Opens a connection that the caller keeps until it discards it. @param {AbortSignal} signal */
+  async reserve(signal) {
+    for (const since = now(); !signal.aborted && this.#throttle.holds(since, false);) await pause(RECHECK, signal);
+    signal.throwIfAborted();
+    const client = await this.#add();
+    this.#reserved.add(client);
+    return client;
+  }
+
+  async #add() {
     if (this.closed) throw new Error('the worker has stopped');
-    const client = await this.#connect();
+    const client = await this.#throttle.attempt(this.#connect);
     this.#open.add(client);
     client.on('error', (error) => { // without a listener, a dropped connection ends the process
       if (!this.#open.has(client)) return;
@@ -68,11 +114,15 @@ export class OwnPool {
 
   /** @param {pg.Client} client */
   release(client) {
-    if (this.#open.has(client)) this.#idle.push({ client, since: now() });
+    if (!this.#open.has(client)) return;
+    const [take] = this.#waiting;
+    if (this.#waiting.delete(take)) take(client);
+    else this.#idle.push({ client, since: now() });
   }
 
   /** @param {pg.Client} client */
   async discard(client) {
+    this.#reserved.delete(client);
     if (!this.#open.delete(client)) return;
     if (!await within(CLOSE_TIMEOUT, client.end())) client.connection?.stream.destroy();
   }
@@ -95,13 +145,15 @@ export class OwnPool {
 /** Borrows from the application's pool, which it never ends. */
 export class BorrowedPool {
   #pool;
+  #throttle;
   #log;
   /** @type {Map<pg.Client, (destroy: boolean) => void>} how to give each client back */
   #borrowed = new Map();
   closed = false;
 
-  /** @param {pg.Pool} pool @param {Logger} log */
-  constructor(pool, log) {
+  /** @param {pg.Pool} pool @param {Throttle} throttle @param {Logger} log */
+  constructor(pool, throttle, log) {
+    this.#throttle = throttle;
     this.#pool = pool;
     this.#log = log;
     pool.on('error', this.#report);
@@ -112,23 +164,40 @@ export class BorrowedPool {
     this.#log.warn(`connection: ${error}`, { error });
   };
 
-  /** Whether acquire would get a connection without waiting for another user of the pool. */
+  /** Whether acquire would get a connection without waiting for another user of the pool, or for the throttle. */
   get available() {
-    const { ending, totalCount, idleCount, waitingCount, options } = this.#pool;
-    return !ending && !this.closed && totalCount - idleCount + waitingCount < options.max;
+    return !this.#pool.ending && !this.closed && !this.#full && !(this.#wouldConnect && this.#throttle.active);
   }
 
-  /** pg_settings omits the role and custom settings, so any hook counts. PgBouncer sets the two names itself. */
+  get #full() {
+    const { totalCount, idleCount, waitingCount, options } = this.#pool;
+    return totalCount - idleCount + waitingCount >= options.max;
+  }
+
+  get #wouldConnect() {
+    return !this.#full && this.#pool.idleCount <= this.#pool.waitingCount;
+  }
+
+  /** PgBouncer sets the two names itself. */
   get customized() {
-    const { onConnect, verify } = /** @type {any} */ (this.#pool.options);
-    if (onConnect || verify || this.#pool.listenerCount('connect')) return 'true';
+    if (hasConnectHook(this.#pool)) return 'true';
     return `current_user <> session_user
       or exists (select from pg_settings where source = 'session' and name not in ('application_name', 'client_encoding')
         and name not like 'transaction%')`;
   }
 
-  /** @param {number} timeout @param {AbortSignal} [signal] ends the wait in place of the timeout @returns {Promise<pg.Client>} */
-  acquire(timeout, signal = AbortSignal.timeout(Math.ceil(1000 * timeout))) {
+  /** @param {Request} request @param {number} timeout ends the wait if the request has no signal */
+  async acquire(request, timeout) {
+    const { signal = AbortSignal.timeout(Math.ceil(1000 * timeout)) } = request;
+    for (const since = now(); this.#wouldConnect && !signal.aborted; await pause(RECHECK, signal)) {
+      const inUse = this.#pool.totalCount > 0 && !hasConnectHook(this.#pool); // with a hook, transactions return no connection
+      if (!this.#throttle.holds(since, inUse)) return this.#throttle.attempt(() => this.#checkOut(signal), signal);
+    }
+    return this.#checkOut(signal);
+  }
+
+  /** @param {AbortSignal} signal @returns {Promise<pg.Client>} */
+  #checkOut(signal) {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       const giveUp = () => reject(new Error('the pool has no free connection', { cause: signal.reason }));

@@ -1,6 +1,6 @@
 // Calls a SQL function through the application's database library, without importing that library.
 import { encode } from './arguments.js';
-import { inputText, literal } from './database.js';
+import { inputText, literal } from './sql.js';
 import { InvalidArgumentError, translate } from './errors.js';
 import { parseJson } from './json.js';
 

@@ -1,11 +1,11 @@
 // The database calls and transactions of one run of a task. memory.js has the counterpart for tests.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { asJson } from './arguments.js';
-import { literal, query } from './database.js';
 import { isTransient, translate } from './errors.js';
 import { Loan } from './loan.js';
 import { about, warnOnce } from './log.js';
-import { interval, now, pause } from './time.js';
+import { literal } from './sql.js';
+import { interval, jitter, now, pause } from './time.js';
 
 /** @import pg from 'pg' */
 /** @import { Args, Database } from './database.js' */
@@ -91,7 +91,7 @@ export class DatabaseStore {
   async #rows(sql, client) {
     this.#calls++;
     try {
-      return await (client ? query(client, sql, this.#db.timeout) : this.#persist(() => this.#db.query(sql)));
+      return await (client ? this.#db.send(client, sql) : this.#persist(() => this.#db.query(sql)));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -111,7 +111,7 @@ export class DatabaseStore {
         return await call();
       } catch (error) {
         if (!isTransient(error) || now() >= giveUpAt) throw error;
-        await pause(delay, this.#task.signal);
+        await pause(jitter(delay), this.#task.signal);
         if (this.#task.signal.aborted) throw error;
         this.#warn('retrying', error);
       }
@@ -126,8 +126,8 @@ export class DatabaseStore {
     const abort = () => {
       void pool.discard(client);
       // A busy backend does not notice a disconnect, and would keep the task locked.
-      const terminated = this.#db.urgent(`select pg_terminate_backend(pid) from pg_stat_activity
-        where pid = ${literal(backend.pid)} and extract(epoch from xact_start) = ${literal(backend.started)}`)
+      const terminated = this.#db.queryOwn(`select pg_terminate_backend(pid) from pg_stat_activity
+        where pid = ${literal(backend.pid)} and extract(epoch from xact_start) = ${literal(backend.started)}`, { urgent: true })
         .catch((error) => this.#warn('abort transaction', error));
       this.#db.finishBeforeClose(terminated);
     };
@@ -175,7 +175,7 @@ export class DatabaseStore {
         set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
-      return await this.#persist(() => this.#db.acquire(sql, { signal })); // after a restart, every pooled connection can be stale
+      return await this.#persist(() => this.#db.acquire(sql, signal)); // after a restart, every pooled connection can be stale
     } catch (error) {
       throw signal.reason ?? error;
     }

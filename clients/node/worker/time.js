@@ -10,6 +10,9 @@ export const now = () => performance.now() / 1000;
  */
 export const interval = (seconds) => `${(Math.ceil(Math.round(1e6 * seconds) / 1000) / 1000).toFixed(3)} s`;
 
+/** Returns between half and all of a pause, so that workers do not retry together. @param {number} seconds */
+export const jitter = (seconds) => seconds * (1 + Math.random()) / 2;
+
 /** @param {number} seconds since 1970 */
 export const fromEpoch = (seconds) => new Date(Math.floor(Math.round(1e6 * seconds) / 1000));
 

@@ -1,0 +1,130 @@
+// Tests which calls a task costs, and that saving calls delays no task, also behind PgBouncer.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, withWorker } from './fixture.js';
+import { startPooler } from './pooler-fixture.js';
+import { awaitResult, enqueue, enqueueMany } from './worker/index.js';
+
+const ok = () => 1;
+
+/** Records the polls, and takes away their timers. With poll: 3600, only a notification or an outcome then causes one. */
+function watchPolls(t) {
+  const polls = [];
+  intercept(t, 'pgqueue.poll', Infinity, async (send, sql) => {
+    const results = await send();
+    results.at(-1).rows.at(-1).next_poll = null;
+    polls.push(sql);
+    return results;
+  });
+  return polls;
+}
+
+for (const mode of ['url', 'pool']) {
+  test(`with a ${mode}, a task that arrives alone takes one poll, which is prepared`, async (t) => {
+    const polls = watchPolls(t);
+    await withWorker({ poll: 3600, pool: mode === 'pool' ? newPool(t) : undefined }, { ok }, async () => {
+      await until("poll_state = 'waiting' from pgqueue.lease");
+      polls.length = 0;
+      for (let i = 0; i < 10; i++) await perform('ok');
+      assert.ok(polls.length < 15, `${polls.length} polls`);
+      assert.ok(polls.some((sql) => !sql.includes('select')));
+    });
+  });
+}
+
+const SUCCESSORS = {
+  'a LATEST follower': { activeKey: 'a', onDuplicate: 'LATEST' },
+  'the next task of a sequence': { sequenceKey: 'a' },
+  'a task with the same resource key': { resourceKeys: ['one'] },
+  'a task from a handler': {},
+};
+for (const [setting, configure] of Object.entries({
+  'with notifications': () => ({}),
+  'behind a pooler': async (t) => ({ url: await startPooler(t) }),
+  'if the worker cannot notify': (t) => ({ pool: newPool(t, { options: '-c pgqueue.notify=off' }) }),
+})) {
+  test(`what a task lets start needs no routine poll ${setting}`, async (t) => {
+    watchPolls(t);
+    await rows("select pgqueue.declare_scope('one', capacity => 1)");
+    const chain = Object.values(SUCCESSORS).flatMap((options) => [options, options]);
+    const link = async ({ payload, steps }) => {
+      if (payload < chain.length) await steps.transaction('next', async (db) => void await enqueue(db, 'link', payload + 1, chain[payload]));
+      else await (await steps.spawn('child', [{ taskName: 'ok' }])).awaitAll(3600);
+    };
+    const options = await configure(t);
+    if (options.url) await enqueue(pool, 'link', 0);
+    await withWorker({ poll: 3600, ...options }, { link, ok }, async () => {
+      await until("poll_state = 'waiting' from pgqueue.lease");
+      if (!options.url) await enqueue(pool, 'link', 0);
+      await until("count(*) = $1 from pgqueue.task where status = 'SUCCESSFUL'", chain.length + 2);
+    });
+  });
+}
+
+for (const [name, hidden, settings, expected] of [
+  ['is detected', false, '', []],
+  ['is not detected', true, '', ['42P05']],
+  ['is not detected and discards statements', true, 'server_reset_query_always = 1', ['26000']],
+]) {
+  test(`two namespaces share the session of a pooler that ${name}`, async (t) => {
+    const url = await startPooler(t, settings);
+    const errors = new Set();
+    intercept(t, 'pgqueue.poll', Infinity, async (send, _, client) => {
+      const results = await send().catch((error) => errors.add(error.code) && Promise.reject(error));
+      if (hidden) client.processID = results.at(-2).rows[0]?.pid;
+      return results;
+    });
+    await Promise.all(['default', `other${expected}`.toLowerCase()].map(async (namespace) => {
+      const logged = await withWorker({ url, namespace, poll: 0.02 }, { ok: () => namespace }, async () => {
+        for (let i = 0; i < 6 || errors.size < expected.length; i++) {
+          const { taskId } = await enqueue(pool, 'ok', null, { namespace });
+          assert.equal(await awaitResult(pool, taskId, { namespace, timeout: 60 }), namespace);
+          assert.ok(i < 200, 'no statement was prepared');
+        }
+        assert.deepEqual(await rows('select count(*)::int from pgqueue.lease where namespace = $1', namespace), [[1]]);
+      });
+      assert.deepEqual(logged, []);
+    }));
+    assert.deepEqual([...errors], expected);
+  });
+}
+
+test('a prepared poll survives an upgrade that replaces its function', async (t) => {
+  const polls = watchPolls(t);
+  const logged = await withWorker({ pool: newPool(t), poll: 0.01 }, { ok }, async () => {
+    await eventually(() => polls.length > 10);
+    const [[definition]] = await rows("select pg_get_functiondef('pgqueue.poll'::regproc)");
+    await pool.query(`alter function pgqueue.poll rename to old_poll; ${definition.replace(/\)\n RETURNS/, ', added text default null) returns')}`);
+    await perform('ok');
+    await pool.query('drop function pgqueue.old_poll');
+    await perform('ok');
+  });
+  assert.deepEqual(logged, []);
+});
+
+for (const status of ['RUNNING', 'SUCCESSFUL']) {
+  test(`a commit that fails to make a task ${status} fails no other call`, async (t) => {
+    await pool.query(`create sequence public.commits;
+      create function public.reject() returns trigger language plpgsql as $$ begin
+        if nextval('public.commits') = 1 then raise exception 'rejected' using errcode = '54000'; end if;
+        return null;
+      end $$;
+      create constraint trigger reject after update on pgqueue.task_live initially deferred
+      for each row when (new.status = '${status}') execute function public.reject()`);
+    t.after(() => pool.query('drop function public.reject cascade; drop sequence public.commits'));
+    const logged = await withWorker({}, { ok }, () => perform('ok', null, { maxAttempts: 1 }));
+    assert.deepEqual(logged.map(({ error }) => error.message), ['rejected']);
+  });
+}
+
+test('prefetching stops behind long tasks among short ones, and resumes without them', async () => {
+  const held = "from pgqueue.task where status = 'RUNNING'";
+  const count = async () => (await rows(`select count(*)::int ${held}`))[0][0];
+  const long = () => until(`count(*) = 1 ${held}`); // lasts until the prefetched tasks are returned
+  const run = async (names) => Promise.all((await enqueueMany(pool, names.map((taskName, i) => ({ taskName, priority: -i })))).map(resultOf));
+  await withWorker({ concurrency: 1, prefetch: 20 }, { ok, long, count }, async () => {
+    await run(['long', 'ok', 'long', 'ok', 'long', 'ok']);
+    assert.deepEqual(await rows('select max(lease_number) from pgqueue.task'), [[3]]); // claimed, returned and claimed
+    await eventually(async () => Math.max(...await run(Array(20).fill('count'))) > 5);
+  });
+});

@@ -1,0 +1,61 @@
+// Limits prefetching to the tasks that can start soon, judged by how long handlers take.
+import { now } from './time.js';
+
+export const MAX_PREFETCH_WAIT = 1; // seconds for a claimed task to get a slot
+const HORIZON = 0.1; // seconds of work to claim ahead from a nearby server
+const SAMPLES = 16; // runs in the moving average
+const REGROWTH = 1 / 8; // per short run; bounds the share of tasks that are claimed in vain, whatever their mix
+
+export class Prefetch {
+  #config;
+  #lag;
+  #allowed;
+  #mean = 0;
+  #samples = 0;
+  /** @type {Map<unknown, number>} when each running task started, the oldest first */
+  #started = new Map();
+
+  /** @param {import('./config.js').Config} config @param {import('./lag.js').Lag} lag */
+  constructor(config, lag) {
+    this.#config = config;
+    this.#lag = lag;
+    this.#allowed = config.prefetch;
+  }
+
+  /** Prefetching saves round trips, so it pays for longer tasks if the server is distant. */
+  get #horizon() {
+    return Math.min(HORIZON + 10 * this.#lag.distance, MAX_PREFETCH_WAIT / 2);
+  }
+
+  /** How many tasks the next claim may take beyond the free slots. */
+  get limit() {
+    const horizon = this.#horizon;
+    if (!this.#allowed || this.#mean > horizon) return 0;
+    let slots = this.#config.concurrency; // those that no long task occupies
+    for (const start of this.#started.values()) {
+      if (now() - start <= horizon) break;
+      slots--;
+    }
+    return slots && Math.floor(Math.min(this.#allowed, slots * horizon / this.#mean));
+  }
+
+  /** @param {unknown} task */
+  started(task) {
+    if (this.#config.prefetch) this.#started.set(task, now());
+  }
+
+  /** @param {unknown} task */
+  ended(task) {
+    const start = this.#started.get(task);
+    if (start === undefined) return;
+    this.#started.delete(task);
+    const took = Math.min(now() - start, MAX_PREFETCH_WAIT);
+    this.#mean += (took - this.#mean) / Math.min(++this.#samples, SAMPLES);
+    if (took <= this.#horizon) this.#allowed = Math.min(this.#allowed + REGROWTH, this.#config.prefetch);
+  }
+
+  /** Prefetched tasks have waited in vain. */
+  expired() {
+    this.#allowed = 0;
+  }
+}
