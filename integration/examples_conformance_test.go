@@ -38,6 +38,8 @@ func TestExampleConformance(t *testing.T) {
 		{"lost commits", (*conformanceEnv).lostCommits, []string{shortLease, "CONCURRENCY=3"}},
 		{"lost lease", (*conformanceEnv).lostLease, []string{shortLease}},
 		{"silent server", (*conformanceEnv).silentServer, []string{shortLease, "POLL_SECONDS=1"}},
+		{"hanging poll", (*conformanceEnv).hangingPoll, []string{shortLease, "POLL_SECONDS=1"}},
+		{"distant server", (*conformanceEnv).distantServer, []string{"POLL_SECONDS=1"}},
 		{"shutdown", (*conformanceEnv).shutdown, []string{shortLease}},
 		{"shutdown deadline", (*conformanceEnv).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
 		{"stuck", (*conformanceEnv).stuck, []string{"GRACE_SECONDS=0.1"}},
@@ -71,7 +73,7 @@ func TestExampleConformance(t *testing.T) {
 					slow.Long(t)
 					newEnv = newDedicatedEnv
 				}
-				if name == "node url" && scenario.name != "idle connections" ||
+				if scenario.name == "distant server" || name == "node url" && scenario.name != "idle connections" ||
 					name == "django" && !slices.Contains(djangoSample, scenario.name) {
 					slow.Long(t)
 				}
@@ -100,10 +102,10 @@ func scenarioApplies(worker, scenario string) bool {
 		return !among("clean session", "idle connections", "stop embedded", "careless handlers")
 	case "psycopg2":
 		return among("outcomes", "timeout", "reconnect", "lost commits", "silent server", "maintenance", "clean session",
-			"health", "restart", "rolled back")
+			"health", "restart", "rolled back", "hanging poll")
 	case "node url":
 		return among("timeout", "reconnect", "silent server", "clean session", "idle connections", "restart", "private CA",
-			"rolled back")
+			"rolled back", "hanging poll")
 	case "django pool":
 		return among("restart", "rolled back")
 	}
