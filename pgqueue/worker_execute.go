@@ -27,6 +27,7 @@ type run struct {
 	phase      atomic.Int32
 	handlerCtx context.Context // ctx plus the task's timeout; set before phase becomes phaseRunning
 	worker     *Worker
+	timer      *runTimer // nil for the tasks of a batch
 	steps      atomic.Pointer[runSteps]
 	log        atomic.Pointer[tailBuffer] // see Task.Logger
 
@@ -137,6 +138,7 @@ func (w *Worker) execute(r *run) {
 //   - The task must run again in another batch.
 //   - The handler failed, and its context was cancelled because of a shutdown or a lost lease.
 func (w *Worker) finish(r *run) {
+	r.timer.stop()
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)
 		w.health.detached.Add(-1)

@@ -68,6 +68,15 @@ func (a *prefetcher) nextSize(more bool) int {
 	return a.size
 }
 
+// nextPrefetch limits nextSize by the measured duration of the worker's tasks. A slot that is free soon after a claim does not show that
+// tasks are short, because a long one that started earlier may just have ended.
+func (w *Worker) nextPrefetch(a *prefetcher, more bool) int {
+	if a.nextSize(more) > 0 {
+		a.size = min(a.size, w.slots.prefetchLimit())
+	}
+	return a.size
+}
+
 // startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database never lets a worker prefetch such a
 // task (see pgqueue._unsafe_to_prefetch), so trying to prefetch from a queue of such tasks is wasted work.
 func (r *run) startsWhenClaimed() bool { return r.hasResourceKeys() || r.Attempt >= r.MaxAttempts }

@@ -19,6 +19,7 @@ type slots struct {
 	runs       []*run // claimed, but not started yet
 	spawning   bool   // a goroutine has been started and will take the next run
 	goroutines int    // number of goroutines that execute runs
+	times      runTimes
 }
 
 func newSlots(limit int, execute, freed func(r *run)) *slots {
@@ -98,6 +99,13 @@ func (s *slots) taken() int {
 	return s.capacity - s.free
 }
 
+// prefetchLimit returns how many tasks may be prefetched, given how long the recent and current ones take.
+func (s *slots) prefetchLimit() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.times.prefetchLimit(s.capacity)
+}
+
 // start queues runs whose slots have been reserved, to be executed on other goroutines. It takes ownership of the slice.
 func (s *slots) start(runs []*run) {
 	s.mu.Lock()
@@ -127,6 +135,7 @@ func (s *slots) detach(r *run) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.freed(r)
+	s.times.removeTimer(r.timer)
 	s.releaseLocked(1)
 	s.goroutines--
 	s.spawn()
@@ -141,10 +150,12 @@ func (s *slots) work() {
 	}()
 	s.mu.Lock()
 	s.spawning = false
+	timer := s.times.newTimer()
 	for len(s.runs) > 0 {
 		r = s.runs[0]
 		s.runs[0] = nil
 		s.runs = s.runs[1:]
+		timer.start(r)
 		s.spawn()
 		s.mu.Unlock()
 		s.execute(r)
@@ -152,10 +163,12 @@ func (s *slots) work() {
 			return
 		}
 		s.mu.Lock()
+		s.times.record(timer)
 		s.freed(r)
 		r = nil
 		s.releaseLocked(1)
 	}
+	s.times.removeTimer(timer)
 	s.goroutines--
 	s.mu.Unlock()
 }
