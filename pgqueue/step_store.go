@@ -175,16 +175,17 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 	return children, err
 }
 
-// retryWhileUnavailable calls f, which must be idempotent, and retries while the database is unreachable, for up to WorkerConfig.Lease. The
+// retryWhileUnavailable calls f, which must be idempotent, and retries while the database is unreachable, during a retryPeriod. The
 // end of ctx stops the retries, but does not cancel f. This allows the result of a step that has already run to be saved even after a
 // timeout or during shutdown.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
-	w, start := s.run.worker, time.Now()
+	w := s.run.worker
+	period := w.beginRetries()
 	for failures := 1; ; failures++ {
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.callTimeout())
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), period.nextTimeout())
 		result, err := taskCall(limited, w, func(db gen.DB) (T, error) { return f(limited, db) })
 		cancel()
-		if !conn.Unavailable(err) || time.Since(start) > w.config.Lease || !w.db.Backoff(ctx, failures) {
+		if !conn.Unavailable(err) || period.over() || !w.db.Backoff(ctx, failures) {
 			return result, err
 		}
 	}

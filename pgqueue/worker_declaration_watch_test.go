@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // D11: a worker compares declarations only after a change, so that an idle one makes no call for them.
 func TestDeclarationWatchWaitsForChanges(t *testing.T) {
-	w := &Worker{client: &Client{declarations: newOwnDeclarations()}, jobs: newJobBoard(), leases: &leases{current: &lease{}}}
+	w := &Worker{client: &Client{declarations: newOwnDeclarations()}, jobs: newJobBoard(func() conn.Lag { return 0 }), leases: &leases{current: &lease{}}}
 	watch := &declarationWatch{worker: w}
 	want := func(outdated bool, when string) {
 		t.Helper()

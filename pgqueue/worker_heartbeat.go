@@ -4,20 +4,38 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A heartbeat that takes longer is not
+// renewAll renews all leases concurrently, so that none waits for another, and reports whether that succeeded.
+func (l *leases) renewAll(ctx context.Context) bool {
+	var renewals sync.WaitGroup
+	var failed atomic.Bool
+	for _, held := range l.list() {
+		renewals.Go(func() {
+			if !l.renew(ctx, held) {
+				failed.Store(true)
+			}
+		})
+	}
+	renewals.Wait()
+	return !failed.Load()
+}
+
+// renew sends a heartbeat for one lease, and reports whether it succeeded within usualTimeout. A heartbeat that takes longer is not
 // cancelled: it stays in flight while l.maintain sends another on a different connection. Cancelling it would close its connection. On a
 // server that is slow but working, the next heartbeat would then have to reconnect, and would take even longer.
 func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
 	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
-	overdue := time.NewTimer(l.w.callTimeout())
+	overdue := time.NewTimer(l.w.usualTimeout())
 	defer overdue.Stop()
 	select {
 	case healthy = <-result:
@@ -32,11 +50,14 @@ func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 // cancelled, and resolves any differences between the worker's tasks and the database's. If the lease has expired or been closed, heartbeat
 // stops tracking the lease and cancels all handlers under it. It returns false if a call failed or the lease had expired.
 func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
-	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callTimeout())
+	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.usualTimeout())
 	defer cancel()
-	sentAt := time.Now()
+	var sentAt time.Time
 	p := l.heartbeatParams(held)
-	renewal, err := workerCall(ctx, l.w, func(db gen.DB) (gen.HeartbeatResult, error) { return gen.Heartbeat(ctx, db, p) })
+	renewal, err := callFor(ctx, l.w.db, conn.Heartbeat, func(db gen.DB) (gen.HeartbeatResult, error) {
+		sentAt = time.Now()
+		return gen.Heartbeat(ctx, db, p)
+	})
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return true // the worker is shutting down

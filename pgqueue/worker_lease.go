@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxHeartbeats is how many heartbeats of a lease can be in flight. If a heartbeat gets no reply within callTimeout, the worker sends
-	// another. Each heartbeat is cancelled after maxHeartbeats * callTimeout.
+	// maxHeartbeats is how many heartbeats of a lease can be in flight. If a heartbeat gets no reply within usualTimeout, the worker sends
+	// another. Each heartbeat is cancelled after maxHeartbeats * usualTimeout.
 	maxHeartbeats = 3
 	// tasksPerLease is how many tasks a worker claims before it replaces its lease. This bounds the cost of closing or reclaiming a lease,
 	// which reads every task that was claimed under it and is not archived yet. Those tasks can be many, because archiving stops while
@@ -82,8 +82,9 @@ func newLeases(w *Worker) *leases {
 }
 
 func (l *leases) open(ctx context.Context) error {
-	sentAt := time.Now()
+	var sentAt time.Time
 	id, err := workerCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
+		sentAt = time.Now() // connecting may have taken long
 		return gen.OpenLease(ctx, db, gen.OpenLeaseParams{
 			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(l.instance),
 			BatchNames: l.w.batchNames, CodecKeys: l.w.client.codec.keyIDs, Namespace: &l.w.client.namespace,
@@ -143,10 +144,27 @@ func (l *leases) close(ctx context.Context, held *lease) (handedBack int64, err 
 // maintain renews the leases until ctx ends. Each round of renewals sends one statement per lease, however many tasks the lease has. The
 // delay until the next round counts from the start of the current one, so a round that timed out is repeated immediately.
 //
-// maintain also closes retired leases (see the leases type), and opens a new lease as soon as the current one is retired.
+// After each round, maintain opens a new lease if the current one is retired (see the leases type), and closes the retired ones. Those calls
+// may wait for a lock or a connection, so they have their own goroutine.
 func (l *leases) maintain(ctx context.Context) {
 	defer l.heartbeats.Wait()
 	interval, retryInterval := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
+	var renewed atomic.Bool
+	var replacing sync.WaitGroup
+	defer replacing.Wait()
+	roundEnded := newSignal()
+	replacing.Go(func() {
+		for retry := interval; ; {
+			if roundEnded.wait(ctx, retry); ctx.Err() != nil {
+				return
+			}
+			retry = interval
+			opened := l.forClaims() != nil || l.reopen(ctx)
+			if closed := !renewed.Load() || l.closeRetired(ctx); !opened || !closed {
+				retry = jitter(retryInterval + l.w.db.Lag().Patience())
+			}
+		}
+	})
 	for next := l.firstRenewal(interval); ; {
 		if l.needsAttention.wait(ctx, time.Until(next)); ctx.Err() != nil {
 			return
@@ -154,14 +172,10 @@ func (l *leases) maintain(ctx context.Context) {
 		start := time.Now()
 		// A claim or outcome that the worker gave up on may still be committing, so comparisons repeat after pauses that double.
 		next = start.Add(min(interval, max(retryInterval, start.Sub(value(l.lastRetired.Load())))))
-		renewed := true
-		for _, held := range l.list() {
-			renewed = l.renew(ctx, held) && renewed
-		}
-		opened := l.forClaims() != nil || l.reopen(ctx)
-		if closed := renewed && l.closeRetired(ctx); !closed || !opened {
+		if renewed.Store(l.renewAll(ctx)); !renewed.Load() {
 			next = start.Add(retryInterval)
 		}
+		roundEnded.notify()
 	}
 }
 
@@ -174,8 +188,7 @@ func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	return time.Now()
 }
 
-// reopen opens a new lease and reports whether that succeeded. It gives up after callTimeout, because it blocks maintain, which must keep
-// renewing any older leases that still have running tasks.
+// reopen opens a new lease and reports whether that succeeded.
 func (l *leases) reopen(ctx context.Context) bool {
 	opening, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -188,9 +201,7 @@ func (l *leases) reopen(ctx context.Context) bool {
 
 // closeRetired closes the retired leases under which the worker has no tasks left, and reports whether that succeeded. Any task that the
 // database still has under such a lease returns to the queue.
-//
-// The call of close_lease may wait for a lock. To keep such waits from delaying heartbeats for long, leases.maintain sends the heartbeats
-// before it calls closeRetired, and the calls for all leases share one timeout.
+// The calls share one timeout, because they may wait for locks, and a new lease is opened only after them.
 func (l *leases) closeRetired(ctx context.Context) (ok bool) {
 	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()

@@ -101,8 +101,7 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 // The first run waits for a random part of the interval, including the job's stagger. Otherwise workers for many namespaces, which start
 // together and share a pool, would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	baseTimeout := min(max(c.interval, w.roundTimeout()), maintenanceTimeout)
-	limit := baseTimeout
+	var limit time.Duration
 	sleep(ctx, rand.N(c.interval-maxStagger(c.interval)))
 	for pause := (*time.Duration)(nil); ; {
 		if pause == nil {
@@ -115,15 +114,16 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 		}
 		var err error
 		w.maintaining.RLock()
+		limit = min(max(limit, c.interval, w.roundTimeout()), maintenanceTimeout)
 		jobCtx, cancel := context.WithTimeout(ctx, limit)
 		pause, err = c.do(jobCtx)
 		w.maintaining.RUnlock()
-		if limit = min(2*limit, maintenanceTimeout); jobCtx.Err() == nil {
-			limit = baseTimeout
+		if limit *= 2; jobCtx.Err() == nil {
+			limit = 0
 		}
 		cancel()
 		if err != nil {
-			pause = new(jitter(c.interval))
+			pause = new(jitter(c.interval + w.db.Lag().Patience()))
 			if ctx.Err() == nil {
 				w.warn(c.name, err)
 			}

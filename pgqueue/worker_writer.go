@@ -145,13 +145,13 @@ func (o *outcomeWriter) urgent() bool {
 	return slices.ContainsFunc(o.pending, (*run).hasResourceKeys)
 }
 
-// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write for up to WorkerConfig.Lease, and then
+// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write during a retryPeriod, and then
 // gives up, because the tasks may belong to other workers by then. Retrying is safe even if an earlier try committed, because a write
 // ignores tasks that have ended. The timeout grows over the first three tries, in case the server is slow.
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
-	start := time.Now()
+	period := o.w.beginRetries()
 	for failures := 1; len(b.runs) > 0; failures++ {
-		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callTimeout())
+		err := o.try(ctx, b, max(time.Duration(min(failures, 3))*o.w.usualTimeout(), period.nextTimeout()))
 		switch {
 		case err == nil:
 		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
@@ -161,7 +161,7 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 			half := len(b.runs) / 2
 			o.delay(b, b.runs[:half], false)
 			o.delay(b, b.runs[half:], false)
-		case errors.Is(err, ErrInvalidArgument) || time.Since(start) > o.w.config.Lease || ctx.Err() != nil:
+		case errors.Is(err, ErrInvalidArgument) || period.over() || ctx.Err() != nil:
 			o.giveUp(b.runs, err)
 		default:
 			b.uncertain = true

@@ -3,9 +3,11 @@ package conn
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // autonomous runs each SELECT in its own READ COMMITTED transaction, in such a way that the server never waits for the client while holding
@@ -15,48 +17,112 @@ import (
 // either of these waits. So autonomous declares the SELECT as a cursor WITH HOLD, which makes the server run the query during COMMIT. The
 // rows are fetched afterwards, when the locks have been released. All statements are sent in one round trip with one Sync message, so a
 // transaction pooler runs them in the same session.
-type autonomous struct{ conn *pgx.Conn }
+//
+// The server applies no statement_timeout to the work of a COMMIT, so only the caller's context limits a call.
+type autonomous struct {
+	conn  *pgx.Conn
+	meter *lagMeter // nil if the calls are not timed
+}
 
 const (
-	beginCall   = "begin isolation level read committed"                   //sql:connection
-	declareCall = "declare pgqueue_result no scroll cursor with hold for " //sql:connection
-	commitCall  = "commit"                                                 //sql:connection
-	fetchCall   = "fetch all from pgqueue_result"                          //sql:connection
-	closeCall   = "close pgqueue_result"                                   //sql:connection
+	cursorName   = "pgqueue_result"
+	beginCall    = "begin isolation level read committed"                   //sql:connection
+	declareCall  = "declare pgqueue_result no scroll cursor with hold for " //sql:connection
+	commitCall   = "commit"                                                 //sql:connection
+	fetchCall    = "fetch all from pgqueue_result"                          //sql:connection
+	closeCall    = "close pgqueue_result"                                   //sql:connection
+	rollbackCall = "rollback"                                               //sql:connection
+
+	codeDuplicateCursor = "42P03"
+)
+
+// A call that exceeds one of these sizes may take long on a fast server too, so its duration says nothing about the lag.
+const (
+	maxTimedRows          = 101 // a poll returns one more row than tasks
+	maxTimedArgumentBytes = 8 << 10
+	maxTimedResultBytes   = 256 << 10
 )
 
 func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	state := stateOf(a.conn)
-	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: state.config.Tracer}
-	if rows.tracer != nil {
-		rows.ctx = rows.tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
+	rows := &heldRows{conn: a.conn, ctx: ctx, state: state}
+	if tracer := state.config.Tracer; tracer != nil {
+		rows.ctx = tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
 	}
-	batch, err := a.batch(rows.ctx, sql, args, state.toPrepare(sql))
-	if err != nil {
-		rows.err = err
+	var params pgx.ExtendedQueryBuilder
+	if rows.err = params.Build(a.conn.TypeMap(), nil, args); rows.err == nil {
+		rows.err = a.send(rows, sql, &params, state.toPrepare(sql))
+	}
+	if rows.err != nil && sqlState(rows.err) == codeDuplicateCursor && a.aborted() {
+		// A transaction pooler has provided a session in which another client's commit failed. The query has not run, and the aborted
+		// transaction keeps that session assigned to this connection.
+		state.failed = true
+		rows.err = a.send(rows, sql, &params, 0)
+	}
+	if rows.Rows == nil {
 		rows.Close()
-		return rows, err
 	}
-	rows.results = a.conn.PgConn().ExecBatch(rows.ctx, batch)
-	for rows.results.NextResult() {
-		if result := rows.results.ResultReader(); len(result.FieldDescriptions()) > 0 {
-			a.readEnumsAsText(result.FieldDescriptions())
-			rows.Rows = pgx.RowsFromResultReader(a.conn.TypeMap(), result)
-			return rows, nil
-		}
-	}
-	rows.Close()
 	return rows, rows.err
 }
 
-// batch returns the statements that run sql. It prepares as many of them as the parameter "prepare" says.
-func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare int) (*pgconn.Batch, error) {
-	var params pgx.ExtendedQueryBuilder
-	if err := params.Build(a.conn.TypeMap(), nil, args); err != nil {
-		return nil, err
+func (a autonomous) aborted() bool { return a.conn.PgConn().TxStatus() == 'E' }
+
+// send sends the statements of a call, and reads the reply up to its rows.
+func (a autonomous) send(rows *heldRows, sql string, params *pgx.ExtendedQueryBuilder, prepare int) error {
+	batch, err := a.batch(rows.ctx, sql, params, prepare)
+	if err != nil {
+		return err
 	}
+	if rows.state.failed {
+		if err := a.closeCursor(rows.ctx); err != nil {
+			return err
+		}
+	}
+	if a.meter != nil && rows.meter == nil {
+		rows.meter, rows.large = a.meter, totalBytes(params.ParamValues) > maxTimedArgumentBytes
+		a.meter.begin()
+	}
+	sentAt := time.Now()
+	results := a.conn.PgConn().ExecBatch(rows.ctx, batch)
+	for results.NextResult() {
+		if result := results.ResultReader(); len(result.FieldDescriptions()) > 0 {
+			a.readEnumsAsText(result.FieldDescriptions())
+			rows.Rows, rows.results, rows.roundTrip = pgx.RowsFromResultReader(a.conn.TypeMap(), result), results, time.Since(sentAt)
+			return nil
+		}
+	}
+	if err = results.Close(); rows.state.failed && pgconn.SafeToRetry(err) {
+		_ = a.conn.Close(rows.ctx) // the batch was not sent, so no Sync follows the message of closeCursor
+	}
+	return err
+}
+
+// closeCursor closes the cursor of an earlier call, which outlives a COMMIT that fails after running the query, as with a full NOTIFY
+// queue. Unlike the statement CLOSE, the protocol's message is no error if there is no such cursor. Its reply comes with the next batch's.
+func (a autonomous) closeCursor(ctx context.Context) error {
+	frontend := a.conn.PgConn().Frontend()
+	frontend.SendClose(&pgproto3.Close{ObjectType: 'P', Name: cursorName})
+	err := frontend.Flush()
+	if err != nil {
+		_ = a.conn.Close(ctx) // pgx has not seen the error, and would reuse the connection
+	}
+	return err
+}
+
+func totalBytes(values [][]byte) (n int) {
+	for _, v := range values {
+		n += len(v)
+	}
+	return n
+}
+
+// batch returns the statements that run sql. It prepares as many of them as the parameter "prepare" says.
+func (a autonomous) batch(ctx context.Context, sql string, params *pgx.ExtendedQueryBuilder, prepare int) (*pgconn.Batch, error) {
 	label := " -- " + sql // shows the query in pg_stat_activity and the server's log during COMMIT, FETCH and CLOSE
 	batch := &pgconn.Batch{}
+	if a.aborted() {
+		batch.ExecParams(rollbackCall, nil, nil, nil, nil)
+	}
 	for i, s := range []struct {
 		sql              string
 		values           [][]byte
@@ -104,6 +170,7 @@ func (a autonomous) Exec(ctx context.Context, sql string, args ...any) (pgconn.C
 type callState struct {
 	config *pgx.ConnConfig // cached, because Config makes a deep copy
 	uses   map[string]int
+	failed bool // the last call failed, and may have left its cursor open
 }
 
 func stateOf(conn *pgx.Conn) *callState {
@@ -134,14 +201,20 @@ type heldRows struct {
 
 	conn    *pgx.Conn
 	ctx     context.Context
-	tracer  pgx.QueryTracer
+	state   *callState
 	results *pgconn.MultiResultReader
 	err     error
 	closed  bool
+
+	meter     *lagMeter // nil if the call is not timed
+	roundTrip time.Duration
+	large     bool // the arguments are
+	bytes     int  // of the rows so far
 }
 
 func (r *heldRows) Next() bool {
 	if !r.closed && r.Rows.Next() {
+		r.bytes += totalBytes(r.RawValues())
 		return true
 	}
 	r.Close()
@@ -163,7 +236,13 @@ func (r *heldRows) Close() {
 	if r.results != nil {
 		r.err = cmp.Or(r.err, r.results.Close())
 	}
-	if r.tracer != nil {
-		r.tracer.TraceQueryEnd(r.ctx, r.conn, pgx.TraceQueryEndData{CommandTag: tag, Err: r.err})
+	r.state.failed = r.err != nil
+	if r.meter != nil {
+		// A large call that was quick still shows that the server is fast.
+		large := r.large || r.bytes > maxTimedResultBytes || tag.RowsAffected() > maxTimedRows
+		r.meter.end(r.roundTrip, r.err == nil && (!large || r.roundTrip < minLag))
+	}
+	if tracer := r.state.config.Tracer; tracer != nil {
+		tracer.TraceQueryEnd(r.ctx, r.conn, pgx.TraceQueryEndData{CommandTag: tag, Err: r.err})
 	}
 }

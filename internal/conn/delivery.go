@@ -50,7 +50,7 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 // If the second connection sees the token, or conn does not, the pooler shares sessions between connections.
 func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
-	limited, cancel := context.WithTimeout(ctx, listenCheckInterval)
+	limited, cancel := l.withTimeout(ctx)
 	defer cancel()
 	token := rand.Text()
 	if _, err := conn.Exec(limited, "set pgqueue.listener = '"+token+"'"); err != nil { //sql:connection
@@ -74,7 +74,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	}
 	// The check with a second connection failed, perhaps because a session pooler had no free session. Fall back to checking only that conn
 	// still sees its token.
-	limited, cancel = context.WithTimeout(ctx, listenCheckInterval)
+	limited, cancel = l.withTimeout(ctx)
 	defer cancel()
 	return expect(limited, conn, true)
 }
@@ -82,7 +82,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 // notifySelf sends a test notification from the workers' pool, and reports whether it reaches conn. If the notification cannot be sent,
 // notifySelf returns true, because that failure is no evidence of a problem with conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
+	ctx, cancel := l.withTimeout(ctx)
 	defer cancel()
 	channel := "pgqueue_check_" + strings.ToLower(rand.Text())
 	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection

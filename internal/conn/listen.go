@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,7 +19,7 @@ const listenCheckInterval = 10 * time.Second
 
 // Subscription describes which notifications a worker wants to receive, and how to deliver them.
 type Subscription struct {
-	Channel  string
+	Channel  string // empty only to keep the connection open for heartbeats
 	Payloads []string
 	// Wake is called for each notification on Channel whose payload is in Payloads, and whenever notifications may have been missed. It
 	// must not block.
@@ -67,11 +68,15 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 // The parameter "direct" holds the connection settings for a new listener. It is s.Direct or, if w connects to a Citus node, a copy of
 // s.Direct with that node's address. If it is nil, the listener uses the pool's settings.
 func (w *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
+	key := listenerKey{direct: s.Direct}
+	if s.Channel == "" {
+		key = w.heartbeatListener
+	}
 	sharedWorkerPools.Lock()
-	shared := w.listeners[s.Direct]
+	shared := w.listeners[key]
 	if shared == nil {
 		shared = w.startListener(s.Log, direct)
-		w.listeners[s.Direct] = shared
+		w.listeners[key] = shared
 	}
 	shared.change(func() { shared.subscriptions = append(shared.subscriptions, s) })
 	sharedWorkerPools.Unlock()
@@ -84,7 +89,7 @@ func (w *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.C
 	})
 	last := len(shared.subscriptions) == 0
 	if last {
-		delete(w.listeners, s.Direct)
+		delete(w.listeners, key)
 	}
 	sharedWorkerPools.Unlock()
 	if last {
@@ -93,7 +98,14 @@ func (w *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.C
 	}
 }
 
-// listener is one connection that receives notifications.
+// listenerKey identifies a listener.
+type listenerKey struct {
+	direct *pgx.ConnConfig
+	// onlyHeartbeats is set if the pool has hooks that run around each use of a connection. Those could undo a LISTEN.
+	onlyHeartbeats bool
+}
+
+// listener is one connection that receives notifications, and that heartbeats borrow (see heartbeat.go).
 type listener struct {
 	pools  *workerPools
 	config *pgxpool.Config
@@ -103,16 +115,24 @@ type listener struct {
 
 	checked  bool // checkDelivery has completed
 	delivers bool // its test notification has arrived
+	shared   bool // the connection goes through a transaction pooler, so it must not LISTEN
+
+	connected atomic.Pointer[context.Context] // ends with the connection
+	offered   chan *pgx.Conn
+	returned  chan error
+	lentAt    atomic.Pointer[time.Time]
 
 	mu            sync.Mutex
 	subscriptions []*Subscription
-	interrupt     context.CancelFunc // called when the subscriptions change, to end the current wait for a notification
+	borrowers     int
+	interrupt     context.CancelFunc // called when those change, to end the current wait for a notification
 }
 
 func (w *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
 	started := &listener{pools: w, config: w.application.Config(), interrupt: func() {}, outage: &Outage{
 		Log: log, Lost: "notification connection unavailable, falling back to polling", Back: "notifications restored",
 	}}
+	started.offered, started.returned = make(chan *pgx.Conn), make(chan error)
 	if direct != nil {
 		started.config.ConnConfig = direct
 	}
@@ -130,26 +150,26 @@ func (l *listener) change(do func()) {
 	l.interrupt()
 }
 
-// run listens until ctx ends, and reconnects after errors. It gives up if the connection goes through a transaction pooler. Workers keep
-// polling, so a missed notification delays a task by at most one poll interval.
+// run listens until ctx ends, and reconnects after errors. Workers keep polling, so a missed notification delays a task by at most one
+// poll interval.
 func (l *listener) run(ctx context.Context) {
 	listenerFailures := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {
 		var connected time.Time
 		err := l.pools.route.tracker.withConn(ctx, l.config, func(conn *pgx.Conn) error {
 			connected = time.Now()
-			if err := l.checkDelivery(ctx, conn); err != nil {
-				return err
-			}
+			open, closed := context.WithCancel(ctx)
+			defer closed()
+			l.connected.Store(&open)
 			return l.receive(ctx, conn)
 		})
-		if ctx.Err() != nil || errors.Is(err, errSharedSession) {
+		if ctx.Err() != nil {
 			return
 		}
 		if !connected.IsZero() && time.Since(connected) > listenCheckInterval && !errors.Is(err, errReadOnly) {
 			failures, listenerFailures = 1, 0
 		}
-		if listenerFailures++; !l.pools.reachable(ctx) {
+		if listenerFailures++; len(l.wanted()) == 0 || !l.pools.reachable(ctx) {
 			listenerFailures = 0
 		}
 		if listenerFailures > 1 {
@@ -159,6 +179,18 @@ func (l *listener) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// wanted returns the subscriptions that the connection should listen for.
+func (l *listener) wanted() []*Subscription {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(l.subscriptions), func(s *Subscription) bool { return s.Channel == "" || l.shared })
+}
+
+// withTimeout limits the listener's own statements.
+func (l *listener) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, l.pools.route.meter().lag().Timeout(listenCheckInterval))
 }
 
 func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
@@ -187,7 +219,13 @@ func (l *listener) announce(subscriptions []*Subscription, change int32) {
 
 // update runs LISTEN and UNLISTEN until active, the subscriptions that conn serves, are those that are wanted.
 func (l *listener) update(ctx context.Context, conn *pgx.Conn, active *[]*Subscription, wanted []*Subscription) error {
-	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
+	if err := l.checkDelivery(ctx, conn); errors.Is(err, errSharedSession) {
+		l.shared = true
+		return nil
+	} else if err != nil {
+		return err
+	}
+	ctx, cancel := l.withTimeout(ctx)
 	defer cancel()
 	// run sends the command for the channel of s, unless an active subscription has that channel.
 	run := func(command string, s *Subscription) (err error) {
@@ -225,27 +263,48 @@ func missingFrom(list, candidates []*Subscription) []*Subscription {
 }
 
 // next brings active, the subscriptions that conn serves, up to date, and waits for a notification. The result is nil if the subscriptions
-// change or listenCheckInterval passes first.
+// change, a heartbeat borrows conn or listenCheckInterval passes first.
 func (l *listener) next(ctx context.Context, conn *pgx.Conn, active *[]*Subscription) (n *pgconn.Notification, err error) {
 	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	l.mu.Lock()
 	l.interrupt = cancel
-	wanted := slices.Clone(l.subscriptions)
+	borrowers := l.borrowers
 	l.mu.Unlock()
-	if !slices.Equal(*active, wanted) {
+	if wanted := l.wanted(); !slices.Equal(*active, wanted) {
 		if err := l.update(ctx, conn, active, wanted); err != nil {
 			return nil, err
 		}
 	}
-	n, err = conn.WaitForNotification(waiting)
-	if err != nil && waiting.Err() != nil && ctx.Err() == nil && !conn.IsClosed() {
-		checking, cancel := context.WithTimeout(ctx, listenCheckInterval)
-		defer cancel()
-		var writable bool
-		if writable, err = l.pools.route.tracker.check(checking, conn.PgConn()); err == nil && !writable {
-			err = errReadOnly
+	switch {
+	case borrowers > 0:
+		if n = bufferedNotification(ctx, conn); n != nil {
+			return n, nil
+		}
+		return nil, l.lend(ctx, waiting, conn)
+	case len(*active) == 0:
+		<-waiting.Done()
+	default:
+		if n, err = conn.WaitForNotification(waiting); err == nil || waiting.Err() == nil || conn.IsClosed() {
+			return n, err
 		}
 	}
+	if !errors.Is(waiting.Err(), context.DeadlineExceeded) {
+		return n, ctx.Err()
+	}
+	checking, cancel := l.withTimeout(ctx)
+	defer cancel()
+	writable, err := l.pools.route.tracker.check(checking, conn.PgConn())
+	if err == nil && !writable {
+		err = errReadOnly
+	}
 	return n, err
+}
+
+// bufferedNotification returns a notification that arrived during an earlier statement, or nil.
+func bufferedNotification(ctx context.Context, conn *pgx.Conn) *pgconn.Notification {
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	n, _ := conn.WaitForNotification(ended) // without a notification, the error only says that the context has ended
+	return n
 }

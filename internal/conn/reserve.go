@@ -102,10 +102,7 @@ func (d *DB) DoForTask(ctx context.Context, patience time.Duration, f func(gen.D
 func (d *DB) awaitShortage(ctx context.Context, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	route := d.route
-	if at := d.locator.current(); at != nil {
-		route = at.route
-	}
+	route := d.currentRoute()
 	for {
 		if stat := route.choose(route.pool).Stat(); stat.AcquiredConns() == stat.MaxConns() {
 			return errUsingReserve

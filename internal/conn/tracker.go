@@ -25,10 +25,11 @@ type session struct {
 	server string // the postmaster's start time, which identifies the server
 	// cluster is the server's system_identifier, or empty if the role may not read it. A primary and its standbys have the same identifier,
 	// whereas each Citus node has its own.
-	cluster  string
-	address  string
-	writable bool
-	pooled   bool // the connection goes through a pooler
+	cluster   string
+	address   string
+	writable  bool
+	pooled    bool // the connection goes through a pooler
+	checkedAt time.Time
 
 	abort   func() // closes the connection's socket; safe to call while the connection is in use
 	aborted bool
@@ -48,6 +49,7 @@ func (s session) replaces(old session) bool {
 // restart has already ended the old connections.
 type tracker struct {
 	onFailover func()
+	meter      lagMeter // of the current primary
 
 	mu        sync.Mutex
 	primaries map[string]string // maps session.server to session.cluster for each writable server seen so far
@@ -79,6 +81,7 @@ func (t *tracker) check(ctx context.Context, conn *pgconn.PgConn) (writable bool
 		return false, fmt.Errorf("identify the server: %w", err)
 	}
 	if t.record(conn, s) {
+		t.meter.reset()
 		t.onFailover()
 	}
 	return s.writable, nil
@@ -91,8 +94,18 @@ func (t *tracker) pooled(conn *pgconn.PgConn) bool {
 	return t.sessions[conn].pooled
 }
 
+// sinceCheck returns how long ago the tracker last queried the server on conn. For a pool's connection, that was when it was opened.
+func (t *tracker) sinceCheck(conn *pgconn.PgConn) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.sessions[conn].checkedAt)
+}
+
 func (t *tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, error) {
+	sentAt := time.Now()
+	t.meter.begin()
 	row, err := queryRow(ctx, conn, sessionQuery)
+	t.meter.end(time.Since(sentAt), err == nil && string(row[1]) == "t")
 	if err != nil {
 		return session{}, err
 	}
@@ -116,6 +129,7 @@ func (t *tracker) record(conn *pgconn.PgConn, s session) (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.sessions, func(c *pgconn.PgConn, _ session) bool { return closed(c) })
+	s.checkedAt = time.Now()
 	t.sessions[conn] = s
 	if _, seen := t.primaries[s.server]; seen || !s.writable {
 		return false

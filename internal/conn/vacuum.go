@@ -3,7 +3,7 @@ package conn
 import (
 	"context"
 
-	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5"
 )
 
 // vacuumDue is a query that returns true if task_live has had at least $1 inserts since its last vacuum and has at least $1 dead rows. In
@@ -36,7 +36,7 @@ where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
 // parameter $1. d must have been returned by ForWorker. Vacuum is implemented in Go because SQL functions cannot run VACUUM.
 func (d *DB) Vacuum(ctx context.Context, minRows int) (due bool, err error) {
 	const vacuum = "vacuum (skip_locked, truncate false) pgqueue.task_live" //sql:connection
-	err = d.route.use(ctx, d.pools.poolFor(Maintenance), func(conn *pgxpool.Conn) error {
+	err = d.pools.use(ctx, Maintenance, func(conn *pgx.Conn) error {
 		if err := conn.QueryRow(ctx, vacuumDue, minRows).Scan(&due); err != nil || !due {
 			return err
 		}

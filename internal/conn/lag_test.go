@@ -1,0 +1,84 @@
+package conn
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func timeCall(m *lagMeter, roundTrip time.Duration) {
+	m.begin()
+	time.Sleep(roundTrip)
+	m.end(roundTrip, true)
+}
+
+// L44: the lag after calls with these round trips, which are a second apart.
+func TestLag(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		roundTrips []time.Duration
+		want       time.Duration
+	}{
+		"near":                {[]time.Duration{ms, 400 * ms}, 0},
+		"distant":             {[]time.Duration{700 * ms, 400 * ms, 800 * ms}, 0},
+		"slow":                {[]time.Duration{ms, 2001 * ms, 901 * ms, ms}, 2000 * ms},
+		"slow from the start": {[]time.Duration{3000 * ms, 3000 * ms}, 2500 * ms},
+		"one late reply":      {[]time.Duration{ms, 600 * ms, ms, ms, ms}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var m lagMeter
+			for _, roundTrip := range c.roundTrips {
+				time.Sleep(time.Second)
+				timeCall(&m, roundTrip)
+			}
+			if got := time.Duration(m.lag()); got != c.want {
+				t.Errorf("%s: the lag is %s, want %s", name, got, c.want)
+			}
+			if time.Sleep(maxSilence + ms); m.lag() != 0 {
+				t.Errorf("%s: a silent server counts as slow", name)
+			}
+		})
+	}
+}
+
+// L21, L44: a primary that goes silent is probed after a second, however distant it is. One that was slow is probed later.
+func TestFirstProbe(t *testing.T) {
+	for roundTrip, want := range map[time.Duration]time.Duration{400 * time.Millisecond: time.Second, 5 * time.Second: maxPatience} {
+		synctest.Test(t, func(t *testing.T) {
+			r, probes := slowPrimary(t, 0)
+			timeCall(r.meter(), roundTrip)
+			stop := r.watchForStall(t.Context(), func() bool { return false })
+			time.Sleep(want - time.Millisecond)
+			before := probes.Load()
+			time.Sleep(2 * time.Millisecond)
+			if after := probes.Load(); before != 0 || after != 1 {
+				t.Errorf("after a round trip of %s: %d probes just before %s, and %d just after", roundTrip, before, want, after)
+			}
+			stop()
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
+// L44: calls get a pool's only connection in order, and stop waiting for it at their limit.
+func TestAdmission(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var a admission
+		start, admitted := time.Now(), make([]time.Duration, 4)
+		for i := range admitted {
+			go func() {
+				a.enter(t.Context(), func() int { return 1 }, 5*time.Second)
+				defer a.leave()
+				admitted[i] = time.Since(start)
+				time.Sleep(2 * time.Second)
+			}()
+			synctest.Wait()
+		}
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if want := []time.Duration{0, 2 * time.Second, 4 * time.Second, 5 * time.Second}; !slices.Equal(admitted, want) || a.calls != 0 {
+			t.Errorf("admitted after %v, want %v; %d calls are left", admitted, want, a.calls)
+		}
+	})
+}
