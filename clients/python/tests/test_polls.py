@@ -12,10 +12,10 @@ class FullWorker(Queue):
         super().setUp()
         self.settings = {"concurrency": 1, "poll": 3600, "lease": 3600}
         self.listens, self.next_polls = [], []  # what each poll has said, and the answers to come
-        call, started, gate = Database.call, threading.Event(), threading.Event()
+        call, started, gate = Database.call_on, threading.Event(), threading.Event()
 
-        def spy(db, function, args, columns="*"):
-            rows = call(db, function, args, columns)
+        def spy(db, connection, function, args, *rest):
+            rows = call(db, connection, function, args, *rest)
             if function == "poll":
                 rows[-1] = rows[-1]._replace(next_poll=self.next_polls.pop() if self.next_polls else None)
                 self.listens.append(args["wait_for"] is not None)
@@ -26,7 +26,7 @@ class FullWorker(Queue):
             gate.wait()
 
         self.enqueue("hold")
-        self.enterContext(patch.object(Database, "call", spy))
+        self.enterContext(patch.object(Database, "call_on", spy))
         self.worker = self.enterContext(self.working(hold))
         self.addCleanup(gate.set)
         self.assertTrue(started.wait(PATIENCE))

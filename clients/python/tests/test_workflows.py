@@ -257,7 +257,7 @@ class StoredTask:
         self.test, self.handler, self.id = test, handler, task_id
         self.db, self.loop = test.enterContext(closing(Database(test.config()))), Loop()
         test.addCleanup(self.loop.close, 1)
-        self.parents, self.parts = Lease(self.db, ["parent"], "a"), Lease(self.db, ["part"], "b")
+        self.parents, self.parts = (Lease(self.db, [name], name, lambda: None) for name in ("parent", "part"))
         self.claimed = {}
 
     def run(self):

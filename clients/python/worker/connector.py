@@ -3,9 +3,11 @@
 import math
 import re
 from collections.abc import Callable, Mapping
+from time import monotonic
 from typing import Any
 
 from .arguments import invalid
+from .backoff import Backoff
 from .drivers import DriverName, load
 
 # libpq's parameters, which override the URL's. A function is called for each connection, and can return a new password.
@@ -16,6 +18,8 @@ NOT_LIBPQ = re.compile(
     "pool_(max_conns|min_conns|min_idle_conns|max_conn_(lifetime|lifetime_jitter|idle_time)|health_check_period"
     "|ping_timeout)|default_query_exec_mode|(statement|description)_cache_capacity|uselibpqcompat"
 )
+# libpq reports no SQLSTATE for a failure to connect. The last message is PgBouncer's.
+FULL = re.compile("too many (clients|connections)|remaining connection slots|no more connections")
 URL = re.compile(r"(postgres(?:ql)?://(?:[^@/]*@)?[^?]*)\??(.*)", re.DOTALL)
 KEYWORD = re.compile(r"(\w+)\s*=\s*(?:'(?:\\.|[^'\\])*'|(?:\\.|\S)*)")
 
@@ -37,31 +41,47 @@ class Connector:
     ) -> None:
         self._url, self._limit, self._driver, self._params = url, limit, driver, params or {}
         self._first = 0  # the host that worked last, so that a silent one delays only one connection
+        self.backoff = Backoff(min(4, limit / 2))
 
-    def connect(self) -> Any:
+    def connect(self, stretch: float = 1) -> Any:
         params = parse(self._url, self._driver)
         overrides = self._params() if callable(self._params) else self._params
         params |= {name: str(value) for name, value in overrides.items() if value is not None}
         params["target_session_attrs"] = "read-write"
         hosts, ports = params.get("host", "").split(","), params.get("port", "").split(",")
-        if (timeout := self._timeout(params.get("connect_timeout"), len(hosts))) < math.inf:
+        if (timeout := self._timeout(params.get("connect_timeout"), len(hosts), stretch)) < math.inf:
             params["connect_timeout"] = math.ceil(timeout)
         first = self._first
         for name in params.keys() & {"host", "hostaddr", "port"}:
             values = params[name].split(",")
             params[name] = ",".join(values[first:] + values[:first])
-        raw = load(self._driver).connect(params)
+        raw = self._attempt(params, timeout * len(hosts))
         for i, host in enumerate(hosts):
             if host == raw.info.host and (len(ports) == 1 or int(ports[i] or 5432) == raw.info.port):
                 self._first = i
         return raw
 
-    def _timeout(self, setting: str | None, hosts: int) -> float:
+    def _attempt(self, params: dict[str, Any], timeout: float) -> Any:
+        """Backs off if the server is full, or all hosts time out. A refusal, as during a restart, costs it little."""
+        started = monotonic()
+        try:
+            raw = load(self._driver).connect(params)
+        except Exception as error:
+            # libpq counts whole seconds, and can give up one early.
+            if FULL.search(str(error)) or monotonic() - started >= max(1, timeout - 1):
+                self.backoff.failed(error)
+            else:
+                self.backoff.reset()
+            raise
+        self.backoff.reset()
+        return raw
+
+    def _timeout(self, setting: str | None, hosts: int, stretch: float) -> float:
         try:
             seconds = int(setting or 0)
         except ValueError:
             raise invalid("connect_timeout", setting, "a whole number of seconds") from None
-        return min(self._limit, seconds if seconds > 0 else HOST_TIMEOUT if hosts > 1 else math.inf)
+        return min(stretch * self._limit, seconds if seconds > 0 else HOST_TIMEOUT if hosts > 1 else math.inf)
 
 
 def connect(url: str, driver: DriverName | None = None) -> Any:

@@ -6,7 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from .database import RESET, Database
+from .connection import RESET
+from .database import Database
 from .drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
 from .loans import has_ended, lend, unwrap
 from .loans.twin import discard
@@ -21,7 +22,7 @@ def run(db: Database, session: Any, sql: str, params: list[object]) -> bool:
     if session.closed:
         return False
     try:
-        with db.borrow(session) as borrowed:
+        with db.pool.borrow(session) as borrowed:
             borrowed.query(sql, params, db.timeout)
     except driver_of(session).errors as error:
         log.info("replacing a database connection: %s", error)

@@ -3,7 +3,8 @@
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any
 
 from .arguments import as_boolean
 from .errors import InvalidArgumentError, InvalidKeyError, QueueError
@@ -14,12 +15,14 @@ from .values import find_loss
 KEYS = "active_key", "window_key", "sequence_key", "fairness_key"
 
 
-class Caller(NamedTuple):
+@dataclass
+class Caller:
     """The task whose handler makes a call, and the setting of its worker."""
 
     id: str
     name: str
     strict_keys: bool
+    has_enqueued: bool = False
 
 
 _caller: ContextVar[Caller | None] = ContextVar("pgqueue_caller", default=None)
@@ -32,6 +35,11 @@ def calling(caller: Caller) -> Iterator[None]:
         yield
     finally:
         _caller.reset(token)
+
+
+def note_enqueue() -> None:
+    if caller := _caller.get():
+        caller.has_enqueued = True
 
 
 def none_keys(options: Mapping[str, object]) -> list[str]:
@@ -64,6 +72,7 @@ class KeyChecks:
         check_window(args["task_name"], args.get("window_length"))
 
     def receipts(self, rows: Iterable[Mapping[str, Any]]) -> None:
+        note_enqueue()
         if (caller := self._caller) and any(
             row["task_id"] == caller.id and row["disposition"] == "REUSED" and row["duplicate_match"] != "WINDOW"
             for row in rows

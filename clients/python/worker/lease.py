@@ -3,10 +3,13 @@
 import json
 import os
 import socket
-from collections.abc import Iterable
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from time import monotonic
 from typing import Any
 
+from .connection import Connection
 from .database import Database
 from .failures import log_lost
 from .times import interval
@@ -27,8 +30,15 @@ def array(values: Iterable[object]) -> str:
 
 
 class Lease:
-    def __init__(self, db: Database, task_names: list[str] | None, instance: str) -> None:
-        self._db = db
+    def __init__(
+        self, db: Database, task_names: list[str] | None, instance: str, reschedule: Callable[[], None]
+    ) -> None:
+        """reschedule is called when renew_at may have moved to an earlier time."""
+        self._db, self._reschedule = db, reschedule
+        self._lock = threading.RLock()
+        self._claiming = False
+        self.compared = False  # a heartbeat has listed its tasks
+        self.orphans: tuple[list[str], list[int]] | None = None  # the IDs and lease numbers that it has found
         self._lost = False
         self.worker = f"{socket.gethostname()}:{os.getpid()}"
         self.retired = False  # the server may disagree about its tasks, so it takes no more
@@ -46,16 +56,19 @@ class Lease:
             "details": json.dumps({"pgqueue_instance": instance}),  # lists the worker once, whatever leases it has
         }
         self.id: str = db.call("open_lease", args, "r::text")[0].r
+        self.renew_at = self.expires_at = sent
         self._extend(sent)
 
     def _extend(self, sent: float) -> None:
-        # A failed claim may still be committing, so comparisons repeat after pauses that double.
-        self.renew_at = sent + min(self._db.config.lease / 3, max(1, sent - self._retired_at))
-        self._expires_at = sent + 0.9 * self._db.config.lease  # handlers stop before the server reclaims their tasks
+        expires_at = sent + 0.9 * self._db.config.lease  # handlers stop before the server reclaims their tasks
+        if expires_at >= self.expires_at:  # replies can overtake each other
+            self.expires_at = expires_at
+            # A failed claim may still be committing, so comparisons repeat after pauses that double.
+            self.renew_at = sent + min(self._db.config.lease / 3, max(1, sent - self._retired_at))
 
     def held(self) -> bool:
         """Once false it stays false, even if a late heartbeat succeeds."""
-        if monotonic() >= self._expires_at:
+        if monotonic() >= self.expires_at:
             self._lost = True
         return not self._lost
 
@@ -64,36 +77,77 @@ class Lease:
         return self.held() and not self.retired
 
     def retire(self) -> None:
-        if not self.retired:
-            self.retired = True
-            self.renew_at = self._retired_at = monotonic()
+        with self._lock:
+            if not self.retired:
+                self.retired, self._retired_at = True, monotonic()
+                self._compare_soon()
 
-    def heartbeat(self, running: list[tuple[str, int]]) -> Any:
-        """Renews the lease. If it is retired, the result says how the server's tasks differ from those running."""
+    @contextmanager
+    def claiming(self) -> Iterator[bool]:
+        """Surrounds a claim until the worker lists its tasks as running. Yields whether the claim may be made."""
+        with self._lock:
+            self._claiming = self.current()
+        try:
+            yield self._claiming
+        finally:
+            with self._lock:
+                self._claiming = False
+                self._compare_soon()
+
+    def comparable(self) -> bool:
+        """Whether the lease can get no more tasks. Those of a claim in flight would look like orphans."""
+        with self._lock:
+            return self.retired and not self._claiming
+
+    def _compare_soon(self) -> None:
+        if self.comparable() and not self.compared:
+            self.renew_now()
+
+    def renew_now(self) -> None:
+        self.renew_at = monotonic()
+        self._reschedule()
+
+    def take_heartbeat(self) -> bool:
+        """Returns whether the caller must send a heartbeat. The next becomes due even if that gets no reply."""
+        with self._lock:
+            if due := self.held() and monotonic() >= self.renew_at:
+                self.renew_at = monotonic() + self._db.config.lease / 3
+            return due
+
+    def heartbeat(self, connection: Connection, timeout: float, running: list[tuple[str, int]] | None) -> Any:
+        """Renews the lease. The result says how the server's tasks differ from those running, if they are given."""
         sent = monotonic()
         args: dict[str, object] = {"lease_id": self.id}
-        if self.retired:
+        if running is not None:
             args |= {"task_ids": array(i for i, _ in running), "lease_numbers": array(n for _, n in running)}
-        [row] = self._db.call("heartbeat", args, HEARTBEAT_COLUMNS)
-        if row.renewed:
-            self._extend(sent)
-        else:
-            self._lost = True
-        if row.server_changed:
-            self.retire()
+        [row] = self._db.call_on(connection, "heartbeat", args, HEARTBEAT_COLUMNS, timeout)
+        with self._lock:
+            if row.renewed:
+                self._extend(sent)
+            else:
+                self._lost = True
+            if row.server_changed and not self.compared:  # every later heartbeat reports it too
+                self._db.lag.forget()
+                self.retire()
+            if row.orphan_ids:
+                self.orphans = row.orphan_ids, row.orphan_numbers
+            self.compared |= running is not None
+            self._compare_soon()
+        self._reschedule()
         return row
 
-    def hand_back(self, task_ids: list[str], lease_numbers: list[int]) -> None:
-        self._db.call("hand_back", {"task_ids": array(task_ids), "lease_numbers": lease_numbers, "wait": False})
+    def hand_back_orphans(self) -> int:
+        """Returns their number. If the call fails, the next heartbeat finds them again."""
+        with self._lock:
+            (ids, numbers), self.orphans = self.orphans or ([], []), None
+        if ids:
+            self._db.call("hand_back", {"task_ids": array(ids), "lease_numbers": numbers, "wait": False})
+        return len(ids)
 
     def poll(self, count: int, routine: bool, runner: str | None, shuffle: bool = False) -> list[Any]:
         """Claims up to count tasks. The last row is no task: it has next_poll and overdue."""
         args: dict[str, object] = {"max_tasks": count, "routine": routine, "runner": runner, "shuffle": shuffle or None}
-        try:
-            return self._poll(args, self.listening)
-        except Exception:
-            self.retire()  # the claim may have committed, or may still do so
-            raise
+        return self._poll(args, self.listening)
 
     def owes_poll(self, stopping: bool) -> bool:
         """Whether the database must hear from the worker, even if that has no free slot."""
@@ -107,7 +161,17 @@ class Lease:
     def _poll(self, args: dict[str, object], listening: bool) -> list[Any]:
         self.called, self._announced = False, None
         wait_for = interval(3 * self._db.config.poll) if listening else None
-        rows = self._db.call("poll", {"lease_id": self.id, "wait_for": wait_for, **args}, COLUMNS)
+        args = {"lease_id": self.id, "wait_for": wait_for, **args}
+        connection = None
+        try:
+            with self._db.pool.connection() as connection:
+                rows = self._db.call_on(connection, "poll", args, COLUMNS)
+        except Exception:
+            if connection and args["max_tasks"]:
+                self.retire()  # the claim may have committed, or may still do so
+            else:
+                self.renew_now()  # to learn of a failover
+            raise
         self._announced = listening
         return rows
 
@@ -121,6 +185,8 @@ class Lease:
             or self._db.call("drain_step", {"lease_id": self.id}, "r as more")[0].more
         )
 
-    def close(self, keep: list[str]) -> int:
+    def close(self, keep: list[str], urgent: bool = False) -> int:
         """Returns all other tasks to the queue, and counts them. The lease stays open while a kept task is running."""
-        return int(self._db.call("close_lease", {"lease_id": self.id, "keep": array(keep)}, "r")[0].r)
+        with self._db.pool.connection(urgent) as connection:
+            [row] = self._db.call_on(connection, "close_lease", {"lease_id": self.id, "keep": array(keep)}, "r")
+        return int(row.r)

@@ -108,7 +108,7 @@ class Steps:
         if saved := self._begin(name, "CHILDREN"):
             return Children(self, name, self._replay(name, saved))
         with self._recording(name):
-            items = as_items(requests, KeyChecks(self._task._strict_keys))
+            items = as_items(requests, KeyChecks(self._task._caller.strict_keys))
             args: dict[str, object] = {"name": name, "items": as_json("requests", items)}
         try:
             row = self._task._call("spawn_children", args, "json_agg(task_id order by ordinal)::text as ids")

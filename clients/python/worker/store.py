@@ -8,9 +8,11 @@ from time import sleep
 from typing import Any, Protocol, TypeVar
 
 from . import branch
+from .backoff import jittered
 from .child import Status
 from .cleanup import uncommitted_writes
-from .database import RESET, Connection, Database
+from .connection import RESET, Connection, is_idle
+from .database import Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
@@ -79,7 +81,7 @@ class DatabaseStore:
         lent = connection
         try:
             try:
-                with self._db.borrow(loan.session) as lent, self._interruptible(lent), lent.raw.cursor() as cursor:
+                with self._db.pool.borrow(loan.session) as lent, self._interruptible(lent), lent.raw.cursor() as cursor:
                     yield cursor
             except BaseException:
                 has_ended(loan)
@@ -95,7 +97,7 @@ class DatabaseStore:
         if lent.interrupted or not is_idle(connection.raw):
             connection.close()
         elif ended:
-            self._db.release(connection)
+            self._db.pool.release(connection)
         else:
             self._reserve(connection, loan)
 
@@ -115,7 +117,7 @@ class DatabaseStore:
             try:
                 if has_ended(loan) and is_idle(connection.raw):
                     connection.query(RESET + self._db.driver.session_setup, [], self._db.timeout)
-                    self._db.release(connection)
+                    self._db.pool.release(connection)
                     continue
             except self._db.driver.errors as error:
                 log.info("replacing a database connection: %s", error)
@@ -155,7 +157,8 @@ class DatabaseStore:
             with self._lock:
                 reserved, loan = self._reserved.popitem() if self._reserved else (None, None)
             params: list[object] = [interval(self._db.config.lease)]
-            connection, [backend] = self._db.acquire("begin; " + SETUP, params, self._db.timeout, reserved)
+            with self._db.pool.taking(reserved) as connection:
+                [backend] = connection.query("begin; " + SETUP, params, self._db.timeout)
             return connection, loan or lend(connection.raw), backend
 
         return self._persist(begin)
@@ -202,8 +205,4 @@ class DatabaseStore:
                     error = UnstorableResult("the handler", rejection) if error is None else rejection
             if not self._lease.held():
                 return None
-            sleep(0.5)
-
-
-def is_idle(raw: Any) -> bool:
-    return bool(not raw.closed and raw.autocommit and raw.info.transaction_status == IDLE)
+            sleep(jittered(0.5))

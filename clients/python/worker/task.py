@@ -57,7 +57,7 @@ class Task(TaskFields):
         self.stopped_at = math.inf
         self.returned = False
         self._store, self._loop, self._bridge = store, loop, Bridge(self)
-        self._strict_keys = strict_keys
+        self._caller = Caller(self.id, self.name, strict_keys)
         self._awaiting = False
         self._completed = False
         self._failure_level = logging.ERROR  # of a final failure. Django reports some itself
@@ -213,7 +213,7 @@ class Task(TaskFields):
                 manager = hook(self)
                 manager.__enter__()
                 entered.append(manager)
-            with calling(Caller(self.id, self.name, self._strict_keys)):
+            with calling(self._caller):
                 value = handler(AsyncTask(self) if is_async(handler) else self)
                 while inspect.iscoroutine(value):
                     value = self.run_coroutine(value)
@@ -238,6 +238,13 @@ class Task(TaskFields):
         if recorded and (error is None or isinstance(error, Snooze)):
             self._log(recorded[1])  # the database may have rejected the result or the delay
         return recorded
+
+    def _is_ordinary(self) -> bool:
+        """Whether its success leaves no task that only a poll would find.
+
+        A later attempt may be the suspect of a crash, which holds back others. An enqueue can turn notifications off.
+        """
+        return self.attempt == 1 and not self.resource_keys and not self._caller.has_enqueued
 
     def _log(self, error: BaseException | None) -> None:
         if error is not None and not isinstance(error, Snooze):

@@ -5,7 +5,6 @@ import itertools
 import logging
 import math
 import os
-import random
 import socketserver
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -17,16 +16,20 @@ from uuid import uuid4
 from . import process
 from .aio import AsyncHandler
 from .arguments import invalid
-from .background import JOBS, Maintenance, listen
+from .backoff import jittered
 from .child import Status
 from .cleanup import close_connections, isolate_task
 from .config import Config
+from .connection import Connection
 from .database import Database
 from .django_guards import guarding
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
+from .heartbeats import Heartbeats
 from .lease import Lease
+from .listener import Listener
 from .loop import Lifespan, Loop, in_thread, start_thread
+from .maintenance import JOBS, Maintenance
 from .store import DatabaseStore
 from .task import Handler, Hook, Task
 
@@ -71,6 +74,10 @@ class Worker:
         self._shutdown_at = math.inf
         self._claim_at = -math.inf
         self._timer = math.inf  # the earliest time at which the database has asked for a poll
+        self._claimed_at = -math.inf  # when the last successful claim was sent
+        self._filled = False  # it got all that it asked for, so more tasks may be waiting
+        self._heartbeats = Heartbeats(self._db, self._leases, self._heartbeat, self._done)
+        self._listener = Listener(self._db, self._heartbeats, self._wake, self._done)
         self._maintenance = Maintenance(self._db, self._done)
         self._stuck: dict[Task, Lease] = {}
         self._shuffle = False  # whether a claim tries the queues in a random order
@@ -176,6 +183,8 @@ class Worker:
             return
         self._active = True
         try:
+            spawn(self._listener.run)
+            spawn(self._heartbeats.stand_by)
             spawn(self._dispatch)
             for job in JOBS:
                 spawn(self._maintenance.run, job)
@@ -209,6 +218,7 @@ class Worker:
         self._active = False
         self._done.set()
         self._wake.set()
+        self._listener.reschedule()
         self._maintenance.release()
         self._db.close()
 
@@ -218,7 +228,7 @@ class Worker:
         # Even without time to wait, one repeat replaces a connection that a restart has closed.
         patience = max(self._time_to_close(), 0.1)
         try:
-            if returned := self._db.persist("close_lease", lambda: lease.close(keep), patience):
+            if returned := self._db.persist("close_lease", lambda: lease.close(keep, urgent=True), patience):
                 log.warning("handed %d unfinished task(s) back to the queue", returned)
         except self._db.driver.errors as error:
             if not is_transient(error) or lease.unfinished or self._running(lease):
@@ -226,10 +236,11 @@ class Worker:
             log.warning("all outcomes are stored, but the lease is left to expire: %s", error)
 
     def _open_lease(self) -> None:
-        lease = Lease(self._db, None if self._fallback else list(self._handlers), self._instance)
+        names = None if self._fallback else list(self._handlers)
+        lease = Lease(self._db, names, self._instance, self._listener.reschedule)
         self._leases.insert(0, lease)
         self._vitals.heartbeat()
-        spawn(listen, self._db, lease, self._wake, self._done)
+        self._listener.follow(lease)
 
     def _running(self, lease: Lease | None = None) -> list[Task]:
         with self._lock:
@@ -264,14 +275,14 @@ class Worker:
             self._shutdown_at = min(self._shutdown_at, monotonic())
 
     def _dispatch(self) -> None:
-        """Makes all calls on the leases in sequence, so that a heartbeat cannot race with a claim."""
+        """Makes all calls on the leases in sequence, except for their heartbeats."""
         while not self._done.is_set():
             try:
                 woken = self._wake.wait(max(0, self._step() - monotonic()))
             except Exception as error:
                 if not self._done.is_set():
                     log.warning("retrying: %s", error)
-                self._done.wait(random.uniform(0.5, 1) * min(1, self._config.lease / 10))
+                self._done.wait(jittered(self._db.retry_pause))
                 woken = True
             if woken:
                 self._wake.clear()
@@ -283,14 +294,14 @@ class Worker:
             if not lease.held():
                 log.error("lease %s is lost", lease.id)
                 self._leases.remove(lease)
-            elif monotonic() >= lease.renew_at:
-                self._heartbeat(lease)
-        for lease in list(self._leases):  # after all heartbeats, because closing can wait for a lock
-            if lease.retired and not self._running(lease):
+            elif lease.compared and not self._running(lease):
                 lease.close(keep=[])
                 self._leases.remove(lease)
                 self._wake.set()
-        return min([self._fetch(), *(lease.renew_at for lease in self._leases)])
+            elif count := lease.hand_back_orphans():
+                log.info("handing back %d task(s) that this worker is not running", count)
+                self._wake.set()
+        return min([self._fetch(), *(lease.expires_at for lease in self._leases)])
 
     def _fetch(self) -> float:
         """Takes the next step toward a claim, and returns the time of the one after it."""
@@ -311,12 +322,16 @@ class Worker:
         elif monotonic() < self._claim_at:
             return self._claim_at
         else:
-            self._claim(lease)
+            with lease.claiming() as allowed:
+                if allowed:
+                    self._claim(lease)
         return monotonic()
 
-    def _heartbeat(self, lease: Lease) -> None:
+    def _heartbeat(self, lease: Lease, connection: Connection, timeout: float) -> None:
+        compared, comparable = lease.compared, lease.comparable()  # first, so that no task is added to the list later
         tasks = self._running(lease)
-        result = lease.heartbeat([(task.id, task.lease_number) for task in tasks])
+        runs = [(task.id, task.lease_number) for task in tasks]
+        result = lease.heartbeat(connection, timeout, runs if comparable else None)
         if lease.held():
             self._vitals.heartbeat()
         lost = set(zip(result.lost_ids or [], result.lost_numbers or [], strict=True))
@@ -325,13 +340,13 @@ class Worker:
                 task.stop(Cancelled("the task was cancelled"))
             elif (task.id, task.lease_number) in lost:
                 task.stop(LeaseLost("the database does not have this run"))
-        if result.orphan_ids:
-            lease.hand_back(result.orphan_ids, result.orphan_numbers)
-            log.info("handing back %d task(s) that this worker is not running", len(result.orphan_ids))
+        if result.orphan_ids or not lease.held() or (lease.retired and not compared):
             self._wake.set()
 
     def _claim(self, lease: Lease) -> None:
-        running, sent = len(self._running()), monotonic()
+        with self._lock:
+            running, sent = len(self._tasks), monotonic()
+            backlog, self._filled = self._filled, False
         self._vitals.claim_started()
         try:
             routine = self._claim_at > -math.inf  # nothing has woken the worker
@@ -343,9 +358,12 @@ class Worker:
         self._vitals.claim_succeeded()
         if last.overdue is not None:
             self._maintenance.report(last.overdue)
+        if rows and not backlog and sent < self._timer:
+            self._listener.expect_since(self._claimed_at)
         with self._lock:
             if self._done.is_set() or not lease.held():
                 return
+            self._claimed_at, self._filled = sent, len(rows) == count
             for row in rows:
                 store = self._new_store(lease, row)
                 task = Task(row, self._config.namespace, lease.worker, store, self._loop, self._config.strict_keys)
@@ -360,7 +378,7 @@ class Worker:
             log.info("draining: the worker has reached its limit of tasks")
             self._report_wait_at = monotonic() + self._config.shutdown
         self._set_timer(sent, last.next_poll)
-        self._claim_at = min(self._timer, monotonic() + self._config.poll)
+        self._claim_at = -math.inf if self._filled else min(self._timer, monotonic() + self._config.poll)
         if self._config.exit_when_empty and not running and not rows:
             if lease.drained():
                 self.stop()
@@ -376,6 +394,7 @@ class Worker:
         return DatabaseStore(self._db, lease, row)
 
     def _execute(self, task: Task, lease: Lease, store: DatabaseStore) -> None:
+        ordinary = False
         try:
             handler = self._handlers.get(task.name, self._fallback)
             assert handler is not None  # the lease claims no other types
@@ -385,6 +404,7 @@ class Worker:
             isolate_task()
             with closing(store), self._task_scope(task):
                 if recorded := task.run(handler, self._hooks):
+                    ordinary = recorded[0] == "SUCCESSFUL" and task._is_ordinary()
                     self._report(task, *recorded)
                 elif isinstance(task.reason, Shutdown):
                     lease.unfinished = True
@@ -395,7 +415,12 @@ class Worker:
             task.returned = True
             with self._lock:
                 del self._tasks[task]
-            self._wake.set()
+                if not (ordinary and self._awaits_notification(lease)):
+                    self._wake.set()
+
+    def _awaits_notification(self, lease: Lease) -> bool:
+        """Whether the worker had a free slot all along, and will hear of the next task without polling."""
+        return lease.current() and self._listener.reliable() and not (self._filled or self._config.exit_when_empty)
 
     @contextmanager
     def _task_scope(self, task: Task) -> Iterator[None]:

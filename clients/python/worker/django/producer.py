@@ -7,6 +7,7 @@ from django.db import OperationalError, transaction
 
 from .. import session
 from ..errors import RaceError
+from ..key_checks import note_enqueue
 from ..notices import warn_once
 from ..producer import RECEIPT, RECEIPTS, Receipt, receipt, rejection
 from ..request import as_items
@@ -61,6 +62,7 @@ class Producer:
             (next(tasks), answer.disposition == "CREATED") if isinstance(answer, Receipt) else (next(holders), False)
             for _, answer in answers
         ]
+        note_enqueue()
         if (run := current_task()) and any(stored.id == run.id for stored, _ in enqueued):
             warn_once(run.name, OWN_KEY)
         return enqueued

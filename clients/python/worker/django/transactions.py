@@ -13,7 +13,8 @@ from django.db import Error, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..aio import InThread
-from ..database import ROLLED_BACK, Connection, Database
+from ..connection import ROLLED_BACK, Connection
+from ..database import Database
 from ..drivers import ABORTED, Cursor
 from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
@@ -54,7 +55,7 @@ class AtomicStore(DatabaseStore):
         temporary = db.connection is None and threading.current_thread() is not self.thread
         try:
             check_outermost(db)
-            with self._db.borrow(db.connection) as connection, self._atomic(db, connection), db.cursor() as cursor:
+            with self._db.pool.borrow(db.connection) as connection, self._atomic(db, connection), db.cursor() as cursor:
                 with self._watching_completion(db, connection):
                     yield cursor.cursor
                 check_intact(db)

@@ -1,16 +1,16 @@
-"""Notifications and maintenance. Each loop runs in its own thread until done is set."""
+"""The maintenance jobs. Each runs in its own thread until done is set."""
 
 import logging
-import selectors
+import random
 from collections.abc import Iterable
-from contextlib import closing
-from threading import Event
+from threading import Event, Lock
 from time import monotonic
 from uuid import uuid4
 
+from .backoff import jittered
 from .database import Database
 from .failures import log_lost
-from .lease import Lease
+from .lag import patience
 
 log = logging.getLogger("pgqueue")
 
@@ -27,19 +27,28 @@ class Maintenance:
         self._runner = str(uuid4())
         self._overdue = {job: Event() for job in JOBS}
         self._reported_at = monotonic() - STALE
+        self._listed: dict[str, float] = {}  # since when every report has listed a job
+        self._reluctance = random.uniform(1, 2)  # so that workers do not all take over at once
+        self._lock = Lock()
 
     def runner(self) -> str | None:
         """Returns the argument with which a poll asks for the overdue jobs, if it should."""
         return self._runner if monotonic() - self._reported_at >= STALE else None
 
     def report(self, overdue: Iterable[str]) -> None:
-        self._reported_at = monotonic()
-        for job in self._overdue.keys() & overdue:
-            self._overdue[job].set()
+        """On a slow server, the runner of an overdue job is probably just late."""
+        delay = min(10 * self._db.lag.suspected(), 30) * self._reluctance
+        with self._lock:
+            now = self._reported_at = monotonic()
+            self._listed = {job: self._listed.get(job, now) for job in self._overdue.keys() & overdue}
+            for job, since in self._listed.items():
+                if now - since >= delay:
+                    self._overdue[job].set()
 
     def release(self) -> None:
         """Lets the threads that stand by see that done is set."""
-        self.report(JOBS)
+        for overdue in self._overdue.values():
+            overdue.set()
 
     def run(self, job: str) -> None:
         columns = "extract(epoch from next_run)::float8 as pause, overdue, lost"
@@ -56,44 +65,19 @@ class Maintenance:
             except Exception as error:
                 if not self._done.is_set():
                     log.warning("%s: %s", job, error)
-                pause, timeout = 1, min(2 * timeout, 60)  # a slow step must eventually finish
+                pause, timeout = jittered(1), min(2 * timeout, 60)  # a slow step must eventually finish
 
     def _wait(self, job: str, pause: float | None) -> bool:
         """Waits for the pause or, without one, until the job is overdue. Returns whether done is set."""
         if pause is not None or self._done.is_set():
             return self._done.wait(pause)
         if job == "watch":
-            while (left := self._reported_at + UNWATCHED - monotonic()) > 0 and not self._overdue[job].wait(left):
+            while (left := self._time_to_watch()) > 0 and not self._overdue[job].wait(min(left, UNWATCHED)):
                 pass
         else:
             self._overdue[job].wait()
         return self._done.is_set()
 
-
-def listen(db: Database, lease: Lease, wake: Event, done: Event) -> None:
-    """Listens on the channels of the namespace and the lease, for as long as the worker claims under it."""
-    queues, own = db.config.queues, "pgqueue:" + lease.id
-    shared = "pgqueue:" + db.config.namespace.replace('"', '""')
-    while not done.is_set() and lease.current():
-        try:
-            with closing(db.connect()) as connection, selectors.DefaultSelector() as selector:
-                notifications = db.driver.notifications(connection.raw)
-                connection.query(f'listen "{shared}"; listen "{own}"', [], db.timeout)
-                selector.register(connection.raw, selectors.EVENT_READ)
-                lease.listening = True
-                wake.set()  # for notifications missed while disconnected
-                while not done.is_set() and lease.current():
-                    if not selector.select(db.timeout):
-                        connection.query("select 1", [], db.timeout)  # detects a silent connection
-                    for channel, queue in notifications():
-                        if channel == own:
-                            lease.called = True
-                        if channel == own or "*" in queues or queue in queues or queue == "*":
-                            wake.set()
-        except Exception as error:
-            if lease.listening:
-                lease.listening = False
-                wake.set()  # to tell the database that tasks must wake other workers
-            if not done.is_set():
-                log.warning("listen: %s", error)
-            done.wait(1)
+    def _time_to_watch(self) -> float:
+        lag = self._db.lag.suspected()
+        return self._reported_at + UNWATCHED + (patience(lag) if lag else 0) - monotonic()

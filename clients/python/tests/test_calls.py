@@ -1,0 +1,150 @@
+"""Tests which polls a worker saves and which it still makes, directly and through PgBouncer."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+import threading
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import PropertyMock, patch
+
+import psycopg
+
+import worker as pgqueue
+from fixtures import URL
+from relay import Relayed
+from worker.database import Database
+from worker.lease import Lease
+
+
+class Calls(Relayed):
+    def setUp(self):
+        super().setUp()
+        self.settings["concurrency"] = 5
+        self.enterContext(self.assertNoLogs("pgqueue", "WARNING"))
+
+    def without_timers(self):
+        """A poll after next_poll would find a task by chance."""
+
+        def untimed(*args):
+            return [row._replace(next_poll=None) for row in poll(*args)]
+
+        poll = Lease.poll
+        self.enterContext(patch.object(Lease, "poll", untimed))
+
+    def succeed(self, count=1):
+        for _ in range(count):
+            self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
+
+
+class Direct(Calls):
+    def test_a_task_costs_two_calls(self):
+        def note(_):
+            threads.append(threading.current_thread())
+
+        threads = []
+        self.without_timers()
+        with self.working(note):
+            self.await_idle()
+            before = self.relay.count("pgqueue.poll")
+            for _ in range(20):
+                self.enqueue("note")
+                self.succeed()
+                threads.pop().join()
+            self.assertLessEqual(self.relay.count("pgqueue.poll") - before, 22)
+            self.assertGreaterEqual(self.relay.count('execute "pgqueue.poll'), 20)
+
+    def test_a_backlog_and_a_sequence_need_no_periodic_poll(self):
+        self.without_timers()
+        with self.working(bool):
+            self.await_idle()
+            for options in {}, {"sequence_key": "a"}, {"resource_keys": ["a"]}:
+                with self.db.transaction():
+                    for _ in range(12):
+                        self.enqueue("bool", **options)
+                self.succeed(12)
+
+    def test_a_handler_enqueues_without_a_notification(self):
+        def quiet(task):
+            with task.transaction() as cursor:
+                cursor.execute("set local pgqueue.notify = off")
+                pgqueue.enqueue(cursor, "bool", namespace=self.namespace)
+
+        self.without_timers()
+        with self.working(quiet, bool):
+            self.await_idle()
+            self.enqueue("quiet")
+            self.succeed(2)
+
+    def test_a_handler_drops_the_statement(self):
+        def drop(task):
+            with task.transaction() as cursor:
+                cursor.execute("deallocate all")
+
+        with self.working(drop):
+            for _ in range(5):
+                self.enqueue("drop")
+                self.succeed()
+        self.assertEqual(self.leases(), 1)
+
+
+class DirectWithPsycopg2(Direct):
+    driver = "psycopg2"
+
+
+class Pooled(Calls):
+    """All clients share one session."""
+
+    pooler_settings = ""
+
+    def server(self):
+        self.folder, info = self.enterContext(tempfile.TemporaryDirectory()), self.db.info
+        password = f"password='{info.password}'" if info.password else ""
+        (config := Path(self.folder, "pgbouncer.ini")).write_text(f"""[databases]
+            * = host={info.host} port={info.port} user={info.user} {password}
+            [pgbouncer]
+            unix_socket_dir = {self.folder}
+            auth_type = any
+            pool_mode = transaction
+            default_pool_size = 1
+            ignore_startup_parameters = options
+            {self.pooler_settings}
+            """)
+        if user := "postgres" if os.getuid() == 0 else None:  # it does not run as root
+            shutil.chown(self.folder, user)
+        program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
+        self.addCleanup(self.enterContext(subprocess.Popen([program, "-q", config], user=user)).kill)
+        self.eventually(Path(self.folder, ".s.PGSQL.6432").exists)
+        return self.folder, 6432
+
+    def test_each_outcome_finds_the_next_task(self):
+        self.without_timers()
+        for self.driver in "psycopg", "psycopg2":
+            self.namespace += "x"
+            for _ in range(10):
+                self.enqueue("listening", sequence_key="a")
+            with self.working(self.listening):
+                self.succeed(10)
+            self.assertEqual(self.leases(), 1)
+        self.check_statements()
+
+    def listening(self, _):
+        self.await_idle()
+
+    def check_statements(self):
+        with closing(psycopg.connect(URL, host=self.folder, port=6432)) as pooled:
+            self.assertEqual(pooled.execute("select name from pg_prepared_statements").fetchall(), [])
+
+
+class UndetectedPooler(Pooled):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(patch.object(Database, "direct", PropertyMock(return_value=True), create=True))
+
+    def check_statements(self):
+        self.assertGreaterEqual(self.relay.count('prepare "pgqueue.poll'), 2)
+
+
+class UndetectedPoolerThatDiscards(UndetectedPooler):
+    pooler_settings = "server_reset_query_always = 1"
