@@ -30,7 +30,9 @@ func TestOverload(t *testing.T) {
 			t.Parallel()
 			f := startFleet(t, programs, conformanceWorkers[name])
 			f.workPast(t, f.now(t)) // Start-up has extra connections and calls.
-			f.core.setSlowdown(1)
+			if n := f.core.setSlowdown(1).calls["open_lease"]; n != fleetSize {
+				t.Fatalf("the relay has counted %d calls of open_lease for %d workers", n, fleetSize)
+			}
 			f.workPast(t, f.now(t).Add(fleetLease/6))
 
 			fast, slowSince := f.core.setSlowdown(fleetSlowdown), f.now(t)
@@ -84,9 +86,11 @@ func startFleet(t *testing.T, programs string, w conformanceWorker) *fleet {
 		p := f.example(t, f.command)
 		t.Cleanup(func() {
 			p.Wait(t) // The end of t.Context has killed it.
+			logged := 0
 			for line := range strings.Lines(p.Stderr.String()) {
-				if t.Failed() && !strings.Contains(line, `"INFO"`) {
+				if t.Failed() && logged < 3 && !strings.Contains(line, `"INFO"`) {
 					t.Logf("worker %d: %.300s", i, line)
+					logged++
 				}
 			}
 		})

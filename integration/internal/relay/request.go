@@ -31,6 +31,8 @@ func (r Request) Has(function string) bool {
 
 var (
 	functionCall = regexp.MustCompile(`\bpgqueue"?\."?(\w+)"?\(`)
+	// The Go client repeats a call in comments on the statements around it.
+	sqlComment = regexp.MustCompile(`--.*`)
 	// sqlPrepare matches the SQL commands PREPARE and EXECUTE, and captures the command and the statement's name.
 	sqlPrepare = regexp.MustCompile(`(?i)^\s*(prepare|execute)\s+"?(\w+)`)
 )
@@ -85,7 +87,7 @@ func (d *decoder) next() (kind byte, body []byte, complete bool) {
 
 // run returns the calls that executing sql makes.
 func (d *decoder) run(sql, message []byte) (calls []Call) {
-	for statement := range bytes.SplitSeq(sql, []byte(";")) {
+	for statement := range bytes.SplitSeq(sqlComment.ReplaceAll(sql, nil), []byte(";")) {
 		if m := sqlPrepare.FindSubmatch(statement); m != nil {
 			if bytes.EqualFold(m[1], []byte("prepare")) {
 				d.statements[string(m[2])] = statement
