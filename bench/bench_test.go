@@ -59,10 +59,9 @@ func TestSelection(t *testing.T) {
 	}
 }
 
-// TestAdapters runs a small amount of every operation that the workloads need on every system.
-func TestAdapters(t *testing.T) {
-	ctx := t.Context()
-	e, err := newEnv(ctx, options{quick: true})
+// testEnv starts a server for one test.
+func testEnv(t *testing.T) *env {
+	e, err := newEnv(t.Context(), options{quick: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,6 +70,12 @@ func TestAdapters(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	return e
+}
+
+// TestAdapters runs a small amount of every operation that the workloads need on every system.
+func TestAdapters(t *testing.T) {
+	ctx, e := t.Context(), testEnv(t)
 	for _, s := range e.available(systems()) {
 		t.Run(s.name, func(t *testing.T) {
 			i, err := e.instance(ctx, s, "")

@@ -25,6 +25,7 @@ type options struct {
 	databaseURL string
 	long        longScale
 	keyLength   time.Duration
+	fleetLength time.Duration
 	plot        string
 	merge       string
 	settings    map[string]string // replace those of localSettings; there is no flag for them
@@ -65,7 +66,8 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that steady-state starts with")
 	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long old-snapshot runs before the snapshot")
 	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in old-snapshot")
-	f.DurationVar(&o.keyLength, "key-duration", 0, "how long key-snapshot and busy-fleet measure each backlog (default 15s, with --quick 1s)")
+	f.DurationVar(&o.keyLength, "key-duration", 0, "how long key-snapshot measures each backlog (default 15s, with --quick 1s)")
+	f.DurationVar(&o.fleetLength, "fleet-duration", 8*time.Second, "how long busy-fleet and fleet-features measure each fleet in a round")
 	f.StringVar(&o.plot, "plot", "", "file to write the plot of steady-state or old-snapshot to, as SVG")
 	f.StringVar(&o.merge, "merge", "", "measure nothing, and report these JSON `files` of earlier runs together, such as a.json,b.json")
 	if err := f.Parse(args); err != nil {
@@ -100,6 +102,8 @@ func (o *options) checkLongRuns() error {
 		return errors.New("steady-state and old-snapshot need a --duration of at least 1s")
 	case o.long.baseline < time.Second, o.long.peerLength != 0 && o.long.peerLength < time.Second, o.keyLength != 0 && o.keyLength < time.Second:
 		return errors.New("--baseline, --peer-duration and --key-duration must be at least 1s")
+	case o.fleetLength < time.Second:
+		return errors.New("--fleet-duration must be at least 1s")
 	case o.plot != "" && o.merge == "" && steady == live:
 		return errors.New("--plot needs --only with either steady-state or old-snapshot")
 	}

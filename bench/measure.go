@@ -50,6 +50,11 @@ func (e *env) since(ctx context.Context, before meter, tasks int, took time.Dura
 	if err != nil {
 		return sample{}, err
 	}
+	return e.between(before, after, tasks, took)
+}
+
+// between is like since, for the work done between two readings.
+func (e *env) between(before, after meter, tasks int, took time.Duration) (sample, error) {
 	if tasks == 0 || took <= 0 {
 		return sample{}, fmt.Errorf("%d tasks in %v: nothing was measured", tasks, took)
 	}

@@ -75,14 +75,20 @@ func (r report) head(b *strings.Builder) {
 }
 
 func (g group) table(b *strings.Builder) {
-	if g.Workload == "idle-fleet" {
+	switch g.Workload {
+	case "idle-fleet":
 		g.fleetTable(b)
-		return
+	case "busy-fleet", "fleet-features":
+		g.backlogTable(b)
+	case "burst":
+		g.burstTable(b)
+	default:
+		g.systemsTable(b)
 	}
-	if g.Workload == "busy-fleet" {
-		g.featureTable(b)
-		return
-	}
+}
+
+// systemsTable writes the usual table, which compares each row with the other systems.
+func (g group) systemsTable(b *strings.Builder) {
 	latency := g.Workload == "latency"
 	unit := "tasks/s"
 	if latency {

@@ -25,8 +25,9 @@ type scale struct {
 	serialTasks     int                // resource-keys, sequences: number of tasks that run one after another under one resource key or sequence key
 	rateLimitLength time.Duration      // resource-keys: duration of the run under a rate limit
 	members         int                // groups: members of the group
-	keyLength       time.Duration      // key-snapshot, busy-fleet: duration of each run
-	fleets          bool               // whether to run idle-fleet and busy-fleet
+	keyLength       time.Duration      // key-snapshot: duration of each run
+	fleetLength     time.Duration      // busy-fleet, fleet-features: how long each round measures a fleet
+	fleets          bool               // whether to run idle-fleet, busy-fleet, fleet-features and burst
 	endToEnd        int                // end-to-end: tasks that are sent in batches; a twentieth as many are sent one at a time
 	long            longScale
 }
@@ -58,7 +59,7 @@ func newScale(o options) scale {
 	if o.enqueues {
 		s = enqueueScale(s, o.quick)
 	}
-	s.long, s.keyLength = o.long, cmp.Or(o.keyLength, s.keyLength)
+	s.long, s.fleetLength, s.keyLength = o.long, o.fleetLength, cmp.Or(o.keyLength, s.keyLength)
 	s.long.peerLength = cmp.Or(s.long.peerLength, s.long.length)
 	s.longRounds = max(1, o.rounds)
 	if o.rounds > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -16,11 +17,11 @@ const (
 	callSlots    = 2
 )
 
-// batchHandlersWorkload measures the throughput of a batch handler, compared with a plain handler. Each handler call takes callTime,
-// however many tasks it receives.
+// batchHandlersWorkload measures the throughput of a batch handler, compared with a plain handler. Each handler call takes callTime on
+// average, however many tasks it receives.
 func batchHandlersWorkload() workload {
 	return workload{"batch-handlers", func(e *env) []group {
-		g := group{Name: fmt.Sprintf("calls of %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}
+		g := group{Name: fmt.Sprintf("calls of about %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}
 		for _, name := range []string{pgqueueName, batchedCalls} {
 			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 				return e.drainInCalls(ctx, name == batchedCalls)
@@ -60,7 +61,8 @@ func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err err
 		return s, err
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: callSlots})
-	call := func() error { time.Sleep(callTime); return nil }
+	var calls atomic.Int64
+	call := func() error { return pause(ctx, taskTime(callTime, int(calls.Add(1)))) }
 	if batched {
 		config := pgqueue.BatchConfig{Size: callSize, Wait: time.Second}
 		pgqueue.HandleBatch(w, plainOrder, config, func(context.Context, *pgqueue.Batch[order]) error { return call() })

@@ -13,15 +13,25 @@ import (
 )
 
 const (
-	burstName    = "a burst"
-	burstTasks   = 5000
-	burstLoad    = 0.7 // of the allowed rate
+	burstTasks   = 1000
+	burstLoad    = 0.7 // of the ideal rate
 	burstPhase   = 8 * time.Second
 	burstTimeout = 5 * time.Minute
+	burstOver    = 250 * time.Millisecond // the median wait at which the fleet has caught up
 )
 
+// burstWorkload measures how a fleet with tenant limits recovers from a burst in steady traffic.
+func burstWorkload() workload {
+	return workload{"burst", func(e *env) []group {
+		if !e.fleets {
+			return nil
+		}
+		return []group{e.burstGroup(1), e.burstGroup(16)}
+	}}
+}
+
 func (e *env) burstGroup(workers int) group {
-	g := group{Name: fmt.Sprintf("%s of %d tasks in steady traffic, fleet of %d", burstName, burstTasks, workers), rounds: e.longRounds}
+	g := group{Name: fmt.Sprintf("a burst of %d tasks in steady traffic, fleet of %d", burstTasks, workers), rounds: e.slowRounds}
 	for _, name := range []string{tenantLimits.name, "with an old snapshot"} {
 		g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 			return e.burst(ctx, workers, name != tenantLimits.name)
@@ -70,7 +80,7 @@ func (e *env) burst(ctx context.Context, workers int, snapshot bool) (s sample, 
 		defer func() { err = errors.Join(err, release()) }()
 	}
 	var log waitLog
-	err = i.runFeatureFleet(ctx, tenantLimits, workers, log.add, func(ctx context.Context) (err error) {
+	err = busyFleet{workers, goWorkers, tenantLimits}.run(ctx, pool, log.add, func(ctx context.Context) (err error) {
 		sending, stop := context.WithCancel(ctx)
 		sent := make(chan error, 1)
 		go func() { sent <- sendToTenants(sending, pool) }()
@@ -82,6 +92,9 @@ func (e *env) burst(ctx context.Context, workers int, snapshot bool) (s sample, 
 }
 
 func (e *env) measureBurst(ctx context.Context, pool *pgxpool.Pool, log *waitLog) (s sample, err error) {
+	if _, err := log.next(ctx, busyWarm); err != nil {
+		return s, err
+	}
 	before, err := log.next(ctx, burstPhase)
 	if err != nil {
 		return s, err
@@ -100,7 +113,7 @@ func (e *env) measureBurst(ctx context.Context, pool *pgxpool.Pool, log *waitLog
 			return s, fmt.Errorf("the fleet has not caught up within %s", burstTimeout)
 		}
 		tasks += len(waits)
-		behind = tasks < burstTasks || len(waits) == 0 || median(waits) > 1000*featureTaskTime.Seconds()
+		behind = tasks < burstTasks || len(waits) == 0 || median(waits) > 1000*burstOver.Seconds()
 	}
 	if s, err = e.since(ctx, start, tasks, time.Since(start.at)); err != nil {
 		return s, err
@@ -110,15 +123,15 @@ func (e *env) measureBurst(ctx context.Context, pool *pgxpool.Pool, log *waitLog
 	return s, err
 }
 
-// sendToTenants enqueues single tasks for 20 tenants at evenly spaced times, until ctx ends.
+// sendToTenants enqueues single tasks for the tenants at evenly spaced times, until ctx ends.
 func sendToTenants(ctx context.Context, pool *pgxpool.Pool) error {
 	var callers errgroup.Group
 	callers.SetLimit(4)
-	gap, start := time.Duration(float64(time.Second)/(burstLoad*float64(tenantLimits.allowed))), time.Now()
+	gap, start := time.Duration(float64(time.Second)/(burstLoad*perTenant.idealRate(busyTaskTime))), time.Now()
 	for n := 0; pause(ctx, time.Until(start.Add(time.Duration(n)*gap))) == nil; n++ {
 		callers.Go(func() error {
-			_, err := pool.Exec(context.WithoutCancel(ctx), "select pgqueue.enqueue('task', '0', resource_keys => $1)",
-				[]string{fmt.Sprint("t:", n%20)})
+			_, err := pool.Exec(context.WithoutCancel(ctx), "select pgqueue.enqueue('task', $1, resource_keys => $2)",
+				timedPayloads(busyTaskTime, burstTasks+n, 1)[0], []string{fmt.Sprint("t:", n%tenantCount)})
 			return err
 		})
 	}
@@ -126,12 +139,13 @@ func sendToTenants(ctx context.Context, pool *pgxpool.Pool) error {
 }
 
 func (g group) burstTable(b *strings.Builder) {
+	fmt.Fprintf(b, "\n%s\n\n", g.Name)
 	b.WriteString("| | p50 wait before, ms | caught up after, s | tasks/s meanwhile | server us | p50 wait after, ms |\n")
 	b.WriteString("| --- | ---: | ---: | ---: | ---: | ---: |\n")
 	for _, v := range g.Variants {
 		fmt.Fprintf(b, "| %s |", v.Name)
 		for _, m := range []measure{extra("before_ms"), func(s sample) float64 { return s.Seconds }, rate, server, extra("after_ms")} {
-			fmt.Fprintf(b, " %s |", number(median(pick(v.Samples, m)), 0))
+			fmt.Fprintf(b, " %s |", withRange(pick(v.Samples, m), 0))
 		}
 		b.WriteString("\n")
 	}

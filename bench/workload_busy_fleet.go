@@ -6,120 +6,152 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+// The load must not saturate two cores. A saturated server only shows the speed of its cores, and its figures do not repeat.
 const (
-	featureTaskTime = 250 * time.Millisecond
-	featureSlots    = 160 // of all workers together
-	slotRate        = featureSlots * int(time.Second/featureTaskTime)
-	noFeature       = "no feature"
+	busyTaskTime = time.Second           // the mean
+	busySlots    = 128                   // of all workers together
+	busyStartGap = 25 * time.Millisecond // between the starts of two workers
+	busyWarm     = 4 * time.Second       // each session has to compile the functions, and the first tasks start together
 )
 
-// featureCase is a backlog whose tasks use some features.
-type featureCase struct {
-	name    string
-	allowed int      // tasks a second that the slots and limits allow
-	setup   []string // calls of SQL functions
-	fields  string   // the arguments of jsonb_build_object for item i of n
+// busyFleet is a number of workers that share busySlots, and the tasks that they run.
+type busyFleet struct {
+	workers  int
+	language language
+	tasks    featureCase
 }
 
-var tenantLimits = featureCase{"tenant limits", 320, []string{"declare_scope('t:*', capacity => 4)"}, "'resource_keys', array['t:' || i % 20]"}
+// plainFleet is the row that the others are compared with.
+var plainFleet = busyFleet{16, goWorkers, noFeature}
 
-func featureCases() []featureCase {
-	const api, bulk = "'resource_keys', array['api']", "'t:' || 20 * i / n"
-	tenants := tenantLimits.setup
-	capacity, rate := []string{"declare_scope('api', capacity => 50)"}, []string{"declare_scope('api', rate => 200, per => '1 second')"}
-	return []featureCase{
-		{noFeature, slotRate, nil, ""},
-		{"unique, with expiry", slotRate, nil, "'unique', true, 'expires_after', '1 hour'"},
-		{"LATEST", slotRate, nil, "'task_name', 'follow', 'active_key', (i % 1000)::text, 'payload', i % 1000"},
-		{"fairness", slotRate, nil, "'fairness_key', 't' || i % 20"},
-		{"sequences", slotRate, nil, "'sequence_key', 's' || i % 1000"},
-		{"groups", slotRate, nil, "'after', case when i % 10 = 9 then array(select generate_series(i % 1000 - 8, i % 1000)) end"},
-		{"children", slotRate, nil, "'task_name', 'parent', 'priority', -1"},
-		{"exclusive keys", slotRate, nil, "'resource_keys', array['a' || i % 1000]"},
-		{"capacity not reached", slotRate, []string{"declare_scope('api', capacity => 1000)"}, api},
-		{"capacity reached", 200, capacity, api},
-		{"capacity, priorities", 200, capacity, api + ", 'priority', i % 5"},
-		{"capacity, sequences", 200, capacity, api + ", 'sequence_key', 's' || i % 1000"},
-		{"capacity, batches", 200, capacity, api + ", 'task_name', 'batch'"},
-		{"rate reached", 200, rate, api},
-		{"rate, costs", 200, []string{"declare_scope('api', rate => 10000, per => '1 second')"},
-			api + ", 'resource_costs', jsonb_build_object('api', 10 + 20 * (i % 5))"},
-		{"rate, exclusive keys", 200, rate, "'resource_keys', array['api', 'a' || i % 1000]"},
-		{"rate, tenant limits", 200, slices.Concat(rate, tenants), "'resource_keys', array['api', " + bulk + "]"},
-		tenantLimits,
-		{"tenant limits, in bulk", 320, tenants, "'resource_keys', array[" + bulk + "]"},
-		{"tenant limits, fairness", 320, tenants, "'resource_keys', array[" + bulk + "], 'fairness_key', " + bulk},
-		{"beside a closed key", slotRate, []string{"close_scope('api', delay => '1 day')"}, "'resource_keys', case when i % 4 = 0 then array['api'] end"},
-	}
+func (f busyFleet) name() string {
+	return fmt.Sprintf("%d in %s, %s", f.workers, f.language, f.tasks.name)
 }
 
-// busyFleetWorkload measures the share of the allowed rate that a fleet reaches with each feature, and how it recovers from a burst.
+// busyFleetWorkload measures the share of the ideal rate that fleets reach on a backlog, and what each task costs the server.
 func busyFleetWorkload() workload {
-	return workload{"busy-fleet", func(e *env) (groups []group) {
+	return workload{"busy-fleet", func(e *env) []group {
 		if !e.fleets {
 			return nil
 		}
-		for _, workers := range []int{1, 16, 64} {
-			g := group{Name: fmt.Sprintf("a backlog, fleet of %d", workers), rounds: e.longRounds}
-			for _, c := range featureCases() {
-				g.Variants = append(g.Variants, variant{Name: c.name, run: func(ctx context.Context, _ int) (sample, error) {
-					return e.drainFeature(ctx, c, workers)
-				}})
-			}
-			groups = append(groups, g)
-		}
-		return append(groups, e.burstGroup(1), e.burstGroup(16))
+		return []group{e.backlogGroup([]busyFleet{
+			{1, goWorkers, noFeature},
+			plainFleet,
+			{64, goWorkers, noFeature},
+			{16, goWorkers, latestFollower},
+			{16, goWorkers, rateReached},
+			{16, goWorkers, tenantLimits},
+			{16, pythonWorkers, noFeature},
+			{16, nodeWorkers, noFeature},
+		})}
 	}}
 }
 
-// drainFeature measures the rate at which a fleet starts the tasks of a backlog.
-func (e *env) drainFeature(ctx context.Context, c featureCase, workers int) (s sample, err error) {
+func (e *env) backlogGroup(fleets []busyFleet) group {
+	g := group{Name: fmt.Sprintf("%d slots, tasks of %s ± %.0f%%", busySlots, busyTaskTime, 100*taskTimeSpread), rounds: e.slowRounds}
+	for _, f := range fleets {
+		if !e.cells.matches(g.Name) || !e.systems.matches(f.name()) || !e.canRun(f.language) {
+			continue
+		}
+		g.Variants = append(g.Variants, variant{Name: f.name(), run: func(ctx context.Context, _ int) (sample, error) {
+			return e.runBacklog(ctx, f)
+		}})
+	}
+	return g
+}
+
+// runBacklog starts a fleet on a new backlog, and measures it after a warm-up.
+func (e *env) runBacklog(ctx context.Context, f busyFleet) (s sample, err error) {
 	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 1)
 	if err != nil {
 		return s, err
 	}
 	defer pool.Close()
-	warm := time.Duration(max(4, workers/4)) * time.Second // each session has to compile the functions
-	backlog := max(10_000, int(1.5*float64(c.allowed)*(warm+e.keyLength).Seconds()))
-	if err := errors.Join(c.declare(ctx, pool), c.load(ctx, pool, backlog), i.vacuum(ctx), e.checkpoint(ctx)); err != nil {
+	backlog := max(4000, int(2*f.tasks.limit.idealRate(busyTaskTime)*(busyWarm+e.fleetLength).Seconds()))
+	if err := errors.Join(f.tasks.declare(ctx, pool), f.tasks.load(ctx, pool, backlog), i.vacuum(ctx), e.checkpoint(ctx)); err != nil {
 		return s, err
 	}
-	var started atomic.Int64
-	err = i.runFeatureFleet(ctx, c, workers, func(time.Duration) { started.Add(1) }, func(ctx context.Context) error {
-		if err := pause(ctx, warm); err != nil {
-			return err
+	var from, to time.Time // by the server's clock
+	var before, after meter
+	err = f.run(ctx, pool, func(time.Duration) {}, func(ctx context.Context) (err error) {
+		if before, from, err = e.readAfter(ctx, busyWarm); err == nil {
+			after, to, err = e.readAfter(ctx, e.fleetLength)
 		}
-		start, err := e.read(ctx)
-		before := started.Load()
-		if err := errors.Join(err, pause(ctx, e.keyLength)); err != nil {
-			return err
-		}
-		s, err = e.since(ctx, start, int(started.Load()-before), time.Since(start.at))
 		return err
 	})
 	if err != nil {
 		return s, err
 	}
-	s.Extra = map[string]float64{"allowed": float64(c.allowed)}
-	_, err = q.count(ctx) // checks the invariants
+	done, err := finishedBetween(ctx, pool, from, to)
+	if err != nil {
+		return s, err
+	}
+	if s, err = e.between(before, after, done.tasks, to.Sub(from)); err != nil {
+		return s, err
+	}
+	s.Extra = map[string]float64{
+		"ideal": f.tasks.limit.idealRate(busyTaskTime), "share": s.Rate / f.tasks.limit.idealRate(done.meanTime), "claims": done.meanClaims,
+	}
+	left, err := q.count(ctx) // checks the invariants
+	if err == nil && left.pending == 0 {
+		err = errors.New("the backlog ran out")
+	}
 	return s, errors.Join(err, checkLimits(ctx, pool))
 }
 
-func (g group) featureTable(b *strings.Builder) {
+// readAfter waits that long, and then reads the meter and the server's clock.
+func (e *env) readAfter(ctx context.Context, wait time.Duration) (m meter, now time.Time, err error) {
+	if err := pause(ctx, wait); err != nil {
+		return m, now, err
+	}
+	m, err = e.read(ctx)
+	err = errors.Join(err, e.admin.QueryRow(ctx, "select now()").Scan(&now))
+	return m, now, err
+}
+
+// finishedTasks describes the tasks that succeeded during a measurement.
+type finishedTasks struct {
+	tasks      int
+	meanTime   time.Duration // that their handlers slept
+	meanClaims float64
+}
+
+func finishedBetween(ctx context.Context, pool *pgxpool.Pool, from, to time.Time) (f finishedTasks, err error) {
+	err = pool.QueryRow(ctx, `select count(*), coalesce(avg((payload -> 'ms')::integer), 0) * interval '1 ms', coalesce(avg(lease_number), 0)
+		from pgqueue.task_view where status = 'SUCCESSFUL' and finished_at >= $1 and finished_at < $2`,
+		from, to).Scan(&f.tasks, &f.meanTime, &f.meanClaims)
+	return f, err
+}
+
+// backlogTable writes the table as docs/reference/performance.md has it.
+func (g group) backlogTable(b *strings.Builder) {
 	fmt.Fprintf(b, "\n%s\n\n", g.Name)
-	if strings.HasPrefix(g.Name, burstName) {
-		g.burstTable(b)
-		return
-	}
-	b.WriteString("| | allowed | tasks/s | share | server us | x no feature | WAL bytes |\n| --- | ---: | ---: | ---: | ---: | ---: | ---: |\n")
+	b.WriteString("| Workers and tasks | Ideal tasks/s | Share reached | Claims per task | Server CPU per task, ms | Relative CPU |\n")
+	b.WriteString("| --- | ---: | ---: | ---: | ---: | ---: |\n")
 	for _, v := range g.Variants {
-		allowed, reached := median(pick(v.Samples, extra("allowed"))), median(pick(v.Samples, rate))
-		fmt.Fprintf(b, "| %s | %.0f | %.0f | %.2f | %s | %s | %s |\n", v.Name, allowed, reached, reached/allowed,
-			number(median(pick(v.Samples, server)), 0), number(ratio(v.Samples, g.samples(noFeature), server), 1),
-			number(median(pick(v.Samples, wal)), 0))
+		relative := "1"
+		if v.Name != plainFleet.name() {
+			relative = withRange(ratios(v.Samples, g.samples(plainFleet.name()), server), 1)
+		}
+		fmt.Fprintf(b, "| %s | %.0f | %s | %s | %s | %s |\n", v.Name, median(pick(v.Samples, extra("ideal"))),
+			withRange(pick(v.Samples, extra("share")), 2), withRange(pick(v.Samples, extra("claims")), 1),
+			withRange(pick(v.Samples, func(s sample) float64 { return server(s) / 1000 }), 1), relative)
 	}
+}
+
+// withRange formats the median of the values, followed by their range unless both its ends look the same.
+func withRange(values []float64, digits int) string {
+	text := number(median(values), digits)
+	if len(values) == 0 {
+		return text
+	}
+	if low, high := number(slices.Min(values), digits), number(slices.Max(values), digits); low != high {
+		text += " (" + low + "–" + high + ")"
+	}
+	return text
 }

@@ -56,8 +56,15 @@ type nodeQueue struct {
 	options []byte
 }
 
-// work runs a copy of the package below graphile-worker's folder, so that both use the same pg.
-func (q nodeQueue) work(ctx context.Context, config workConfig) (err error) {
+func (q nodeQueue) work(ctx context.Context, config workConfig) error {
+	return withNodePackage(nodeProgram, func(program string) error {
+		return workInNode(ctx, program, q.pool.Config().ConnString(), q.options, config)
+	})
+}
+
+// withNodePackage saves a program beside a temporary copy of the Node package, and calls run with its path. The copy is below
+// graphile-worker's folder, so that both use the same pg.
+func withNodePackage(source []byte, run func(program string) error) (err error) {
 	folder, err := graphileFolder()
 	if err != nil {
 		return err
@@ -70,9 +77,9 @@ func (q nodeQueue) work(ctx context.Context, config workConfig) (err error) {
 	if err := errors.Join(
 		os.CopyFS(filepath.Join(folder, "worker"), os.DirFS("../clients/node/worker")),
 		os.WriteFile(filepath.Join(folder, "package.json"), []byte(`{"type": "module"}`), 0o644),
-		os.WriteFile(program, nodeProgram, 0o644),
+		os.WriteFile(program, source, 0o644),
 	); err != nil {
 		return fmt.Errorf("copy the Node package, which needs bench/ as the working directory: %w", err)
 	}
-	return workInNode(ctx, program, q.pool.Config().ConnString(), q.options, config)
+	return run(program)
 }

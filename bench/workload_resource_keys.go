@@ -22,7 +22,7 @@ const (
 	oneKey     = "tenant:42"
 	keyRate    = 20                   // starts per second
 	keyWorkers = 2                    // workers that run concurrently, each with its own pool, like separate processes
-	keyHold    = 5 * time.Millisecond // how long a handler runs, and so holds the key
+	keyHold    = 5 * time.Millisecond // how long a handler runs on average, and so holds the key
 )
 
 // resourceKeysWorkload measures the cost of resource keys, and how close workers come to the throughput that a key's capacity or rate limit
@@ -108,7 +108,7 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 		if !ended.IsZero() {
 			latencies = append(latencies, start.Sub(ended).Seconds()*1000)
 		}
-		time.Sleep(keyHold)
+		time.Sleep(taskTime(keyHold, len(latencies)))
 		ended = time.Now()
 	}, func(context.Context, *pgxpool.Pool) (map[string]float64, error) {
 		slices.Sort(latencies)
