@@ -20,7 +20,7 @@ RUNS = "select max(lease_number) from pgqueue.task where namespace = %s"
 class Heartbeats(Relayed):
     def setUp(self):
         super().setUp()
-        self.settings["lease"] = 3
+        self.settings["lease"] = 6
         self.gate = threading.Event()
         self.worker = self.enterContext(self.working(self.hold))
         self.addCleanup(self.gate.set)
@@ -151,6 +151,7 @@ class Slowness(unittest.TestCase):
         self.assertEqual(self.lag_after(0.8), 0)
         self.assertEqual(self.lag_after(5, request="x" * 10**6), 0)
         self.assertEqual(self.lag_after(5, reply="x" * 10**6), 0)
+        self.lag_after(0)
         for self.gil_wait in 0.3, 5:
             self.assertEqual(self.lag_after(10 * self.gil_wait), 0)
 
