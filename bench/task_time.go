@@ -25,11 +25,11 @@ type timedPayload struct {
 
 func (p timedPayload) duration() time.Duration { return time.Duration(p.Millis) * time.Millisecond }
 
-// timedPayloads returns the payloads of count tasks, whose numbers start at first.
-func timedPayloads(mean time.Duration, first, count int) []timedPayload {
+// timedPayloads returns the payloads of count tasks for a busy fleet, whose numbers start at first.
+func timedPayloads(first, count int) []timedPayload {
 	payloads := make([]timedPayload, count)
 	for i := range payloads {
-		payloads[i] = timedPayload{first + i, taskTime(mean, first+i).Milliseconds()}
+		payloads[i] = timedPayload{first + i, taskTime(busyTaskTime, first+i).Milliseconds()}
 	}
 	return payloads
 }

@@ -131,7 +131,7 @@ func sendToTenants(ctx context.Context, pool *pgxpool.Pool) error {
 	for n := 0; pause(ctx, time.Until(start.Add(time.Duration(n)*gap))) == nil; n++ {
 		callers.Go(func() error {
 			_, err := pool.Exec(context.WithoutCancel(ctx), "select pgqueue.enqueue('task', $1, resource_keys => $2)",
-				timedPayloads(busyTaskTime, burstTasks+n, 1)[0], []string{fmt.Sprint("t:", n%tenantCount)})
+				timedPayloads(burstTasks+n, 1)[0], []string{fmt.Sprint("t:", n%tenantCount)})
 			return err
 		})
 	}

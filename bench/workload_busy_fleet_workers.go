@@ -36,7 +36,7 @@ func (c featureCase) load(ctx context.Context, pool *pgxpool.Pool, tasks int) er
 	for first := 0; first < tasks; first += 1000 {
 		_, err := pool.Exec(ctx, `select count(*) from pgqueue.enqueue_many((
 			select jsonb_agg(jsonb_build_object('task_name', 'task', 'payload', $3::jsonb -> (i - $1::integer)) || jsonb_build_object(`+c.fields+`))
-			from (select $2::integer) s (n), generate_series($1::integer, least($1 + 1000, n) - 1) i))`, first, tasks, timedPayloads(busyTaskTime, first, 1000))
+			from (select $2::integer) s (n), generate_series($1::integer, least($1 + 1000, n) - 1) i))`, first, tasks, timedPayloads(first, 1000))
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (c featureCase) work(ctx context.Context, url string, slots int, started fu
 		return run(ctx, task)
 	})
 	pgqueue.Handle(w, parentTask, func(ctx context.Context, task *pgqueue.Task[timedPayload]) error {
-		requests := featureTask.Requests(timedPayloads(busyTaskTime, 9*task.Args.Number, 9))
+		requests := featureTask.Requests(timedPayloads(9*task.Args.Number, 9))
 		children, err := pgqueue.SpawnChildren[struct{}](ctx, task, "children", requests...)
 		if err != nil {
 			return err
