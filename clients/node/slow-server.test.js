@@ -134,3 +134,12 @@ test('a poll that the server cancels costs neither the lease nor a connection', 
     assert.deepEqual([mock.callCount(), await rows('select count(*)::int from pgqueue.lease')], [0, [[1]]]);
   });
 });
+
+test('a call that is connecting takes a connection that becomes free', async (t) => {
+  const report = (task) => Promise.all(Array.from({ length: 20 }, (_, i) => task.setProgress(i)));
+  await withWorker({}, { report }, async () => {
+    await until("poll_state = 'waiting' from pgqueue.lease");
+    t.mock.method(pg.Client.prototype, 'connect', () => new Promise(() => {}));
+    await perform('report');
+  });
+});

@@ -139,14 +139,16 @@ export class Lease {
    * @returns {Promise<{rows: Claimed[], nextPoll: number | null, overdue: string[] | null}>}
    */
   async poll({ slots, prefetch }, routine, runner) {
+    let sent = false;
     this.#claiming = true;
     try {
       const ahead = prefetch ? { prefetch, prefetch_bytes: PREFETCH_BYTES } : {};
-      const rows = await this.#poll({ max_tasks: slots + prefetch, ...ahead, routine, runner }, this.listening);
+      const rows = await this.#poll({ max_tasks: slots + prefetch, ...ahead, routine, runner }, this.listening, () => { sent = true; });
       const { next_poll: nextPoll, overdue } = rows.pop();
       return { rows, nextPoll, overdue };
     } catch (error) {
-      if (!isInterrupted(error)) this.#retire(); // the claim may have committed, or may still do so
+      // A claim that was sent may have committed, or may still do so. A failure to connect can mean a failover.
+      if (sent ? !isInterrupted(error) : !this.#db.lag.slow) this.#retire();
       throw error;
     } finally {
       this.#claiming = false;
@@ -159,11 +161,14 @@ export class Lease {
   }
 
   /** @param {import('./database.js').Args} args @param {boolean} listening */
-  #poll(args, listening) {
+  #poll(args, listening, onSend = () => {}) {
     this.mustPoll = false;
     const { namespace, poll } = this.#db.config;
     const call = POLL.with({ lease_id: this.id, wait_for: listening ? interval(3 * poll) : undefined, ...args, namespace });
-    return this.#db.queryOwn(call, { small: true });
+    return this.#db.queryOwn((client, send) => {
+      onSend();
+      return call(client, send);
+    }, { small: true });
   }
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */

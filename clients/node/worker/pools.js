@@ -50,6 +50,7 @@ export class OwnPool {
   #reserved = new Set();
   /** @type {Set<(client: pg.Client) => void>} the longest waiting is first */
   #waiting = new Set();
+  #connecting = 0;
   closed = false;
   /** SQL for whether the application has set up the session, in a way that a reset would undo. */
   customized = 'false';
@@ -71,21 +72,34 @@ export class OwnPool {
     return this.#open.size > this.#idle.length + this.#reserved.size;
   }
 
-  /** @param {Request} request @returns {Promise<pg.Client>} */
-  async acquire({ signal, urgent, fresh }) {
-    let client = fresh ? undefined : this.#idle.pop()?.client;
-    if (client || urgent) return client ?? this.#add();
-    const served = new AbortController();
-    const take = (/** @type {pg.Client} */ released) => {
-      client = released;
-      served.abort();
-    };
-    this.#waiting.add(take);
+  /**
+   * Returns whichever comes first, a released connection or a new one: connecting is what suffers most on a slow server.
+   * @param {Request} request @returns {Promise<pg.Client>}
+   */
+  async acquire(request) {
+    if (request.fresh) return this.#add();
+    return this.#idle.pop()?.client ?? new Promise((take, reject) => {
+      this.#waiting.add(take);
+      this.#connectFor(take, request).catch((error) => {
+        if (this.#waiting.delete(take)) reject(error);
+        else if (!this.closed) this.#log.warn(`connection: ${error}`, { error });
+      });
+    });
+  }
+
+  /** @param {(client: pg.Client) => void} take @param {Request} request */
+  async #connectFor(take, { signal, urgent }) {
     const since = now();
-    while (!client && !this.closed && !signal?.aborted && this.#throttle.holds(since, this.#inUse)) await pause(RECHECK, served.signal);
-    this.#waiting.delete(take);
-    if (!client) signal?.throwIfAborted();
-    return client ?? this.#add();
+    const spare = () => this.#connecting >= this.#waiting.size; // the attempt of a call that has been served will do
+    while (!urgent && !this.closed && (spare() && now() < since + SLOW_CALL || this.#throttle.holds(since, this.#inUse))) {
+      await pause(RECHECK, signal);
+      if (!this.#waiting.has(take)) return;
+      signal?.throwIfAborted();
+    }
+    this.#connecting++;
+    const client = await this.#add().finally(() => this.#connecting--);
+    if (this.#waiting.delete(take)) take(client);
+    else this.release(client);
   }
 
   /** Opens a connection that the caller keeps until it discards it. @param {AbortSignal} signal */
