@@ -52,6 +52,9 @@ func compareLoads(t *testing.T, fast, slowed coreLoad) {
 	if slowed.connections > 2*fleetSize {
 		t.Errorf("%d workers opened %d connections to the slow server, want at most 2 each", fleetSize, slowed.connections)
 	}
+	if n := slowed.calls["open_lease"]; n > 0 {
+		t.Errorf("%d leases were replaced", n)
+	}
 	const noise = 1.25
 	usual := float64(fast.calls["run_job"]) * slowed.length.Seconds() / fast.length.Seconds()
 	if n := slowed.calls["run_job"]; n == 0 || float64(n) > noise*usual {

@@ -182,7 +182,7 @@ func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(conte
 	w := s.run.worker
 	period := w.beginRetries()
 	for failures := 1; ; failures++ {
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), period.nextTimeout())
+		limited, cancel := w.db.WithTimeout(context.WithoutCancel(ctx), w.callTimeout())
 		result, err := taskCall(limited, w, func(db gen.DB) (T, error) { return f(limited, db) })
 		cancel()
 		if !conn.Unavailable(err) || period.over() || !w.db.Backoff(ctx, failures) {

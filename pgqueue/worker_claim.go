@@ -42,7 +42,7 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	if w.jobs.sinceReport() > staleReport {
 		p.Runner = &w.jobs.runner
 	}
-	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())
+	claiming, cancel := w.db.WithTimeout(ctx, w.claimTimeout())
 	defer cancel()
 	start := time.Now()
 	sent := false

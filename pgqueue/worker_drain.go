@@ -35,7 +35,7 @@ type drainer struct {
 // in the normal order of priority and due time, instead of only after the queue has emptied. An error is only logged, because
 // drainer.finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, d.timeout())
+	limited, cancel := d.w.db.WithTimeout(ctx, d.timeout())
 	defer cancel()
 	if _, err := d.reclaimAndSchedule(limited); err != nil && ctx.Err() == nil {
 		d.w.warn("drain", err)
@@ -90,7 +90,7 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 	w := d.w
 	w.maintaining.Lock()
 	defer w.maintaining.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, d.timeout())
+	ctx, cancel := d.w.db.WithTimeout(ctx, d.timeout())
 	defer cancel()
 	if more, err = d.reclaimAndSchedule(ctx); more || err != nil {
 		return more, err

@@ -328,7 +328,7 @@ func (w *Worker) endedRuns(runs []*run) (map[*run]bool, error) {
 	if len(runs) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), w.callTimeout())
+	ctx, cancel := w.db.WithTimeout(context.Background(), w.callTimeout())
 	defer cancel()
 	return taskCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
 }

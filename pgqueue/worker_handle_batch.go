@@ -103,7 +103,7 @@ func (w *Worker) reportHandlers(ctx context.Context) {
 		}
 		p.BatchSizes, p.BatchWaits = append(p.BatchSizes, config.Size), append(p.BatchWaits, config.Wait)
 	}
-	limited, cancel := context.WithTimeout(ctx, maxCallTimeout)
+	limited, cancel := w.db.WithTimeout(ctx, maxCallTimeout)
 	defer cancel()
 	_, err := workerCall(limited, w, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.ReportHandlers(limited, db, p) })
 	if err != nil && ctx.Err() == nil {

@@ -29,13 +29,13 @@ func (l *leases) renewAll(ctx context.Context) bool {
 	return !failed.Load()
 }
 
-// renew sends a heartbeat for one lease, and reports whether it succeeded within usualTimeout. A heartbeat that takes longer is not
+// renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A heartbeat that takes longer is not
 // cancelled: it stays in flight while l.maintain sends another on a different connection. Cancelling it would close its connection. On a
 // server that is slow but working, the next heartbeat would then have to reconnect, and would take even longer.
 func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
 	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
-	overdue := time.NewTimer(l.w.usualTimeout())
+	overdue := time.NewTimer(l.w.callTimeout())
 	defer overdue.Stop()
 	select {
 	case healthy = <-result:
@@ -50,7 +50,7 @@ func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 // cancelled, and resolves any differences between the worker's tasks and the database's. If the lease has expired or been closed, heartbeat
 // stops tracking the lease and cancels all handlers under it. It returns false if a call failed or the lease had expired.
 func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
-	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.usualTimeout())
+	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callTimeout())
 	defer cancel()
 	var sentAt time.Time
 	p := l.heartbeatParams(held)

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxHeartbeats is how many heartbeats of a lease can be in flight. If a heartbeat gets no reply within usualTimeout, the worker sends
-	// another. Each heartbeat is cancelled after maxHeartbeats * usualTimeout.
+	// maxHeartbeats is how many heartbeats of a lease can be in flight. If a heartbeat gets no reply within callTimeout, the worker sends
+	// another. Each heartbeat is cancelled after maxHeartbeats * callTimeout.
 	maxHeartbeats = 3
 	// tasksPerLease is how many tasks a worker claims before it replaces its lease. This bounds the cost of closing or reclaiming a lease,
 	// which reads every task that was claimed under it and is not archived yet. Those tasks can be many, because archiving stops while
@@ -190,7 +190,7 @@ func (l *leases) firstRenewal(interval time.Duration) time.Time {
 
 // reopen opens a new lease and reports whether that succeeded.
 func (l *leases) reopen(ctx context.Context) bool {
-	opening, cancel := context.WithTimeout(ctx, l.w.callTimeout())
+	opening, cancel := l.w.db.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
 	err := l.open(opening)
 	if err != nil && ctx.Err() == nil {
@@ -203,7 +203,7 @@ func (l *leases) reopen(ctx context.Context) bool {
 // database still has under such a lease returns to the queue.
 // The calls share one timeout, because they may wait for locks, and a new lease is opened only after them.
 func (l *leases) closeRetired(ctx context.Context) (ok bool) {
-	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
+	limited, cancel := l.w.db.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
 	for _, held := range l.list() {
 		if !l.retired(held) {

@@ -78,7 +78,7 @@ func (w *Worker) passTurn(ctx context.Context, waitFor *time.Duration) (nextPoll
 	if held == nil || w.config.NoListen {
 		return time.Time{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
+	ctx, cancel := w.db.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.PollParams{LeaseID: held.id, MaxTasks: new(0), WaitFor: waitFor, Namespace: &w.client.namespace}
 	rows, err := callFor(ctx, w.db, conn.Claim, func(db gen.DB) ([]gen.PollResult, error) { return gen.Poll(ctx, db, p) })

@@ -101,7 +101,8 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 // The first run waits for a random part of the interval, including the job's stagger. Otherwise workers for many namespaces, which start
 // together and share a pool, would all need a connection at the same time.
 func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	var limit time.Duration
+	baseTimeout := min(max(c.interval, w.roundTimeout()), maintenanceTimeout)
+	limit := baseTimeout
 	sleep(ctx, rand.N(c.interval-maxStagger(c.interval)))
 	for pause := (*time.Duration)(nil); ; {
 		if pause == nil {
@@ -114,12 +115,11 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 		}
 		var err error
 		w.maintaining.RLock()
-		limit = min(max(limit, c.interval, w.roundTimeout()), maintenanceTimeout)
-		jobCtx, cancel := context.WithTimeout(ctx, limit)
+		jobCtx, cancel := w.db.WithTimeout(ctx, limit)
 		pause, err = c.do(jobCtx)
 		w.maintaining.RUnlock()
-		if limit *= 2; jobCtx.Err() == nil {
-			limit = 0
+		if limit = min(2*limit, maintenanceTimeout); jobCtx.Err() == nil {
+			limit = baseTimeout
 		}
 		cancel()
 		if err != nil {
@@ -167,7 +167,7 @@ func (w *Worker) unhandledTasksLogger() func(ctx context.Context) error {
 	logged := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) error {
 		held := w.leases.forClaims()
-		if held == nil {
+		if held == nil || w.db.Lag() > 0 { // on a slow server, the tasks of all types wait
 			return nil
 		}
 		types, err := workerCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {

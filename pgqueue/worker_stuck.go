@@ -161,7 +161,7 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 // handler's context ended because of a shutdown or a lost lease.
 func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error {
 	w := d.w
-	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
+	ctx, cancel := w.db.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
 	// Two runs of one task can both be stuck: an operator force-cancels the first and retries the task, and this worker claims it again.

@@ -151,7 +151,7 @@ func (o *outcomeWriter) urgent() bool {
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 	period := o.w.beginRetries()
 	for failures := 1; len(b.runs) > 0; failures++ {
-		err := o.try(ctx, b, max(time.Duration(min(failures, 3))*o.w.usualTimeout(), period.nextTimeout()))
+		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callTimeout())
 		switch {
 		case err == nil:
 		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
@@ -199,7 +199,7 @@ func (o *outcomeWriter) try(ctx context.Context, b *outcomeBatch, limit time.Dur
 
 func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit time.Duration) error {
 	start := time.Now()
-	limited, cancel := context.WithTimeout(ctx, limit)
+	limited, cancel := o.w.db.WithTimeout(ctx, limit)
 	defer cancel()
 	lost, err := b.write(limited, b.runs)
 	if !b.runs[0].handedBack {
@@ -269,7 +269,7 @@ func (w *Worker) splitLocked(ctx context.Context, runs []*run) (locked, free []*
 	if len(runs) == 0 {
 		return nil, nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
+	ctx, cancel := w.db.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ListLockedParams{Namespace: &w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)

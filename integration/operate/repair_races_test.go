@@ -141,7 +141,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 	})
 }
 
-// Two operators move the same tasks back and forth between queues while workers run them. bench/w29_repairs.go runs a similar check with
+// Two operators move the same tasks back and forth between queues while workers run them. bench/workload_repairs.go runs a similar check with
 // 1,000,000 tasks.
 func TestQ12_MovesWhileWorkersRun(t *testing.T) {
 	slow.Test(t)

@@ -13,30 +13,40 @@ type admission struct {
 	mu      sync.Mutex
 	calls   int // admitted, and not finished
 	waiting []chan struct{}
+
+	admittedAt time.Time // when a call was last admitted
+	grewAt     time.Time // when one last stopped waiting, to open a connection
 }
 
-// enter admits a call, after which the caller must call leave. If all of the pool's open connections are taken, it first waits for
-// another call to leave, for at most limit or until ctx ends.
-func (a *admission) enter(ctx context.Context, open func() int, limit time.Duration) {
+// enter admits a call, which must then call leave, or fails with ctx. If all of the pool's open connections are taken, it first waits until
+// another call leaves or its patience runs out. That happens to one call at a time, so that the pool grows slowly.
+func (a *admission) enter(ctx context.Context, open func() int, patience func() time.Duration) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if limit <= 0 || a.calls < max(open(), 1) {
-		a.calls++
-		return
+	if a.calls == 0 || patience() == 0 || a.calls < open() {
+		a.calls, a.admittedAt = a.calls+1, time.Now()
+		return nil
 	}
-	turn := make(chan struct{})
+	turn, since := make(chan struct{}), a.admittedAt
 	a.waiting = append(a.waiting, turn)
-	a.mu.Unlock()
-	select {
-	case <-turn:
-	case <-time.After(limit):
-	case <-ctx.Done():
+	for ctx.Err() == nil && min(time.Since(since), time.Since(a.grewAt)) < patience() {
+		a.mu.Unlock()
+		select {
+		case <-turn:
+		case <-time.After(lagCheckInterval):
+		case <-ctx.Done():
+		}
+		a.mu.Lock()
+		if !slices.Contains(a.waiting, turn) {
+			return nil // in the place of a call that has left
+		}
 	}
-	a.mu.Lock()
-	if i := slices.Index(a.waiting, turn); i >= 0 { // otherwise the call has taken the place of one that left
-		a.waiting = slices.Delete(a.waiting, i, i+1)
-		a.calls++
+	a.waiting = slices.DeleteFunc(a.waiting, func(other chan struct{}) bool { return other == turn })
+	if err := ctx.Err(); err != nil {
+		return err
 	}
+	a.calls, a.admittedAt, a.grewAt = a.calls+1, time.Now(), time.Now()
+	return nil
 }
 
 func (a *admission) leave() {
@@ -47,13 +57,5 @@ func (a *admission) leave() {
 		return
 	}
 	close(a.waiting[0])
-	a.waiting = slices.Delete(a.waiting, 0, 1)
-}
-
-// waitLimit shortens a wait for a connection so that it leaves the call most of its time.
-func waitLimit(ctx context.Context, wait time.Duration) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok {
-		return min(wait, time.Until(deadline)/4)
-	}
-	return wait
+	a.waiting, a.admittedAt = slices.Delete(a.waiting, 0, 1), time.Now()
 }

@@ -68,7 +68,10 @@ func (l *listener) borrow(ctx context.Context) *pgx.Conn {
 	if connected == nil {
 		return nil
 	}
-	limit := waitLimit(ctx, max(maxLoanWait, l.pools.route.meter().lag().Patience()))
+	limit := max(maxLoanWait, l.pools.route.meter().lag().Patience())
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/4) // a short lease cannot wait that long
+	}
 	if since := l.lentAt.Load(); since != nil {
 		limit -= time.Since(*since)
 	}

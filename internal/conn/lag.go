@@ -33,8 +33,7 @@ func (l Lag) Patience() time.Duration {
 	return min(stallTimeout+3*time.Duration(l), maxPatience)
 }
 
-// Timeout returns the timeout for a call that usually has the given one. A slow server gets longer, because a call that times out wastes
-// its work and its connection.
+// Timeout returns the timeout for a call that usually has the given one.
 func (l Lag) Timeout(usual time.Duration) time.Duration {
 	if l == 0 {
 		return usual
@@ -128,6 +127,8 @@ func (m *lagMeter) pending() Lag {
 	return m.lagOf(time.Since(m.waitingSince))
 }
 
+func (m *lagMeter) suspected() Lag { return max(m.lag(), m.pending()) }
+
 // silence returns the time since the last reply.
 func (m *lagMeter) silence() time.Duration {
 	m.mu.Lock()
@@ -151,5 +152,5 @@ func (d *DB) SuspectedLag() Lag {
 	if d == nil {
 		return 0
 	}
-	return max(d.Lag(), d.currentRoute().meter().pending())
+	return d.currentRoute().meter().suspected()
 }

@@ -68,7 +68,9 @@ func TestAdmission(t *testing.T) {
 		start, admitted := time.Now(), make([]time.Duration, 4)
 		for i := range admitted {
 			go func() {
-				a.enter(t.Context(), func() int { return 1 }, 5*time.Second)
+				if err := a.enter(t.Context(), func() int { return 1 }, func() time.Duration { return 5 * time.Second }); err != nil {
+					t.Error(err)
+				}
 				defer a.leave()
 				admitted[i] = time.Since(start)
 				time.Sleep(2 * time.Second)

@@ -190,7 +190,9 @@ func (l *listener) wanted() []*Subscription {
 
 // withTimeout limits the listener's own statements.
 func (l *listener) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, l.pools.route.meter().lag().Timeout(listenCheckInterval))
+	return withFlexibleTimeout(ctx, listenCheckInterval, func(waited time.Duration) bool {
+		return waited < l.pools.route.meter().lag().Timeout(listenCheckInterval)
+	})
 }
 
 func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
