@@ -1,6 +1,6 @@
 package conn
 
-// This file tells a slow server from a fast, distant or silent one. See "Ease off a slow server" in docs/clients/protocol.md.
+// This file tells a slow server from a fast, distant or silent one. See "10. Ease off a slow server" in docs/clients/protocol.md.
 
 import (
 	"slices"
