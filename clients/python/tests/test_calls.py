@@ -77,6 +77,24 @@ class Direct(Calls):
             self.enqueue("quiet")
             self.succeed(2)
 
+    def test_a_fraction_of_a_slot_is_not_polled_for(self):
+        def hold(_):
+            self.await_more("pgqueue.heartbeat")
+
+        self.settings |= {"concurrency": 1.5, "lease": 6}
+        self.enqueue("hold")
+        with self.working(hold):
+            self.succeed()
+        self.assertLess(self.relay.count("pgqueue.poll"), 15)
+
+    def test_a_session_plans_the_poll_once(self):
+        database = self.enterContext(closing(Database(self.config())))
+        database.direct = True
+        lease = Lease(database, None, "test", lambda: None)
+        for _ in range(3):
+            lease.poll(1, False, None)
+        self.assertEqual(database.query("select generic_plans, custom_plans from pg_prepared_statements", []), [(3, 0)])
+
     def test_a_handler_drops_the_statement(self):
         def drop(task):
             with task.transaction() as cursor:

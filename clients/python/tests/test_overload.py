@@ -3,15 +3,17 @@
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from types import SimpleNamespace
 from unittest.mock import patch
 
 from fixtures import PATIENCE, Queue
 from relay import Relayed
+from worker import Config
 from worker.database import Database
 from worker.lag import TICK, Lag
 from worker.maintenance import Maintenance
+from worker.pool import Pool
 
 HEARTBEAT = "pgqueue.heartbeat"
 RUNS = "select max(lease_number) from pgqueue.task where namespace = %s"
@@ -64,6 +66,19 @@ class Heartbeats(Relayed):
         self.finish()
         self.assertEqual(self.leases(), 1)
 
+    def test_all_connections_die_after_a_slow_call(self):
+        self.start()
+        with ExitStack() as spares:
+            for _ in range(8):
+                spares.enter_context(self.worker._db.pool.connection())
+        self.enterContext(patch.object(Lag, "known", return_value=3))
+        dead = set(map(id, self.relay.sessions))
+        self.relay.on_request = lambda session, _: id(session) in dead and self.relay.closed.wait()
+        since = self.value("select now()")
+        self.eventually(lambda: self.leases(f"renewed_at > '{since}'"))
+        self.finish()
+        self.assertEqual(self.value(RUNS, self.namespace), 1)
+
     def test_without_a_listener(self):
         def on_request(session, _):
             if 'listen "' in str(session):
@@ -89,6 +104,20 @@ class Connections(Queue):
     def test_calls_to_a_slow_server_share_one(self):
         with patch.object(Lag, "known", return_value=3), ThreadPoolExecutor(8) as threads:
             self.assertEqual(len(set(threads.map(self.pid, range(50)))), 1)
+
+    def test_an_outcome_that_waits_for_a_lock_is_no_lag(self):
+        self.enqueue("bool")
+        [lease] = self.database.call("open_lease", {"worker": "test"}, "r")
+        [run] = self.database.call("claim", {"lease_id": lease.r}, "id as task_id, lease_number")
+        with ThreadPoolExecutor() as threads, self.db.transaction():
+            self.db.execute("select pgqueue.guard(%s, %s, namespace => %s)", [*run, self.namespace])
+            outcome = threads.submit(self.database.call, "complete", run._asdict())
+            self.eventually(self.database.lag.suspected)
+        self.assertEqual((outcome.result(), self.database.lag.known()), ([("OK",)], 0))
+
+    def test_an_urgent_call_keeps_its_timeout(self):
+        with patch.object(Lag, "stretch", return_value=10**6), self.database.pool.connection(urgent=True) as connection:
+            self.assertRaises(self.database.driver.errors, connection.query, "select pg_sleep(5)", [], TICK)
 
     def test_a_statement_timeout_closes_none(self):
         pid = self.pid()
@@ -146,6 +175,19 @@ class Slowness(unittest.TestCase):
         self.now += 11
         self.assertTrue(self.lag.known())
         self.assertEqual(self.lag_after(0), 0)
+
+    def test_timeouts_grow_with_the_lag(self):
+        for seconds, factor in (0, 1), (0.8, 1), (2, 2), (9, 3):
+            self.lag_after(seconds)
+            self.assertAlmostEqual(self.lag.stretch(10), factor)
+
+    def test_a_hung_call_ends_a_lag_that_cannot_explain_it(self):
+        self.lag_after(0)
+        for seconds, remembered in (0.8, False), (2, True):
+            self.lag_after(seconds)
+            self.now += 10
+            Pool(Config("", ["default"]), 10, self.lag).distrust()
+            self.assertEqual(bool(self.lag.known()), remembered)
 
     def test_distance_size_and_the_gil_are_no_lag(self):
         self.assertEqual(self.lag_after(0.8), 0)

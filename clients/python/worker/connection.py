@@ -25,6 +25,7 @@ class Connection:
         if not raw.autocommit:
             raw.autocommit = True
         self.interrupted = self.closed = False
+        self.urgent = False  # whether the call that has it from the pool is urgent
         self._running: tuple[float, float] | None = None  # when the current query was sent, and its timeout
         self.replied_at, self.released_at = monotonic(), math.inf
         self.prepared: set[str] | None = set()  # None once the session has turned out not to keep statements

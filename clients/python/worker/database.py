@@ -21,7 +21,10 @@ from .times import interval
 log = logging.getLogger("pgqueue")
 T = TypeVar("T")
 SETUP = "set transaction isolation level read committed; set local statement_timeout = %s; "
-TIMED = "poll", "heartbeat", "complete", "fail", "snooze"  # their round trips show whether the server is slow
+# Otherwise each session would still plan the first five executions of a prepared statement.
+PLAN_ONCE = "set local plan_cache_mode = force_generic_plan; "
+OUTCOMES = "complete", "fail", "snooze"
+TIMED = "poll", "heartbeat", *OUTCOMES  # their round trips show whether the server is slow
 # The classes of SQLSTATE for a prepared statement that is missing, exists already, or no longer fits the schema.
 UNUSABLE_STATEMENT = "26", "42", "0A"
 
@@ -53,7 +56,7 @@ class Database:
             return self._run(connection, sql, params, timeout or self.timeout)
 
     def _run(self, connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
-        return connection.query(SETUP + sql, [interval(timeout * self.lag.stretch()), *params], timeout)
+        return connection.query(SETUP + sql, [interval(timeout * self.lag.stretch(self.timeout)), *params], timeout)
 
     def _run_prepared(self, connection: Connection, name: str, sql: str, params: list[object]) -> list[Any]:
         if self.direct and connection.prepared is not None:
@@ -62,7 +65,7 @@ class Database:
                 connection.prepared.add(name)  # even a rollback keeps it
                 execute = f"prepare {name} as {numbered(sql, params)}; {execute}"
             try:
-                return self._run(connection, execute, params, self.timeout)
+                return self._run(connection, PLAN_ONCE + execute, params, self.timeout)
             except self.driver.errors as error:
                 if not (sqlstate(error).startswith(UNUSABLE_STATEMENT) and is_idle(connection.raw)):
                     raise
@@ -104,4 +107,4 @@ class Database:
                 return self._run_prepared(connection, statement_name(function, sql), sql, params)
             return self._run(connection, sql, params, timeout or self.timeout)
 
-        return self.lag.measure(run, params) if function in TIMED else run()
+        return self.lag.measure(run, params, may_block=function in OUTCOMES) if function in TIMED else run()

@@ -13,6 +13,7 @@ MIN_LAG = 0.5
 MAX_DISTANCE = 0.5
 MAX_MEMORY = 15
 MAX_SILENCE = 30
+MAX_GROWTH = 10  # a lag explains a silence of up to this many times its length
 MAX_TASKS, MAX_TEXT = 100, 256 * 1024  # of a small call
 
 
@@ -51,8 +52,11 @@ class Lag:
         self._in_flight: list[float] = []  # when each call was sent, by the free clock
         self._prompt_at = -math.inf  # the last reply without lag, by the free clock
 
-    def measure(self, call: Callable[[], list[Any]], params: Sequence[object]) -> list[Any]:
-        """Makes a call on an open connection, and times it if it is small and succeeds."""
+    def measure(self, call: Callable[[], list[Any]], params: Sequence[object], may_block: bool = False) -> list[Any]:
+        """Makes a call on an open connection, and times it if it is small and succeeds.
+
+        If a row lock of the application may block the call, a late reply does not show that the server is slow.
+        """
         if not is_small(params):
             return call()
         started, sent = monotonic(), self.clock.now()
@@ -67,7 +71,7 @@ class Lag:
             self._replied_at, self._distance = now, min(self._distance, now - started)
             if not lag:
                 self._prompt_at = self.clock.now()
-            elif len(rows) <= MAX_TASKS + 1 and is_small(chain.from_iterable(rows)):
+            elif not may_block and len(rows) <= MAX_TASKS + 1 and is_small(chain.from_iterable(rows)):
                 self._lags.append((lag, now + min(5 * lag, MAX_MEMORY)))
         return rows
 
@@ -91,9 +95,9 @@ class Lag:
         oldest = min(self._in_flight.copy(), default=math.inf)
         return max(self.known(), self._since(max(oldest, self._prompt_at)))
 
-    def stretch(self) -> int:
-        """Returns the factor for timeouts."""
-        return 3 if self.known() else 1
+    def stretch(self, timeout: float) -> float:
+        """Returns the factor for timeouts, given the usual one."""
+        return min(max(1, MAX_GROWTH * self.known() / timeout), 3)
 
 
 def patience(lag: float) -> float:

@@ -17,7 +17,7 @@ from .times import interval
 # JSON arrives as text and times as numbers, so that a value Python cannot parse fails its task instead of the claim.
 COLUMNS = """id::text, name, queue, payload::text, metadata::text, resource_keys, priority, attempt, max_attempts,
     lease_number, fence, overdue, """ + ", ".join(
-    f"extract(epoch from {name})::float8 as {name}"
+    f"date_part('epoch', {name}) as {name}"
     for name in ("timeout", "run_after", "scheduled_at", "created_at", "claimed_at", "next_poll")
 )
 HEARTBEAT_COLUMNS = """renewed, server_changed, cancelled::text[], lost_ids::text[], lost_numbers, orphan_ids::text[],

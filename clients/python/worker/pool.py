@@ -12,7 +12,7 @@ from .config import Config
 from .connection import Connection
 from .connector import Connector
 from .errors import is_transient
-from .lag import TICK, Lag, patience
+from .lag import MAX_GROWTH, TICK, Lag, patience
 
 
 class Pool:
@@ -30,7 +30,7 @@ class Pool:
     def connect(self, urgent: bool = False) -> Connection:
         if not urgent:
             self._connector.backoff.admit()
-        return self._watched(self._connector.connect(self._lag.stretch()))
+        return self._watched(self._connector.connect(1 if urgent else self._lag.stretch(self._timeout)))
 
     @contextmanager
     def borrow(self, raw: Any) -> Iterator[Connection]:
@@ -55,18 +55,22 @@ class Pool:
         while True:
             self._lag.clock.tick()
             with self._changed:
-                stretch = self._lag.stretch()
+                stretch = self._lag.stretch(self._timeout)
                 self._close_idle(monotonic() - stretch * self._config.lease)
                 self._open = [connection for connection in self._open if not connection.closed]
                 if not self._open:
                     return
                 for connection in self._open:
-                    if connection.overdue(stretch):
+                    if connection.overdue(1 if connection.urgent else stretch):
                         connection.interrupt()
 
     @contextmanager
     def connection(self, urgent: bool = False) -> Iterator[Connection]:
-        """Lends a connection for one call. An urgent call goes ahead of others, and ignores the backoff."""
+        """Lends a connection for one call.
+
+        An urgent call goes ahead of others and ignores the backoff. Its timeouts do not grow on a slow server, because
+        the end of a lease or of a shutdown does not move either.
+        """
         with self.taking(urgent=urgent) as connection:
             yield connection
             self.release(connection)
@@ -79,6 +83,7 @@ class Pool:
             self._calls += 1
         try:
             connection = connection or self.connect(urgent)
+            connection.urgent = urgent
             yield connection
         except BaseException as error:
             if connection:
@@ -117,8 +122,11 @@ class Pool:
 
     def distrust(self) -> None:
         """Reacts to a call that has had no reply. Unless the server is just slow, other connections may be dead too."""
+        if 0 < MAX_GROWTH * self._lag.known() <= self._lag.silence():
+            self._lag.forget()
         lag = self._lag.known()
-        if not lag or self._lag.silence() >= patience(lag):
+        # Even with a short lease, the patience must end before the next heartbeat picks a connection.
+        if not lag or self._lag.silence() >= min(patience(lag), 0.8 * self._timeout):
             self.trusted_since = monotonic() - min(patience(lag), self._timeout / 2)
             self._close_idle(self.trusted_since)
 
