@@ -11,28 +11,48 @@ const (
 	// runsPerAverage is about how many of the latest runs make up the average. It is large so that rare long tasks are not forgotten
 	// among short ones.
 	runsPerAverage = 128
+	// turnoverMargin allows for chance in the number of slots that become free within longRun.
+	turnoverMargin = 3
 )
 
-// runTimes measures how long handlers take. The caller synchronizes its use.
-//
-// A claim cannot choose its task types, so the average covers all of them. Each long task counts as prefetchTimeout, however long it
-// really takes. In a queue that mixes short and long tasks, the average therefore reflects how many short ones a slot gets through before
-// a long one occupies it.
+// runTimes measures how long handlers take. A claim cannot choose its task types, so the averages cover all of them. The caller
+// synchronizes its use.
 type runTimes struct {
-	average time.Duration
-	runs    int // how many make up the average, up to runsPerAverage
-	timers  map[*runTimer]struct{}
+	// mean includes the time so far of the handlers that are still running.
+	mean movingAverage
+	// capped counts each long task as prefetchTimeout, however long it really takes. In a queue that mixes short and long tasks, it
+	// reflects how many short ones a slot gets through before a long one occupies it.
+	capped movingAverage
+	timers map[*runTimer]struct{}
+}
+
+type movingAverage struct {
+	sum  time.Duration
+	runs int // up to runsPerAverage
+}
+
+func (a *movingAverage) add(d time.Duration) {
+	if a.runs == runsPerAverage {
+		a.sum -= a.sum / runsPerAverage
+	}
+	a.sum, a.runs = a.sum+d, min(a.runs+1, runsPerAverage)
+}
+
+// ends estimates how many runs end within longRun in that many busy slots.
+func (a *movingAverage) ends(slots int) int64 {
+	return int64(time.Duration(slots*a.runs) * longRun / max(a.sum, 1))
 }
 
 // runTimer times the consecutive runs of one goroutine.
 type runTimer struct {
 	started time.Time
-	skip    bool         // the run is a batch, or is in the average already
-	took    atomic.Int64 // zero until the handler has returned
+	batch   bool          // batches are not part of the averages
+	counted time.Duration // how much of a long run is in the averages already
+	took    atomic.Int64  // zero until the handler has returned
 }
 
 func (t *runTimer) start(r *run) {
-	r.timer, t.started, t.skip = t, time.Now(), r.members != nil
+	r.timer, t.started, t.batch, t.counted = t, time.Now(), r.members != nil, 0
 	t.took.Store(0)
 }
 
@@ -54,31 +74,42 @@ func (t *runTimes) newTimer() *runTimer {
 
 func (t *runTimes) removeTimer(timer *runTimer) { delete(t.timers, timer) }
 
-// record adds the timer's run to the average. The run has ended, or is known to be long.
+// record adds a run that has ended to the averages.
 func (t *runTimes) record(timer *runTimer) {
-	if timer.skip {
-		return
+	switch took := time.Duration(timer.took.Load()); {
+	case timer.batch:
+	case took < longRun:
+		t.mean.add(took)
+		t.capped.add(took)
+	default:
+		t.recordLong(timer, took)
+		t.mean.add(0)
 	}
-	took := time.Duration(timer.took.Load())
-	if took == 0 || took >= longRun {
-		took = prefetchTimeout
-	}
-	timer.skip, t.runs = true, min(t.runs+1, runsPerAverage)
-	t.average += (took - t.average) / time.Duration(t.runs)
 }
 
-// prefetchLimit estimates how many waiting tasks would get one of that many busy slots within longRun.
+// recordLong accounts for a long run's time so far.
+func (t *runTimes) recordLong(timer *runTimer, took time.Duration) {
+	if timer.counted == 0 {
+		t.capped.add(prefetchTimeout)
+	}
+	t.mean.sum += took - timer.counted
+	timer.counted = took
+}
+
+// prefetchLimit estimates how many waiting tasks would get one of that many busy slots within longRun. Either short tasks pass through the
+// slots that no long one occupies, or there are so many slots that some are always about to become free.
 func (t *runTimes) prefetchLimit(slots int) int {
-	now := time.Now()
+	now, open := time.Now(), slots
 	for timer := range t.timers {
-		if timer.took.Load() == 0 && now.Sub(timer.started) >= longRun {
-			t.record(timer)
+		took := now.Sub(timer.started)
+		if timer.took.Load() != 0 || took < longRun {
+			continue
+		}
+		if open--; timer.batch {
 			slots--
+		} else {
+			t.recordLong(timer, took)
 		}
 	}
-	if t.runs == 0 {
-		return 0
-	}
-	starts := time.Duration(slots) * longRun / max(t.average, 1)
-	return int(min(max(starts-time.Duration(slots), 0), maxPrefetch))
+	return int(min(max(t.capped.ends(open)-int64(open), t.mean.ends(slots)-turnoverMargin, 0), maxPrefetch))
 }

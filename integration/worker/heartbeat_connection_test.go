@@ -101,3 +101,41 @@ func TestL44_HeartbeatsKeepAConnection(t *testing.T) {
 		})
 	}
 }
+
+// A busy worker keeps a short lease when all its connections die silently, although it has no time to check each of them.
+func TestL44_ShortLeaseOutlivesDeadConnections(t *testing.T) {
+	slow.Long(t)
+	h := NewClientEnv(t, pgtest.Private())
+	network := &LossyNetwork{}
+	w := h.WithLossyNetwork(t, network).NewWorker(func(c *pgqueue.WorkerConfig) { c.Lease, c.Concurrency, c.NoListen = 4*time.Second, 1, true })
+	finish := make(chan struct{})
+	pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
+		select {
+		case <-finish:
+		case <-ctx.Done():
+			t.Errorf("the handler was stopped: %v", context.Cause(ctx))
+		}
+		return nil
+	})
+	id := h.EnqueueJob(t, 1)
+	StartWorker(t, w)
+	h.AwaitStatus(t, id, pgqueue.Running)
+	awaitHeartbeat := func() {
+		last := w.Health().LastHeartbeat
+		Eventually(t, func() bool { return w.Health().LastHeartbeat.After(last) }, func() string { return "no heartbeat succeeds" })
+	}
+	awaitHeartbeat()
+	var dead []*LossyConn
+	network.Each(func(c *LossyConn) {
+		c.Mu.Lock()
+		defer c.Mu.Unlock()
+		c.Dead, dead = true, append(dead, c)
+	})
+	awaitHeartbeat()
+	awaitHeartbeat()
+	for _, c := range dead {
+		c.Close()
+	}
+	close(finish)
+	h.AwaitStatus(t, id, pgqueue.Successful)
+}

@@ -17,6 +17,8 @@ const (
 	maxLoanWait = 250 * time.Millisecond
 	// maxLoan is how long a heartbeat may hold up notifications while the server answers other calls promptly.
 	maxLoan = 5 * time.Second
+
+	codeInsufficientPrivilege = "42501"
 )
 
 var errRejectedByHook = errors.New("a hook of the pool rejected the connection")
@@ -27,22 +29,45 @@ func (d *DB) ReserveForHeartbeats(ctx context.Context, log *slog.Logger) {
 	d.Listen(ctx, &Subscription{Log: log})
 }
 
-// heartbeat runs f on the connection for heartbeats, and reports whether it could. If f fails, the connection is replaced.
-func (w *workerPools) heartbeat(ctx context.Context, f func(*pgx.Conn) error) (ran bool, err error) {
+// heartbeat runs f on the connection for heartbeats or, if that is missing, busy or broken, on another without waiting for it.
+func (w *workerPools) heartbeat(ctx context.Context, f func(*pgx.Conn) error) error {
 	sharedWorkerPools.Lock()
 	l := w.listeners[w.heartbeatListener]
 	sharedWorkerPools.Unlock()
-	if l == nil {
-		return false, nil
+	overdue := maxLoan
+	if deadline, ok := ctx.Deadline(); ok {
+		overdue = min(overdue, time.Until(deadline)/4) // a short lease cannot wait that long
 	}
-	conn := l.borrow(ctx)
-	if conn == nil {
-		return false, nil
+	conn, lentFor := l.borrow(ctx, overdue)
+	if conn != nil {
+		start := time.Now()
+		if broken, err := l.runBorrowed(ctx, conn, f); !broken || ctx.Err() != nil {
+			return err
+		}
+		lentFor = time.Since(start) // the listener logs the error
 	}
-	defer w.route.watchForStall(ctx, func() bool { return false })()
+	pool := w.pool
+	if lentFor >= overdue && w.route.meter().lag() == 0 {
+		// Whatever has silenced that connection may have silenced the others, and the lease could expire while they are being checked.
+		pool.Reset()
+	} else if pool.Stat().IdleConns() == 0 && w.claims.Stat().IdleConns() > 0 {
+		pool = w.claims
+	}
+	return w.usePool(ctx, pool, Heartbeat, f)
+}
+
+// runBorrowed runs f on a connection from borrow, and returns the connection. If that is broken, the listener replaces it.
+func (l *listener) runBorrowed(ctx context.Context, conn *pgx.Conn, f func(*pgx.Conn) error) (broken bool, err error) {
+	defer l.pools.route.watchForStall(ctx, func() bool { return false })()
 	err = l.withAcquireHooks(ctx, conn, f)
-	l.returned <- err
-	return true, err
+	// A new connection may have other credentials, and so the privilege.
+	if err != nil && (conn.IsClosed() || conn.PgConn().TxStatus() != 'I' || readOnly(err) || errors.Is(err, errRejectedByHook) ||
+		sqlState(err) == codeInsufficientPrivilege) {
+		l.returned <- err
+		return true, err
+	}
+	l.returned <- nil
+	return false, err
 }
 
 // withAcquireHooks runs f between the hooks that the pool would call, because they may choose the session's role.
@@ -62,29 +87,25 @@ func (l *listener) withAcquireHooks(ctx context.Context, conn *pgx.Conn, f func(
 	return err
 }
 
-// borrow returns the listener's connection, or nil if it has none or is busy for too long. The borrower must send to l.returned.
-func (l *listener) borrow(ctx context.Context) *pgx.Conn {
-	connected := l.connected.Load()
-	if connected == nil {
-		return nil
-	}
-	limit := max(maxLoanWait, l.pools.route.meter().lag().Patience())
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/4) // a short lease cannot wait that long
+// borrow returns the listener's connection, which must be passed to runBorrowed. It returns nil if there is none, or it is busy for too
+// long, at most for limit. lentFor is how long another heartbeat had had it at the start. l may be nil.
+func (l *listener) borrow(ctx context.Context, limit time.Duration) (conn *pgx.Conn, lentFor time.Duration) {
+	if l == nil || l.connected.Load() == nil {
+		return nil, 0
 	}
 	if since := l.lentAt.Load(); since != nil {
-		limit -= time.Since(*since)
+		lentFor = time.Since(*since)
 	}
+	limit = min(limit, max(maxLoanWait, l.pools.route.meter().lag().Patience())) - lentFor
 	l.change(func() { l.borrowers++ })
 	defer l.change(func() { l.borrowers-- })
 	select {
-	case conn := <-l.offered:
-		return conn
-	case <-(*connected).Done():
+	case conn = <-l.offered:
+	case <-(*l.connected.Load()).Done():
 	case <-time.After(limit):
 	case <-ctx.Done():
 	}
-	return nil
+	return conn, lentFor
 }
 
 // lend offers conn to the borrowers until the context "offering" ends. If one takes it, lend waits for it and returns its error.

@@ -94,7 +94,7 @@ func (d *DB) DoForTask(ctx context.Context, patience time.Duration, f func(gen.D
 		}
 	}
 	defer leave()
-	return d.Do(ctx, Worker, f)
+	return d.Do(ctx, reserved, f)
 }
 
 // awaitShortage waits until a call should look for another connection than the pool's, and returns the reason. A pool that is only slow
