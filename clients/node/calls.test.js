@@ -1,8 +1,10 @@
 // Tests which calls a task costs, and that saving calls delays no task, also behind PgBouncer.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, withWorker } from './fixture.js';
+import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, url as directUrl, withWorker } from './fixture.js';
 import { startPooler } from './pooler-fixture.js';
+import { configure as resolveConfig } from './worker/config.js';
+import { Database } from './worker/database.js';
 import { awaitResult, enqueue, enqueueMany } from './worker/index.js';
 
 const ok = () => 1;
@@ -31,6 +33,36 @@ for (const mode of ['url', 'pool']) {
     });
   });
 }
+
+for (const [count, name] of [[1, 'complete'], [2, 'complete_many']]) {
+  test(`${name} is prepared, except on the application's connections`, async (t) => {
+    const calls = [];
+    intercept(t, 'pgqueue.complete', Infinity, (send, sql) => calls.push(sql) && send());
+    const result = ["it's", '\\', '"$1"', null];
+    const echo = async () => {
+      for (const receipt of await enqueueMany(pool, Array(count).fill({ taskName: 'echo' }))) assert.deepEqual(await resultOf(receipt), result);
+    };
+    await withWorker({ pool: newPool(t, { max: 20 }) }, { echo: () => result }, async () => {
+      for (let i = 0; i < 8; i++) await echo();
+    });
+    assert.deepEqual(calls.filter((sql) => sql.includes('execute')), []);
+    await withWorker({}, { echo: () => result }, async () => {
+      while (!calls.at(-1).includes(`execute "pgqueue.${name} `)) {
+        assert.ok(calls.length < 50, 'no statement was prepared');
+        await echo();
+      }
+    });
+  });
+}
+
+test('after a burst, calls return to one session', async (t) => {
+  const db = new Database(resolveConfig({ url: directUrl, queues: ['default'] }));
+  t.after(() => db.close());
+  const first = await db.own.acquire({});
+  const second = await db.own.acquire({});
+  for (const client of [first, second]) db.own.release(client);
+  assert.deepEqual(await db.query('select pg_backend_pid() as pid'), [{ pid: first.processID }]);
+});
 
 const SUCCESSORS = {
   'a LATEST follower': { activeKey: 'a', onDuplicate: 'LATEST' },
@@ -69,9 +101,9 @@ for (const [name, hidden, settings, expected] of [
   test(`two namespaces share the session of a pooler that ${name}`, async (t) => {
     const url = await startPooler(t, settings);
     const errors = new Set();
-    intercept(t, 'pgqueue.poll', Infinity, async (send, _, client) => {
+    intercept(t, 'pgqueue.', Infinity, async (send, sql, client) => {
       const results = await send().catch((error) => errors.add(error.code) && Promise.reject(error));
-      if (hidden) client.processID = results.at(-2).rows[0]?.pid;
+      if (hidden && sql.includes('pg_backend_pid')) client.processID = results.at(-2).rows[0].pid;
       return results;
     });
     await Promise.all(['default', `other${expected}`.toLowerCase()].map(async (namespace) => {
@@ -94,9 +126,20 @@ test('a prepared poll survives an upgrade that replaces its function', async (t)
   const logged = await withWorker({ pool: newPool(t), poll: 0.01 }, { ok }, async () => {
     await eventually(() => polls.length > 10);
     const [[definition]] = await rows("select pg_get_functiondef('pgqueue.poll'::regproc)");
-    await pool.query(`alter function pgqueue.poll rename to old_poll; ${definition.replace(/\)\n RETURNS/, ', added text default null) returns')}`);
+    await pool.query(`alter function pgqueue.poll set schema public; ${definition.replace(/\)\n RETURNS/, ', added text default null) returns')}`);
     await perform('ok');
-    await pool.query('drop function pgqueue.old_poll');
+    await pool.query('drop function public.poll');
+    await perform('ok');
+    // A column of another type makes the server reject the statement.
+    const [[args, count, columns]] = await rows(`select pg_get_function_arguments(oid), pronargs,
+      (select string_agg(format('%I %s', attname, atttypid::regtype), ', ' order by attnum) from pg_attribute
+        where attrelid = 'pgqueue.poll_result'::regclass and not attisdropped)
+      from pg_proc where oid = 'pgqueue.poll'::regproc`);
+    await pool.query(`alter function pgqueue.poll set schema public;
+      create type public.changed as (${columns.replace('queue text', 'queue varchar')});
+      create function pgqueue.poll(${args}) returns setof public.changed language sql
+      as 'select * from public.poll(${Array.from({ length: count }, (_, i) => `$${i + 1}`)})'`);
+    t.after(() => pool.query('drop type public.changed cascade; alter function public.poll set schema pgqueue'));
     await perform('ok');
   });
   assert.deepEqual(logged, []);
@@ -126,5 +169,19 @@ test('prefetching stops behind long tasks among short ones, and resumes without 
     await run(['long', 'ok', 'long', 'ok', 'long', 'ok']);
     assert.deepEqual(await rows('select max(lease_number) from pgqueue.task'), [[3]]); // claimed, returned and claimed
     await eventually(async () => Math.max(...await run(Array(20).fill('count'))) > 5);
+  });
+});
+
+test('tasks of 30 ms are prefetched in numbers that make the cost of a claim negligible', async (t) => {
+  let time = performance.now();
+  t.mock.method(performance, 'now', () => time);
+  const count = async () => {
+    time += 30;
+    return (await rows("select count(*)::int from pgqueue.task where status = 'RUNNING'"))[0][0];
+  };
+  await withWorker({ concurrency: 1, prefetch: 15 }, { count }, async () => {
+    await perform('count');
+    const held = await Promise.all((await enqueueMany(pool, Array(16).fill({ taskName: 'count' }))).map(resultOf));
+    assert.ok(Math.max(...held) >= 15, String(held));
   });
 });

@@ -51,9 +51,9 @@ test('a transaction begins after several stale connections', (t) => {
   return withWorker({}, { one }, async () => assert.equal(await perform('one', null, { maxAttempts: 1 }), 1));
 });
 
-for (const moment of ['open_lease', 'pgqueue.poll', 'complete_many']) {
+for (const [moment, count] of [['open_lease', 1], ['pgqueue.poll', 1], ['pgqueue.complete', 1], ['complete_many', 2]]) {
   test(`stop during ${moment} waits until nothing is left`, async (t) => {
-    await enqueue(pool, 'one');
+    await enqueueMany(pool, Array(count).fill({ taskName: 'one' }));
     const logger = recorder();
     const worker = new Worker({ url, queues: ['default'], logger }, { one });
     await new Promise((resolve, reject) => {
@@ -64,7 +64,7 @@ for (const moment of ['open_lease', 'pgqueue.poll', 'complete_many']) {
       worker.run().catch(reject);
     });
     assert.equal(await openLeases(), 0);
-    assert.match((await rows('select status, attempt from pgqueue.task')).join(), /^(READY,0|SUCCESSFUL,1)$/);
+    assert.match((await rows('select distinct status, attempt from pgqueue.task')).join(), /^(READY,0|SUCCESSFUL,1)$/);
     assert.deepEqual(logger.lines.filter(({ level }) => level === 'error'), []);
   });
 }

@@ -4,18 +4,24 @@ import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
 import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, withWorker } from './fixture.js';
-import { enqueue } from './worker/index.js';
+import { configure } from './worker/config.js';
+import { Database } from './worker/database.js';
+import { Heartbeats } from './worker/heartbeats.js';
+import { enqueue, enqueueMany } from './worker/index.js';
 import { Lag } from './worker/lag.js';
 import { Throttle } from './worker/throttle.js';
 
 const ok = () => 1;
+const never = () => new Promise(() => {});
 const serverError = (code) => Object.assign(new Error('rejected'), { severity: 'ERROR', code });
 
 /** Returns a function that moves the clocks forward, by time that the event loop spends waiting or busy. */
-function clocks(t) {
+function clocks(t, { stopped } = {}) {
   let [elapsed, waited] = [0, 0];
   const now = performance.now.bind(performance);
-  t.mock.method(performance, 'now', () => now() + elapsed);
+  const start = now();
+  // A stopped clock resumes once the test has failed, so that its worker can shut down.
+  t.mock.method(performance, 'now', () => Math.max(start, now() - (stopped ? 120e3 : 0)) + elapsed);
   t.mock.getter(performance.nodeTiming, 'idleTime', () => waited);
   t.after(() => t.mock.restoreAll());
   return (seconds, busy) => {
@@ -53,6 +59,16 @@ test('only costly attempts to connect cause pauses, which grow', async (t) => {
     throttle.retryAt = 0;
   }
   assert.deepEqual(pauses, [1, 2, 4, 5, 0, 0, 0, 1]);
+});
+
+test('the time that an attempt to connect has taken counts toward its pause', async (t) => {
+  const advance = clocks(t);
+  const throttle = new Throttle(new Lag(), 10);
+  await assert.rejects(throttle.attempt(() => {
+    advance(10);
+    throw new Error('timeout expired');
+  }));
+  assert.ok(!throttle.holds(performance.now() / 1000, false));
 });
 
 for (const mode of ['url', 'pool']) {
@@ -108,9 +124,9 @@ test('a heartbeat passes a claim on the listening connection, and lists no tasks
   assert.deepEqual(logged, []);
 });
 
-for (const [state, fault, intervals] of [['hung', () => new Promise(() => {}), 2], ['down', () => Promise.reject(new Error('reset')), 1]]) {
+for (const [state, fault, intervals] of [['hung', never, 2], ['down', () => Promise.reject(new Error('reset')), 1]]) {
   test(`a heartbeat takes another connection if the listening one is ${state}`, async (t) => {
-    const advance = clocks(t);
+    const advance = clocks(t, { stopped: true }); // no retry becomes due
     let failed;
     intercept(t, 'pgqueue.heartbeat', 1, () => (failed = fault()));
     await withWorker({ lease: 300, poll: 3600 }, { ok }, async () => {
@@ -139,7 +155,86 @@ test('a call that is connecting takes a connection that becomes free', async (t)
   const report = (task) => Promise.all(Array.from({ length: 20 }, (_, i) => task.setProgress(i)));
   await withWorker({}, { report }, async () => {
     await until("poll_state = 'waiting' from pgqueue.lease");
-    t.mock.method(pg.Client.prototype, 'connect', () => new Promise(() => {}));
+    t.mock.method(pg.Client.prototype, 'connect', never);
     await perform('report');
   });
+});
+
+/**
+ * Stops the clocks, and gives the first poll a lag of that many seconds. Calls get no reply if they match unanswered,
+ * or if their connection was used before silence().
+ */
+function network(t, lag, unanswered) {
+  const advance = clocks(t, { stopped: true });
+  const used = new Set();
+  const hung = [];
+  let dead = new Set();
+  intercept(t, '', Infinity, async (send, sql, client) => {
+    used.add(client);
+    if (dead.has(client) || unanswered?.test(sql)) {
+      hung.push(sql);
+      await once(client, 'end');
+    }
+    const results = await send();
+    if (sql.includes('pgqueue.poll')) {
+      advance(lag);
+      lag = 0;
+    }
+    return results;
+  });
+  return {
+    advance,
+    silence: () => { dead = new Set(used); },
+    hangs: (name) => eventually(() => hung.some((sql) => sql.includes(`pgqueue.${name}`))),
+  };
+}
+
+for (const mode of ['url', 'pool']) {
+  test(`with a ${mode}, one late reply makes no task wait for another's transaction`, async (t) => {
+    network(t, 1.5);
+    let open = 0;
+    const meet = ({ transaction }) => transaction(() => {
+      open++;
+      return eventually(() => open === 4);
+    });
+    await withWorker({ pool: mode === 'pool' ? newPool(t) : undefined }, { meet }, async () => {
+      await Promise.all((await enqueueMany(pool, Array(4).fill({ taskName: 'meet' }))).map(resultOf));
+    });
+  });
+}
+
+test('one late reply does not extend the timeout of a poll on a dead connection', async (t) => {
+  const { advance, silence, hangs } = network(t, 1.5);
+  await withWorker({}, { ok }, async () => {
+    await until("poll_state = 'waiting' from pgqueue.lease");
+    silence();
+    const receipt = await enqueue(pool, 'ok');
+    await hangs('poll');
+    advance(10.1);
+    await resultOf(receipt);
+  });
+});
+
+test('one late reply does not extend the timeout of the last call at a shutdown', async (t) => {
+  const { advance, hangs } = network(t, 1.5, /close_lease/);
+  let stopped = false;
+  const running = withWorker({ lease: 6, grace: 0.1 }, { ok }, () => perform('ok')).finally(() => { stopped = true; });
+  await hangs('close_lease');
+  advance(2.1);
+  await eventually(() => stopped).finally(() => advance(6));
+  await running;
+});
+
+test("a heartbeat avoids a dead idle connection while the application's pool answers", async (t) => {
+  const { advance, silence } = network(t, 0);
+  const db = new Database(configure({ pool: newPool(t), queues: ['default'], lease: 300 }));
+  const heartbeats = new Heartbeats(db, { query: never }); // the listener is hung
+  await db.queryOwn('select 1');
+  silence();
+  void heartbeats.send('select 1 as result');
+  advance(100);
+  await db.query('select 1', { small: true });
+  let reply;
+  void heartbeats.send('select 2 as result').then((result) => { reply = result; });
+  await eventually(() => reply === 2).finally(() => db.close());
 });

@@ -10,6 +10,7 @@ export class Heartbeats {
   #listener;
   /** @type {Map<Promise<unknown>, number>} when each was sent, the oldest first */
   #unanswered = new Map();
+  #overtookAt = -Infinity;
 
   /** @param {import('./database.js').Database} db @param {import('./listener.js').Listener} listener */
   constructor(db, listener) {
@@ -17,10 +18,16 @@ export class Heartbeats {
     this.#listener = listener;
   }
 
+  /** Whether a heartbeat must find out now if the connections are dead: only an earlier lag keeps a call from timing out. */
+  get probeDue() {
+    const { lag, wire, timeout } = this.#db;
+    return lag.slow && lag.silence >= patience(lag.seconds) && now() >= Math.max(wire.waitingSince, this.#overtookAt) + timeout;
+  }
+
   /** @param {string} sql @returns {Promise<import('./lease.js').Heartbeat>} */
   send(sql) {
     const [oldest = Infinity] = this.#unanswered.values();
-    const reply = now() - oldest >= this.#patience ? this.#overtake(sql) : this.#viaListener(sql);
+    const reply = now() - oldest >= this.#patience || this.probeDue ? this.#overtake(sql) : this.#viaListener(sql);
     this.#unanswered.set(reply, now());
     return reply.finally(() => this.#unanswered.delete(reply));
   }
@@ -40,15 +47,16 @@ export class Heartbeats {
     return result;
   }
 
-  /** Goes around a heartbeat that has no reply. After a silence, only a new connection can find a new primary. @param {string} sql */
+  /** Goes around a call that has no reply. Any connection that has been silent for as long may be dead too. @param {string} sql */
   async #overtake(sql) {
     const { lag, own, wire } = this.#db;
-    const sent = now();
+    const sent = this.#overtookAt = now();
     const hungBefore = sent - Math.min(PROMPT, this.#patience);
-    const fresh = lag.silence >= this.#patience;
-    const [{ result }] = await this.#db.queryOwn(sql, { ...TIMING, urgent: true, fresh });
-    if (!lag.slow || (fresh && result.server_changed)) { // the earlier calls are lost, not late
-      if (fresh) own.closeIdle(now() - sent);
+    const usedSince = sent - this.#patience;
+    const silent = lag.silence >= this.#patience;
+    const [{ result }] = await this.#db.queryOwn(sql, { ...TIMING, urgent: true, usedSince });
+    if (!lag.slow || (silent && result.server_changed)) { // the earlier calls are lost, not late
+      own.closeIdle(now() - usedSince);
       wire.abandon(hungBefore);
     }
     return result;

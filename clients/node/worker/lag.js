@@ -6,6 +6,7 @@ export const SMALL_BATCH = 100; // tasks
 const SMALL_BYTES = 64 << 10;
 // In seconds:
 const MIN_LAG = 0.5;
+const PROMPT = 0.1;
 const MAX_DISTANCE = 0.5;
 const MAX_MEMORY = 15;
 const MAX_SILENCE = 30;
@@ -49,6 +50,12 @@ export class Lag {
 
   get distance() {
     return this.#fastest;
+  }
+
+  /** Returns a function that tells whether a call, which is sent now, has been answered as a healthy server would. */
+  stopwatch() {
+    const idle = idleTime();
+    return () => idleTime() - idle - this.#fastest < PROMPT;
   }
 
   forget() {

@@ -19,7 +19,7 @@ const COLUMNS = [
   'id, name, queue, payload, metadata, priority, attempt, max_attempts, lease_number, fence',
   'to_jsonb(resource_keys) as resource_keys, to_jsonb(overdue) as overdue',
   ...['timeout', 'run_after', 'scheduled_at', 'created_at', 'claimed_at', 'next_poll']
-    .map((name) => `extract(epoch from ${name})::float8 as ${name}`),
+    .map((name) => `date_part('epoch', ${name}) as ${name}`),
 ].join(', ');
 const POLL = new PreparedCall('poll',
   ['lease_id', 'max_tasks', 'wait_for', 'routine', 'runner', 'prefetch', 'prefetch_bytes', 'namespace'], COLUMNS);
@@ -165,9 +165,9 @@ export class Lease {
     this.mustPoll = false;
     const { namespace, poll } = this.#db.config;
     const call = POLL.with({ lease_id: this.id, wait_for: listening ? interval(3 * poll) : undefined, ...args, namespace });
-    return this.#db.queryOwn((client, send) => {
+    return this.#db.queryOwn((...exchange) => {
       onSend();
-      return call(client, send);
+      return call(...exchange);
     }, { small: true });
   }
 

@@ -5,6 +5,7 @@ import { causes, messageOf, storable } from './error-copy.js';
 import { Discard, isBadValue, RetryAfter, sqlstate } from './errors.js';
 import { SMALL_BATCH } from './lag.js';
 import { about } from './log.js';
+import { PreparedCall } from './prepared.js';
 import { jitter, pause } from './time.js';
 
 /** @import { Args, Database } from './database.js' */
@@ -17,6 +18,12 @@ const MAX_BATCHED_RESULT = 16384;
 const MAX_BATCH = 1000;
 const MAX_TRACE = 64000;
 const MAX_TRACED_ERRORS = 20;
+
+/** @type {Record<string, PreparedCall | undefined>} */
+const PREPARED = {
+  complete: new PreparedCall('complete', ['task_id', 'lease_number', 'result', 'namespace'], 'r'),
+  complete_many: new PreparedCall('complete_many', ['task_ids', 'lease_numbers', 'results', 'wait', 'archive', 'namespace'], 'r'),
+};
 
 /** @type {WeakSet<any>} the discards that no handler has asked for */
 const unintended = new WeakSet();
@@ -77,19 +84,19 @@ export class OutcomeWriter {
   /**
    * Retrying is safe: lease_number makes a repeated write a no-op.
    * @param {Task} task @param {Lease} lease @param {Outcome} outcome
+   * @param {boolean} alone the worker has no other task, so no batch can form, and complete costs half as much
    * @returns {Promise<boolean>} whether the outcome was a success, and was stored as one
    */
-  async write(task, lease, outcome) {
+  async write(task, lease, outcome, alone) {
     const result = /** @type {string | undefined} */ (outcome.args.result);
-    const { concurrency, prefetch } = this.#db.config;
-    const alone = concurrency + prefetch === 1; // no batch can form, and complete is cheaper than complete_many
-    if (outcome.name === 'complete' && !alone && (result?.length ?? 0) <= MAX_BATCHED_RESULT && await this.#join(task, result)) return true;
+    const batchable = outcome.name === 'complete' && (result?.length ?? 0) <= MAX_BATCHED_RESULT;
+    if (batchable && await (alone ? this.#tryAlone(task, result) : this.#join(task, result))) return true;
     let unanswered = false;
     do {
       const { name, args } = outcome;
       try {
         const key = { task_id: task.id, lease_number: task.leaseNumber };
-        const [{ r, status }] = await this.#db.call(name, { ...key, ...args }, name === 'fail' ? 'result as r, status' : 'r');
+        const [{ r, status }] = await this.#call(name, { ...key, ...args });
         if (r !== 'OK') this.#tooLate(task);
         if (name === 'fail' && (r === 'OK' || unanswered)) this.#reportIfFinal(task, outcome, r === 'OK' ? status : undefined);
         return name === 'complete';
@@ -108,6 +115,18 @@ export class OutcomeWriter {
   #reportIfFinal(task, outcome, status) {
     const failed = status ? status === 'FAILED' : task.attempt >= task.maxAttempts && !outcome.args.discard;
     if (failed || unintended.has(outcome.error)) this.#db.log.error(...describeFailure(task, 'failed permanently', outcome));
+  }
+
+  /** As after a batch, the caller tries again before it blames the result. @param {Task} task @param {string} [result] */
+  async #tryAlone(task, result) {
+    try {
+      const [{ r }] = await this.#call('complete', { task_id: task.id, lease_number: task.leaseNumber, result });
+      if (r !== 'OK') this.#tooLate(task);
+      return true;
+    } catch (error) {
+      this.#db.log.warn(`task ${task.id}: complete: ${error}`, about(task, error));
+      return false;
+    }
   }
 
   /** @param {Task} task @param {string} [result] @returns {Promise<boolean>} */
@@ -145,7 +164,14 @@ export class OutcomeWriter {
 
   /** @param {string} name @param {Args & {task_ids: string[]}} args */
   async #ids(name, args) {
-    return new Set((await this.#db.call(name, args, 'r', { small: args.task_ids.length <= SMALL_BATCH })).map(({ r }) => r));
+    return new Set((await this.#call(name, args, args.task_ids.length <= SMALL_BATCH)).map(({ r }) => r));
+  }
+
+  /** @param {string} name @param {Args} args */
+  #call(name, args, small = false) {
+    const sql = PREPARED[name]?.with({ ...args, namespace: this.#db.config.namespace })
+      ?? this.#db.statement(name, args, name === 'fail' ? 'result as r, status' : 'r');
+    return this.#db.query(sql, { small });
   }
 
   /** @param {Task} task */

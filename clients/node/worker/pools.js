@@ -9,7 +9,7 @@ import { now, pause, within } from './time.js';
  * @typedef {object} Request
  * @property {AbortSignal} [signal] ends the wait
  * @property {boolean} [urgent] connects at once if no connection is idle, whatever the throttle says
- * @property {boolean} [fresh] takes no idle connection
+ * @property {number} [usedSince] takes no connection that has been idle since before that time
  */
 
 const CLOSE_TIMEOUT = 1; // seconds for the server to acknowledge the end of a connection
@@ -42,11 +42,11 @@ export class OwnPool {
   #connect;
   #throttle;
   #log;
-  /** @type {Set<pg.Client>} */
-  #open = new Set();
+  /** @type {Map<pg.Client, number>} when each was opened */
+  #open = new Map();
   /** @type {{client: pg.Client, since: number}[]} the most recently used is last */
   #idle = [];
-  /** @type {Set<pg.Client>} those that will never be released */
+  /** @type {Set<pg.Client>} those that are in use, but not worth waiting for */
   #reserved = new Set();
   /** @type {Set<(client: pg.Client) => void>} the longest waiting is first */
   #waiting = new Set();
@@ -77,14 +77,23 @@ export class OwnPool {
    * @param {Request} request @returns {Promise<pg.Client>}
    */
   async acquire(request) {
-    if (request.fresh) return this.#add();
-    return this.#idle.pop()?.client ?? new Promise((take, reject) => {
+    return this.#takeIdle(request.usedSince) ?? new Promise((take, reject) => {
       this.#waiting.add(take);
       this.#connectFor(take, request).catch((error) => {
         if (this.#waiting.delete(take)) reject(error);
         else if (!this.closed) this.#log.warn(`connection: ${error}`, { error });
       });
     });
+  }
+
+  /** Prefers the oldest, so that few sessions have to compile functions and plan statements, and the others can close. */
+  #takeIdle(usedSince = 0) {
+    let best = -1;
+    const rank = (/** @type {number} */ i) => this.#open.get(this.#idle[i]?.client) ?? Infinity;
+    this.#idle.forEach(({ since }, i) => {
+      if (since >= usedSince && rank(i) < rank(best)) best = i;
+    });
+    return best < 0 ? undefined : this.#idle.splice(best, 1)[0].client;
   }
 
   /** @param {(client: pg.Client) => void} take @param {Request} request */
@@ -107,14 +116,19 @@ export class OwnPool {
     for (const since = now(); !signal.aborted && this.#throttle.holds(since, false);) await pause(RECHECK, signal);
     signal.throwIfAborted();
     const client = await this.#add();
-    this.#reserved.add(client);
+    this.keep(client);
     return client;
+  }
+
+  /** Notes that the caller may keep the client for long, so that no call waits for it. @param {pg.Client} client */
+  keep(client) {
+    if (this.#open.has(client)) this.#reserved.add(client);
   }
 
   async #add() {
     if (this.closed) throw new Error('the worker has stopped');
     const client = await this.#throttle.attempt(this.#connect);
-    this.#open.add(client);
+    this.#open.set(client, now());
     client.on('error', (error) => { // without a listener, a dropped connection ends the process
       if (!this.#open.has(client)) return;
       this.#log.warn(`connection: ${error}`, { error });
@@ -129,6 +143,7 @@ export class OwnPool {
   /** @param {pg.Client} client */
   release(client) {
     if (!this.#open.has(client)) return;
+    this.#reserved.delete(client);
     const [take] = this.#waiting;
     if (this.#waiting.delete(take)) take(client);
     else this.#idle.push({ client, since: now() });
@@ -152,7 +167,7 @@ export class OwnPool {
   async close() {
     this.closed = true;
     this.#idle = [];
-    await Promise.all([...this.#open].map((client) => this.discard(client)));
+    await Promise.all([...this.#open.keys()].map((client) => this.discard(client)));
   }
 }
 
@@ -163,6 +178,8 @@ export class BorrowedPool {
   #log;
   /** @type {Map<pg.Client, (destroy: boolean) => void>} how to give each client back */
   #borrowed = new Map();
+  /** @type {Set<pg.Client>} those of them that are not worth waiting for */
+  #reserved = new Set();
   closed = false;
 
   /** @param {pg.Pool} pool @param {Throttle} throttle @param {Logger} log */
@@ -204,7 +221,8 @@ export class BorrowedPool {
   async acquire(request, timeout) {
     const { signal = AbortSignal.timeout(Math.ceil(1000 * timeout)) } = request;
     for (const since = now(); this.#wouldConnect && !signal.aborted; await pause(RECHECK, signal)) {
-      const inUse = this.#pool.totalCount > 0 && !hasConnectHook(this.#pool); // with a hook, transactions return no connection
+      // With a hook, transactions return no connection. The application may never return those that it has.
+      const inUse = this.#borrowed.size > this.#reserved.size && !hasConnectHook(this.#pool);
       if (!this.#throttle.holds(since, inUse)) return this.#throttle.attempt(() => this.#checkOut(signal), signal);
     }
     return this.#checkOut(signal);
@@ -237,9 +255,15 @@ export class BorrowedPool {
     client.on('error', onError);
     this.#borrowed.set(client, (destroy) => {
       this.#borrowed.delete(client);
+      this.#reserved.delete(client);
       client.off('error', onError).release(destroy);
     });
     return client;
+  }
+
+  /** @param {pg.Client} client */
+  keep(client) {
+    if (this.#borrowed.has(client)) this.#reserved.add(client);
   }
 
   /** @param {pg.Client} client */

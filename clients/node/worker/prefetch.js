@@ -2,7 +2,8 @@
 import { now } from './time.js';
 
 export const MAX_PREFETCH_WAIT = 1; // seconds for a claimed task to get a slot
-const HORIZON = 0.1; // seconds of work to claim ahead from a nearby server
+const HORIZON = MAX_PREFETCH_WAIT / 2; // seconds of work to claim ahead
+const SHORT = 0.1; // seconds that a short task may take, if the server is nearby
 const SAMPLES = 16; // runs in the moving average
 const REGROWTH = 1 / 8; // per short run; bounds the share of tasks that are claimed in vain, whatever their mix
 
@@ -23,20 +24,20 @@ export class Prefetch {
   }
 
   /** Prefetching saves round trips, so it pays for longer tasks if the server is distant. */
-  get #horizon() {
-    return Math.min(HORIZON + 10 * this.#lag.distance, MAX_PREFETCH_WAIT / 2);
+  get #short() {
+    return Math.min(SHORT + 10 * this.#lag.distance, HORIZON);
   }
 
   /** How many tasks the next claim may take beyond the free slots. */
   get limit() {
-    const horizon = this.#horizon;
-    if (!this.#allowed || this.#mean > horizon) return 0;
+    const short = this.#short;
+    if (!this.#allowed || this.#mean > short) return 0;
     let slots = this.#config.concurrency; // those that no long task occupies
     for (const start of this.#started.values()) {
-      if (now() - start <= horizon) break;
+      if (now() - start <= short) break;
       slots--;
     }
-    return slots && Math.floor(Math.min(this.#allowed, slots * horizon / this.#mean));
+    return slots && Math.floor(Math.min(this.#allowed, slots * HORIZON / this.#mean));
   }
 
   /** @param {unknown} task */
@@ -51,7 +52,7 @@ export class Prefetch {
     this.#started.delete(task);
     const took = Math.min(now() - start, MAX_PREFETCH_WAIT);
     this.#mean += (took - this.#mean) / Math.min(++this.#samples, SAMPLES);
-    if (took <= this.#horizon) this.#allowed = Math.min(this.#allowed + REGROWTH, this.#config.prefetch);
+    if (took <= this.#short) this.#allowed = Math.min(this.#allowed + REGROWTH, this.#config.prefetch);
   }
 
   /** Prefetched tasks have waited in vain. */

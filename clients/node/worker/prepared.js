@@ -1,4 +1,4 @@
-// Prepares a frequent call on the connections that have a session to themselves.
+// Prepares a frequent call on those of the worker's own connections that have a session to themselves.
 import { createHash } from 'node:crypto';
 import { sqlstate } from './errors.js';
 import { literal, select } from './sql.js';
@@ -8,14 +8,15 @@ import { literal, select } from './sql.js';
 // The statement is missing, exists already, or has another result type after an upgrade. The call has had no effect.
 const UNUSABLE = ['26000', '42P05', '0A000'];
 
+/** @type {WeakMap<object, Set<PreparedCall> | null>} what each client has prepared, or null if it must not prepare */
+const sessions = new WeakMap();
+
 export class PreparedCall {
   #function;
   #parameters;
   #columns;
   #text;
   #name;
-  /** @type {WeakMap<object, 'direct' | 'prepared' | 'plain'>} by client */
-  #states = new WeakMap();
 
   /** @param {string} name @param {string[]} parameters @param {string} columns */
   constructor(name, parameters, columns) {
@@ -29,24 +30,24 @@ export class PreparedCall {
 
   /** @param {Args} args @returns {Exchange} */
   with(args) {
-    return async (client, send) => {
-      const state = this.#states.get(client);
-      if (state === 'direct' || state === 'prepared') {
-        const prepare = state === 'direct' ? `prepare ${this.#name} as ${this.#text}; ` : '';
-        this.#states.set(client, 'prepared');
+    return async (client, send, borrowed) => {
+      const prepared = borrowed ? null : sessions.get(client);
+      if (prepared) {
+        const prepare = prepared.has(this) ? '' : `prepare ${this.#name} as ${this.#text}; `;
+        prepared.add(this);
         try {
           return await send(`${prepare}execute ${this.#name}(${this.#parameters.map((key) => literal(args[key])).join(', ')})`);
         } catch (error) {
           if (!UNUSABLE.includes(sqlstate(error))) throw error;
-          this.#states.set(client, 'plain');
+          sessions.set(client, null);
         }
       }
       const plain = select(this.#function, args, this.#columns);
-      if (state) return send(plain);
+      if (prepared !== undefined) return send(plain);
       // A pooler makes up the process ID that it gives to its client.
       const results = await send(`select pg_backend_pid() as pid; ${plain}`);
       const direct = 'processID' in client && client.processID === results[results.length - 2][0].pid;
-      this.#states.set(client, direct ? 'direct' : 'plain');
+      sessions.set(client, direct ? new Set() : null);
       return results;
     };
   }

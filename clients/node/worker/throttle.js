@@ -51,26 +51,27 @@ export class Throttle {
 
   /** @template T @param {() => Promise<T>} connect @param {AbortSignal} [signal] makes connect give up */
   async attempt(connect, signal) {
+    const started = now();
     this.#attempts++;
     try {
       const client = await connect();
       this.#pause = this.retryAt = 0;
       return client;
     } catch (error) {
-      if (!signal?.aborted) this.#failed(error);
+      if (!signal?.aborted) this.#failed(error, started);
       throw error;
     } finally {
       this.#attempts--;
     }
   }
 
-  /** @param {unknown} error */
-  #failed(error) {
+  /** @param {unknown} error @param {number} started */
+  #failed(error, started) {
     if (!isCostly(error)) {
       this.#pause = this.retryAt = 0;
-    } else if (now() >= this.retryAt) { // attempts that fail together count once
+    } else if (started >= this.retryAt) { // attempts that fail together count once
       this.#pause = Math.min(2 * this.#pause || 1, MAX_PAUSE, this.#timeout / 2);
-      this.retryAt = now() + jitter(this.#pause);
+      this.retryAt = started + jitter(this.#pause); // an attempt that has timed out has waited already
     }
   }
 }

@@ -50,6 +50,11 @@ export class Wire {
     return this.#lag.measure(reply, () => text.length + received() - before);
   }
 
+  /** When the oldest small call in flight was sent, or Infinity. */
+  get waitingSince() {
+    return Math.min(...this.#small.values());
+  }
+
   /** Gives up the small calls that were sent before that time. @param {number} time */
   abandon(time) {
     for (const [giveUp, sent] of this.#small) if (sent < time) giveUp();
