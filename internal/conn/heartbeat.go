@@ -47,8 +47,9 @@ func (w *workerPools) heartbeat(ctx context.Context, f func(*pgx.Conn) error) er
 		lentFor = time.Since(start) // the listener logs the error
 	}
 	pool := w.pool
-	if lentFor >= overdue && w.route.meter().lag() == 0 {
-		// Whatever has silenced that connection may have silenced the others, and the lease could expire while they are being checked.
+	if lentFor >= overdue && w.route.meter().sinceLateReply() > lentFor {
+		// No late reply explains why that connection is silent. The others may be dead too, and the lease
+		// could expire while they are being checked.
 		pool.Reset()
 	} else if pool.Stat().IdleConns() == 0 && w.claims.Stat().IdleConns() > 0 {
 		pool = w.claims

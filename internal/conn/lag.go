@@ -47,6 +47,7 @@ type lagMeter struct {
 	fastest   time.Duration // the shortest timed round trip
 	recent    []lagSample
 	repliedAt time.Time // when any call last succeeded
+	lateAt    time.Time // when a reply last had a lag
 
 	inFlight     int       // timed calls
 	waitingSince time.Time // since when there have been such calls and none has ended
@@ -81,6 +82,7 @@ func (m *lagMeter) end(roundTrip time.Duration, valid bool) {
 	lag := m.lagOf(roundTrip)
 	m.recent = slices.DeleteFunc(m.recent, func(s lagSample) bool { return s.lag <= lag || now.After(s.expires) })
 	if lag > 0 {
+		m.lateAt = now
 		m.recent = append(m.recent, lagSample{lag, now.Add(min(lagMemoryFactor*time.Duration(lag), maxLagMemory))})
 	}
 }
@@ -134,6 +136,13 @@ func (m *lagMeter) silence() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Since(m.repliedAt)
+}
+
+// sinceLateReply returns the time since a reply had a lag.
+func (m *lagMeter) sinceLateReply() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.lateAt)
 }
 
 // slowButAlive reports whether the server is slow, and has replied as recently as can be expected.
