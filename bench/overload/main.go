@@ -30,7 +30,7 @@ func main() {
 	flag.IntVar(&o.workers, "workers", 64, "workers, each with its own pool")
 	flag.IntVar(&o.slots, "slots", 2, "slots of each worker")
 	flag.IntVar(&o.queries, "queries", 40, "busy queries")
-	flag.DurationVar(&o.task, "task", 2*time.Second, "mean length of a task, which varies by 60%")
+	flag.DurationVar(&o.task, "task", 6*time.Second, "mean length of a task, which varies by 60%")
 	flag.DurationVar(&o.warmUp, "warm-up", 20*time.Second, "time from the last worker's start to the measurement")
 	flag.DurationVar(&o.before, "before", 15*time.Second, "time to measure before the queries")
 	flag.DurationVar(&o.during, "during", 40*time.Second, "time for which the queries run; a lease lasts 30s")

@@ -67,12 +67,14 @@ func (s *server) prepare(ctx context.Context, o options) (err error) {
 }
 
 // keepBusy starts queries that compute for the time d. Like an application's long queries, they hold a snapshot.
+// A PL/pgSQL loop would not do: it takes a snapshot in each iteration, and on one core dozens of them keep ProcArrayLock
+// held, so that the server commits nothing at all.
 func (s *server) keepBusy(ctx context.Context, d time.Duration) (wait func() error) {
 	end := time.Now().Add(d).Format(time.RFC3339Nano)
 	var queries errgroup.Group
 	for _, conn := range s.busy {
 		queries.Go(func() error {
-			_, err := conn.Exec(ctx, "do $$ begin while clock_timestamp() < '"+end+"' loop end loop; end $$")
+			_, err := conn.Exec(ctx, "select from (select generate_series(1, 1e18::bigint) offset 0) s where clock_timestamp() > '"+end+"' limit 1")
 			return err
 		})
 	}

@@ -68,7 +68,13 @@ func (m *lagMeter) begin() {
 }
 
 // end records the end of a timed call. Its round trip counts only if valid is true.
-func (m *lagMeter) end(roundTrip time.Duration, valid bool) {
+func (m *lagMeter) end(roundTrip time.Duration, valid bool) { m.record(roundTrip, valid, false) }
+
+// endPing is like end, for a statement that takes no lock and commits nothing. An overloaded server may answer that promptly while the
+// other calls queue for its locks, so it ends no lag while they are in flight.
+func (m *lagMeter) endPing(roundTrip time.Duration, valid bool) { m.record(roundTrip, valid, true) }
+
+func (m *lagMeter) record(roundTrip time.Duration, valid, ping bool) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -80,6 +86,9 @@ func (m *lagMeter) end(roundTrip time.Duration, valid bool) {
 		m.fastest = max(roundTrip, 1)
 	}
 	lag := m.lagOf(roundTrip)
+	if lag == 0 && ping && m.inFlight > 0 {
+		return
+	}
 	m.recent = slices.DeleteFunc(m.recent, func(s lagSample) bool { return s.lag <= lag || now.After(s.expires) })
 	if lag > 0 {
 		m.lateAt = now

@@ -84,3 +84,23 @@ func TestAdmission(t *testing.T) {
 		}
 	})
 }
+
+// L44: a prompt reply to a probe does not end the lag while a call is still waiting.
+func TestPingKeepsLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m lagMeter
+		timeCall(&m, 2*time.Second)
+		m.begin()
+		time.Sleep(maxLagMemory)
+		for _, waiting := range []bool{true, false} {
+			m.begin()
+			m.endPing(time.Millisecond, true)
+			if slow := m.lag() > 0; slow != waiting {
+				t.Errorf("a call is waiting: %t, the server is slow: %t", waiting, slow)
+			}
+			if waiting {
+				m.end(0, false)
+			}
+		}
+	})
+}

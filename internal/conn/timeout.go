@@ -66,6 +66,6 @@ func (m *lagMeter) pingIdle(ctx context.Context, conn *pgx.Conn) error {
 	sentAt := time.Now()
 	m.begin()
 	err := conn.Ping(ctx)
-	m.end(time.Since(sentAt), err == nil)
+	m.endPing(time.Since(sentAt), err == nil)
 	return err
 }

@@ -105,7 +105,7 @@ func (t *tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, e
 	sentAt := time.Now()
 	t.meter.begin()
 	row, err := queryRow(ctx, conn, sessionQuery)
-	t.meter.end(time.Since(sentAt), err == nil && string(row[1]) == "t")
+	t.meter.endPing(time.Since(sentAt), err == nil && string(row[1]) == "t")
 	if err != nil {
 		return session{}, err
 	}

@@ -34,7 +34,7 @@ var (
 	// The Go client repeats a call in comments on the statements around it.
 	sqlComment = regexp.MustCompile(`--.*`)
 	// sqlPrepare matches the SQL commands PREPARE and EXECUTE, and captures the command and the statement's name.
-	sqlPrepare = regexp.MustCompile(`(?i)^\s*(prepare|execute)\s+"?(\w+)`)
+	sqlPrepare = regexp.MustCompile(`(?i)^\s*(prepare|execute)\s+("[^"]+"|\w+)`)
 )
 
 // decoder follows what the client of one connection sends.
