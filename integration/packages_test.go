@@ -114,6 +114,7 @@ func commitFiles(t *testing.T, dir, from string) {
 	outputIn(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet",
 		"--allow-empty", "-m", "Snapshot")
 	outputIn(t, dir, "git", "reset", "--quiet", "--hard")
+	outputIn(t, dir, "git", "clean", "--quiet", "--force", "-d") // files that the commit has removed
 }
 
 // projectVersion returns the version in the root package.json.

@@ -19,7 +19,7 @@ const serverError = (code) => Object.assign(new Error('rejected'), { severity: '
 function clocks(t, { stopped } = {}) {
   let [elapsed, waited] = [0, 0];
   const now = performance.now.bind(performance);
-  const start = now();
+  const start = 1000 * Math.floor(now() / 1000); // whole seconds, so that no rounding keeps a deadline from being reached
   // A stopped clock resumes once the test has failed, so that its worker can shut down.
   t.mock.method(performance, 'now', () => Math.max(start, now() - (stopped ? 120e3 : 0)) + elapsed);
   t.mock.getter(performance.nodeTiming, 'idleTime', () => waited);
