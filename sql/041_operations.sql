@@ -1,0 +1,2 @@
+-- Maintenance that always progresses, and reports for operators.
+{{ .functions }}
