@@ -5,4 +5,4 @@ select * from pgqueue.save_step(:'id', :lease_number, 'charge', '"ch_1"');
 select * from pgqueue.await_signal(:'id', :lease_number, 'paid', timeout => '1 hour');
 select pgqueue.snooze(:'id', :lease_number, '1 hour');
 -- example
-select r.outcome from pgqueue.find_tasks(awaited_signal => 'paid') f, pgqueue.time_out_signals(f.task_ids, 'paid') r;
+select outcome from pgqueue.time_out_signals((select task_ids from pgqueue.find_tasks(awaited_signal => 'paid')), 'paid');

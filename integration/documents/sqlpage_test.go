@@ -21,7 +21,10 @@ Every queue operation is a function in schema ` + "`pgqueue`" + `, callable from
 (` + "`active_key => 'order:42'`" + `). Those in brackets are optional, and null selects the default. Most functions take a namespace, which is
 ` + "`default`" + ` if omitted, unless noted otherwise.
 
-Call functions that return rows in the FROM clause. With ` + "`select (pgqueue.enqueue(...)).*`" + `, PostgreSQL calls the function once per column.
+Call a row-returning function alone in the FROM clause. With ` + "`select (pgqueue.enqueue(...)).*`" + `, PostgreSQL calls the function once per column.
+**If a function writes, never join it to other rows:** the planner may call it for rows that a filter or LIMIT then
+removes, or reuse one result for several rows. [Use a subquery and count](../clients/plain-sql.md#act-on-a-querys-rows).
+Calls must also [bypass query caches and replicas](../clients/protocol.md#query-caches-and-replicas).
 [Write a client](../clients/protocol.md) shows the call sequence for producers and workers.
 
 [errors.md](errors.md) lists every SQLSTATE and how to handle it. [roles.md](../operate/roles.md) covers privileges: calling a function

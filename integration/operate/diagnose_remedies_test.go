@@ -174,7 +174,7 @@ func TestZ10_BulkRetryRemedy(t *testing.T) {
 	}
 	e.Discard(t, e.Pool, e.FailureTask(t, ids[2]))
 	clock.Forward(t, 10*time.Minute)
-	Exec(t, e.Pool, remedyStatements(t, e, "failures")[1])
+	Exec(t, e.Pool, remedyStatements(t, e, "failures")[1]+" limit 1") // as a client with a row limit runs it
 	e.RunInOrder(t, ids[3:]...)
 }
 
