@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
-import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, withWorker } from './fixture.js';
+import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { configure } from './worker/config.js';
 import { Database } from './worker/database.js';
 import { Heartbeats } from './worker/heartbeats.js';
@@ -238,3 +238,21 @@ test("a heartbeat avoids a dead idle connection while the application's pool ans
   void heartbeats.send('select 2 as result').then((result) => { reply = result; });
   await eventually(() => reply === 2).finally(() => db.close());
 });
+
+for (const late of [false, true]) {
+  test(`on a slow server, a poll waits for the session that has polled${late ? ', but only for a while' : ''}`, async (t) => {
+    const db = new Database(configure({ url, queues: ['default'] }));
+    t.after(() => db.close());
+    const polled = await db.own.acquire({ poll: true });
+    const other = await db.own.acquire({});
+    db.own.release(other);
+    t.mock.getter(db.lag, 'seconds', () => 1);
+    t.mock.timers.enable();
+    const next = db.own.acquire({ poll: true });
+    t.mock.timers.tick(late ? 4000 : 3999);
+    t.mock.timers.reset();
+    if (late) await next;
+    db.own.release(polled);
+    assert.ok(await next === (late ? other : polled));
+  });
+}

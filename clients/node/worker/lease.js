@@ -168,7 +168,7 @@ export class Lease {
     return this.#db.queryOwn((...exchange) => {
       onSend();
       return call(...exchange);
-    }, { small: true });
+    }, { small: true, poll: true });
   }
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */

@@ -75,6 +75,7 @@ export class OutcomeWriter {
   /** @type {{task: Task, result?: string, resolve: (written: boolean) => void}[]} */
   #waiting = [];
   #writing = false;
+  #batching = false;
 
   /** @param {Database} db */
   constructor(db) {
@@ -90,7 +91,11 @@ export class OutcomeWriter {
   async write(task, lease, outcome, alone) {
     const result = /** @type {string | undefined} */ (outcome.args.result);
     const batchable = outcome.name === 'complete' && (result?.length ?? 0) <= MAX_BATCHED_RESULT;
-    if (batchable && await (alone ? this.#tryAlone(task, result) : this.#join(task, result))) return true;
+    if (batchable) {
+      // Slowness itself leaves tasks alone. A change of function would then make every session compile another one.
+      this.#batching = !alone || (this.#batching && this.#db.lag.soFar > 0);
+      if (await (this.#batching ? this.#join(task, result) : this.#tryAlone(task, result))) return true;
+    }
     let unanswered = false;
     do {
       const { name, args } = outcome;

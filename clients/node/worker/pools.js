@@ -9,6 +9,7 @@ import { now, pause, within } from './time.js';
  * @typedef {object} Request
  * @property {AbortSignal} [signal] ends the wait
  * @property {boolean} [urgent] connects at once if no connection is idle, whatever the throttle says
+ * @property {boolean} [poll] prefers a session that has polled before
  * @property {number} [usedSince] takes no connection that has been idle since before that time
  */
 
@@ -50,6 +51,10 @@ export class OwnPool {
   #reserved = new Set();
   /** @type {Set<(client: pg.Client) => void>} the longest waiting is first */
   #waiting = new Set();
+  /** @type {WeakSet<pg.Client>} */
+  #polled = new WeakSet();
+  /** @type {((client?: pg.Client) => void) | undefined} of a poll that waits for one of those */
+  #nextPoll;
   #connecting = 0;
   closed = false;
   /** SQL for whether the application has set up the session, in a way that a reset would undo. */
@@ -72,33 +77,62 @@ export class OwnPool {
     return this.#open.size > this.#idle.length + this.#reserved.size;
   }
 
+  /** @param {Request} request */
+  async acquire(request) {
+    const since = now();
+    if (!request.poll) return this.#takeAny(request, since);
+    const client = this.#takeIdle((idle) => this.#polled.has(idle.client)) ?? await this.#awaitPolled() ?? await this.#takeAny(request, since);
+    this.#polled.add(client);
+    return client;
+  }
+
+  /**
+   * A session's first poll costs as much as a dozen others, so on a slow server it is cheaper to wait for a session that has polled.
+   * @returns {Promise<pg.Client | undefined>}
+   */
+  async #awaitPolled() {
+    const seconds = this.#throttle.patience;
+    const inUse = [...this.#open.keys()].some((client) => this.#polled.has(client) && !this.#reserved.has(client));
+    if (!seconds || !inUse || this.#nextPoll) return undefined;
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => this.#nextPoll?.(), 1000 * seconds);
+      this.#nextPoll = (client) => {
+        this.#nextPoll = undefined;
+        clearTimeout(timer);
+        resolve(client);
+      };
+    });
+  }
+
   /**
    * Returns whichever comes first, a released connection or a new one: connecting is what suffers most on a slow server.
-   * @param {Request} request @returns {Promise<pg.Client>}
+   * @param {Request} request @param {number} since when it began to wait @returns {Promise<pg.Client>}
    */
-  async acquire(request) {
-    return this.#takeIdle(request.usedSince) ?? new Promise((take, reject) => {
+  async #takeAny(request, since) {
+    return this.#takeIdle((idle) => idle.since >= (request.usedSince ?? 0)) ?? new Promise((take, reject) => {
       this.#waiting.add(take);
-      this.#connectFor(take, request).catch((error) => {
+      this.#connectFor(take, request, since).catch((error) => {
         if (this.#waiting.delete(take)) reject(error);
         else if (!this.closed) this.#log.warn(`connection: ${error}`, { error });
       });
     });
   }
 
-  /** Prefers the oldest, so that few sessions have to compile functions and plan statements, and the others can close. */
-  #takeIdle(usedSince = 0) {
+  /**
+   * Prefers the oldest, so that few sessions have to compile functions and plan statements, and the others can close.
+   * @param {(idle: {client: pg.Client, since: number}) => boolean} suitable
+   */
+  #takeIdle(suitable) {
     let best = -1;
     const rank = (/** @type {number} */ i) => this.#open.get(this.#idle[i]?.client) ?? Infinity;
-    this.#idle.forEach(({ since }, i) => {
-      if (since >= usedSince && rank(i) < rank(best)) best = i;
+    this.#idle.forEach((idle, i) => {
+      if (suitable(idle) && rank(i) < rank(best)) best = i;
     });
     return best < 0 ? undefined : this.#idle.splice(best, 1)[0].client;
   }
 
-  /** @param {(client: pg.Client) => void} take @param {Request} request */
-  async #connectFor(take, { signal, urgent }) {
-    const since = now();
+  /** @param {(client: pg.Client) => void} take @param {Request} request @param {number} since */
+  async #connectFor(take, { signal, urgent }, since) {
     const spare = () => this.#connecting >= this.#waiting.size; // the attempt of a call that has been served will do
     while (!urgent && !this.closed && (spare() && now() < since + SLOW_CALL || this.#throttle.holds(since, this.#inUse))) {
       await pause(RECHECK, signal);
@@ -123,6 +157,7 @@ export class OwnPool {
   /** Notes that the caller may keep the client for long, so that no call waits for it. @param {pg.Client} client */
   keep(client) {
     if (this.#open.has(client)) this.#reserved.add(client);
+    if (this.#polled.has(client)) this.#nextPoll?.();
   }
 
   async #add() {
@@ -145,7 +180,8 @@ export class OwnPool {
     if (!this.#open.has(client)) return;
     this.#reserved.delete(client);
     const [take] = this.#waiting;
-    if (this.#waiting.delete(take)) take(client);
+    if (this.#nextPoll && this.#polled.has(client)) this.#nextPoll(client);
+    else if (this.#waiting.delete(take)) take(client);
     else this.#idle.push({ client, since: now() });
   }
 
@@ -153,6 +189,7 @@ export class OwnPool {
   async discard(client) {
     this.#reserved.delete(client);
     if (!this.#open.delete(client)) return;
+    if (this.#polled.has(client)) this.#nextPoll?.();
     if (!await within(CLOSE_TIMEOUT, client.end())) client.connection?.stream.destroy();
   }
 

@@ -39,6 +39,11 @@ export class Throttle {
     return this.#pause > 0 || this.#lag.slow;
   }
 
+  /** For how long a call waits for a connection that is in use. */
+  get patience() {
+    return this.#lag.slow ? Math.min(patience(this.#lag.seconds), this.#timeout) : 0;
+  }
+
   /**
    * Whether a call must go on waiting rather than connect.
    * @param {number} since when it began to wait @param {boolean} inUse whether a connection may become free
@@ -46,7 +51,7 @@ export class Throttle {
   holds(since, inUse) {
     const waited = now() - since;
     if (!this.active || waited >= this.#timeout) return false;
-    return now() < this.retryAt || this.#attempts > 0 || (inUse && this.#lag.slow && waited < patience(this.#lag.seconds));
+    return now() < this.retryAt || this.#attempts > 0 || (inUse && waited < this.patience);
   }
 
   /** @template T @param {() => Promise<T>} connect @param {AbortSignal} [signal] makes connect give up */
