@@ -60,7 +60,9 @@ $$;
 {{ template "base/common/_was_replaced.sql" . }}
 {{ template "base/common/_writer_lock.sql" . }}
 {{ template "base/common/_queues_to_notify.sql" . }}
+{{ template "base/common/_defer_notification.sql" . }}
 {{ template "base/common/_notify.sql" . }}
+{{ template "base/common/_notify_at_commit.sql" . }}
 {{ template "base/common/_retention_error.sql" . }}
 {{ template "base/common/_same_interval.sql" . }}
 {{ template "base/common/_lanes_indexed.sql" . }}
@@ -959,6 +961,17 @@ $$;
 {{ template "operate/citus/_adapt_functions.sql" . }}
 {{ template "operate/citus/namespace_node.sql" . }}
 {{ template "operate/citus/distribute.sql" . }}
+
+-- A migration cannot create this trigger, because it runs before the functions exist.
+do $$
+begin
+	if not pgqueue._distributed() and not exists (select from pg_trigger g where g.tgfoid = 'pgqueue._notify_at_commit'::regproc) then
+		create constraint trigger notify_at_commit after insert on pgqueue.deferred_notification initially deferred
+		for each row execute function pgqueue._notify_at_commit();
+		alter table pgqueue.deferred_notification enable always trigger notify_at_commit;
+	end if;
+end
+$$;
 
 -- Revoke PUBLIC's privileges, which PostgreSQL grants on every new function, and extend the roles' grants to the new functions.
 --

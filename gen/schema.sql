@@ -3054,6 +3054,14 @@ create table pgqueue.declaration_change ( -- table
 	changed_at timestamptz not null
 );
 
+-- Always empty. Its trigger notifies workers when a transaction commits; see _defer_notification.
+create table pgqueue.deferred_notification ( -- table
+	namespace text not null,
+	transaction_id bigint not null,
+	channel text not null,
+	payload text
+);
+
 -- One row per failure task (see task_type.on_failure), deleted together with that task. It stores a copy of what get_failure returns,
 -- because the failed task may be pruned first.
 create table pgqueue.failure_record ( -- table

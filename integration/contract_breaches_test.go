@@ -81,11 +81,11 @@ func TestContractsDetectViolations(t *testing.T) {
 		"key columns are compared byte for byte":                                                      "create index careless on pgqueue.lease (namespace, worker)",
 		"no index references a task's status":                                                         "create index careless on pgqueue.task (namespace) where status = 'READY'",
 		"there is no sequence":                                                                        "create sequence pgqueue.careless",
-		"there is no trigger":                                                                         "create trigger careless before update on pgqueue.task for each row execute function suppress_redundant_updates_trigger()",
-		"there is no rule":                                                                            "create rule careless as on delete to pgqueue.task do instead nothing",
-		"there is no foreign key":                                                                     "alter table pgqueue.attempt add foreign key (namespace, task_id) references pgqueue.task_live",
-		"no default calls a function":                                                                 "alter table pgqueue.task alter id set default gen_random_uuid()",
-		"the installation creates nothing outside its schema":                                         "create function public.careless() returns pgqueue.receipt language sql as 'select null::pgqueue.receipt'",
+		"there is no trigger but the one that distribute drops":                                       "create trigger careless before update on pgqueue.task for each row execute function suppress_redundant_updates_trigger()",
+		"there is no rule":                                    "create rule careless as on delete to pgqueue.task do instead nothing",
+		"there is no foreign key":                             "alter table pgqueue.attempt add foreign key (namespace, task_id) references pgqueue.task_live",
+		"no default calls a function":                         "alter table pgqueue.task alter id set default gen_random_uuid()",
+		"the installation creates nothing outside its schema": "create function public.careless() returns pgqueue.receipt language sql as 'select null::pgqueue.receipt'",
 	}
 	rules := map[string]string{}
 	for _, contract := range []map[string]string{functionRules, bodyRules, tableRules} {

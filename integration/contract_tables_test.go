@@ -75,8 +75,8 @@ var tableRules = map[string]string{
 		where r.name in ('task', 'task_live') and i.definition ~ '\mstatus\M'`,
 	"there is no sequence": relationsSQL + `
 		select oid::regclass::text from pg_class where relnamespace = 'pgqueue'::regnamespace and relkind = 'S'`,
-	"there is no trigger": relationsSQL + `
-		select format('%s on %s', g.tgname, r.name) from pg_trigger g join relation r on r.oid = g.tgrelid`,
+	"there is no trigger but the one that distribute drops": relationsSQL + `
+		select format('%s on %s', g.tgname, r.name) from pg_trigger g join relation r on r.oid = g.tgrelid where g.tgname <> 'notify_at_commit'`,
 	"there is no rule": relationsSQL + `
 		select format('%s on %s', w.rulename, r.name) from pg_rewrite w join relation r on r.oid = w.ev_class where r.relkind <> 'v'`,
 	"there is no foreign key": relationsSQL + `

@@ -47,6 +47,7 @@ func TestDeleteNamespace(t *testing.T) {
 		}
 		Exec(t, e.Pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._load_position($1, '{none}', null, now()), 1000)", ns)
 		Exec(t, e.Pool, "select pgqueue._record_stalls($1, '{busy}', '{busy}', '{}', now())", ns)
+		Exec(t, e.Pool, "insert into pgqueue.deferred_notification values ($1, 0, 'channel')", ns)
 		running := Value[string](t, e.Pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		Exec(t, e.Pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}

@@ -296,6 +296,16 @@ var All = append([]Mutation{
 		Tests: "TestI9_PreparedEnqueue",
 	},
 	{
+		Name:  "an outcome notifies before PREPARE TRANSACTION",
+		Edits: []Edit{{"_notify", "current_setting('max_prepared_transactions') <> '0'", "false"}},
+		Tests: "TestI9_PreparedOutcomes",
+	},
+	{
+		Name:  "a caller's immediate constraints send the notification early",
+		Edits: []Edit{{"_defer_notification", "set constraints pgqueue.notify_at_commit deferred;", ""}},
+		Tests: "TestI9_EndsOfTransactions",
+	},
+	{
 		Name:  "places taken by tasks that run no longer",
 		Edits: []Edit{{"_read_capacities", "o.status = 'RUNNING' and", ""}},
 		Tests: "TestS3_",

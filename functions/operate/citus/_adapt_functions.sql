@@ -44,6 +44,9 @@ begin
 			-- Declare these functions immutable, although they are not. They are called with columns as arguments in statements that modify
 			-- data, and Citus allows that only for immutable functions. Citus then runs them on the node that stores the row.
 			v_text := replace(replace(v_text, E'\n STABLE', ''), 'LANGUAGE sql', 'LANGUAGE sql IMMUTABLE');
+		elsif v_routine.proname = '_notify' then
+			-- Distributed tables allow neither triggers nor a caller's PREPARE TRANSACTION.
+			v_text := replace(v_text, 'current_setting(''max_prepared_transactions'') <> ''0''', 'false');
 		elsif v_routine.proname = '_claim_reads' then
 			v_text := replace(v_text, v_routine.prosrc, ' select pgqueue._shard_reads(p_namespace) ');
 		elsif v_routine.proname = '_pin_shard' then

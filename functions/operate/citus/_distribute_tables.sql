@@ -21,6 +21,7 @@ begin
 	-- Citus can change both tables and functions in one transaction only if it uses a single connection per node, as it does in this mode.
 	perform set_config('citus.multi_shard_modify_mode', 'sequential', true);
 	if not pgqueue._distributed() then
+		drop trigger if exists notify_at_commit on pgqueue.deferred_notification; -- see _adapt_functions
 		execute 'select create_distributed_table(''pgqueue.task'', ''namespace'', shard_count => $1, colocate_with => ''none'')'
 			using p_shard_count;
 		v_tables := 1;

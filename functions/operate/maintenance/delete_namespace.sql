@@ -58,6 +58,7 @@ begin
 	delete from pgqueue.failure_record r where r.namespace = v_namespace;
 	delete from pgqueue.task_copy c where c.namespace = v_namespace;
 	delete from pgqueue.pause p where p.namespace = v_namespace;
+	delete from pgqueue.deferred_notification n where n.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;
 	delete from pgqueue.resource_stall s where s.namespace = v_namespace;
