@@ -27,9 +27,8 @@ const (
 	// restNeedsCI is a marker that follows a block with markCI. Where that block does not run, the page ends here.
 	restNeedsCI = "<!-- the rest needs that block -->"
 
-	// needsDatabase is the phrase with which a page's text tells the reader to set DATABASE_URL. Only the commands after it get that
-	// variable from the test.
-	needsDatabase = "database in `DATABASE_URL`"
+	// needsDatabase sets DATABASE_URL for the commands after it, on a page whose reader already has a database.
+	needsDatabase = "<!-- with DATABASE_URL -->"
 
 	// setupCommentPrefix begins an HTML comment that contains setup SQL. The test runs that SQL, but the rendered page does not show it.
 	setupCommentPrefix = "<!-- beforehand\n"
@@ -218,7 +217,7 @@ func (r *reader) sessionURL(t *testing.T, b block) string {
 		return url
 	}
 	if !r.toldToSetURL {
-		t.Fatalf("%s:%d: psql cannot reach the database of the commands above: export DATABASE_URL, or say %q",
+		t.Fatalf("%s:%d: psql cannot reach the database of the commands above: export DATABASE_URL, or add %q",
 			r.page, b.line, needsDatabase)
 	}
 	return r.ownURL(t)
