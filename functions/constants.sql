@@ -29,6 +29,12 @@
 {{- /* No job's next run is recorded further ahead than this. A later due time means that the clock was set back. */ -}}
 {{- define "longest job interval" }}interval '5 seconds'{{ end -}}
 
+{{- /* The time limit of each part of a worker's maintenance call. Ordinary batches take a fraction of it. */ -}}
+{{- define "step time" }}interval '1 second'{{ end -}}
+
+{{- /* A schedule is logged after this many errors in a row. They take 10 seconds, so a key that is briefly busy is not logged. */ -}}
+{{- define "repeated rejections" }}5{{ end -}}
+
 {{- /* The time until the next wake_step, if a job has found a task to unblock. Normally the transaction that ends a wait unblocks the
 task, but it can miss one that is being enqueued concurrently. If a task has just been missed, another is likely to be missed soon. */ -}}
 {{- define "after a missed wake-up" }}interval '0.1 seconds'{{ end -}}

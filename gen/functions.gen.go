@@ -5572,19 +5572,22 @@ type MaintainParams struct {
 	FailedRetention *time.Duration
 	MaxTasks        *int
 	Namespace       *string
+	TimeLimit       *time.Duration
 }
 
 // Maintain calls pgqueue.maintain.
 //
 // Runs one bounded round of maintenance: reap_lost, archive_step, prune with release_stale, and wake_step. It does not call
 // run_schedules. Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit
-// per step; default each step's own. namespace: default all. Errors: 22023 bad argument.
+// per step; default each step's own. time_limit: the time per step, as in prune_step; default none. With it, work may be left
+// even if fewer than max_tasks were handled. namespace: default all. Errors: 22023 bad argument.
 func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
 	optional(&a, "failed_retention", "interval", p.FailedRetention)
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "time_limit", "interval", p.TimeLimit)
 	return one(ctx, db, maintainedColumns, "pgqueue.maintain", &a, maintainedTargets)
 }
 
@@ -5977,6 +5980,7 @@ func Prune(ctx context.Context, db DB, p PruneParams) (Pruned, error) {
 // function's defaults apply.
 type PruneStepParams struct {
 	Namespace *string
+	TimeLimit *time.Duration
 }
 
 // PruneStep calls pgqueue.prune_step.
@@ -5984,11 +5988,14 @@ type PruneStepParams struct {
 // Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Workers call
 // it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in
 // the namespace, returns zeros immediately, so the cost does not grow with the number of workers. While an old snapshot keeps
-// thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait. namespace: default
-// 'default'.
+// thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait.
+//
+// time_limit: archiving and pruning each stop after about this long, or a fifth of statement_timeout if that is less, but not
+// before they have made progress; default 10 seconds. namespace: default 'default'.
 func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "time_limit", "interval", p.TimeLimit)
 	return one(ctx, db, prunedColumns, "pgqueue.prune_step", &a, prunedTargets)
 }
 
@@ -6045,6 +6052,7 @@ func QueueStats(ctx context.Context, db DB, p QueueStatsParams) ([]QueueStat, er
 type ReapLostParams struct {
 	MaxTasks  *int
 	Namespace *string
+	TimeLimit *time.Duration
 }
 
 // ReapLost calls pgqueue.reap_lost.
@@ -6062,11 +6070,13 @@ type ReapLostParams struct {
 // Locked tasks are skipped, so workers and pg_cron can call it concurrently. A transaction that has locked an expired lease
 // delays the call by 100 ms, and does not protect the lease's other tasks.
 //
-// max_tasks: the limit for this call; default 1000. namespace: default all. Errors: 22023 bad argument.
+// max_tasks: the limit for this call; default 1000. time_limit: as in prune_step; default none. With it, repeat the call until
+// it reclaims nothing. namespace: default all. Errors: 22023 bad argument.
 func ReapLost(ctx context.Context, db DB, p ReapLostParams) (Reaped, error) {
 	var a args
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "time_limit", "interval", p.TimeLimit)
 	return one(ctx, db, reapedColumns, "pgqueue.reap_lost", &a, reapedTargets)
 }
 
@@ -6497,7 +6507,8 @@ type RunJobParams struct {
 //
 // overdue can also list two things for every worker to do, at most every few seconds: abandoned (list_abandoned_sessions has
 // found sessions) and unhandled (list_unhandled may find tasks). An element that starts with "declarations:" is for
-// compare_declarations. Ignore those that you do not know.
+// compare_declarations. One that starts with "warning:" continues with a line for the worker's log. Ignore those that you do
+// not know.
 //
 // every: the interval of the job reap; default 5 seconds. A worker that passes it calls the job at that interval, whether or
 // not it is overdue. namespace: default 'default'. Errors: 22023 bad argument.
@@ -7266,6 +7277,7 @@ func UniqueKey(ctx context.Context, db DB, p UniqueKeyParams) (string, error) {
 type WakeStepParams struct {
 	Namespace *string
 	MaxSteps  *int
+	TimeLimit *time.Duration
 }
 
 // WakeStep calls pgqueue.wake_step.
@@ -7280,11 +7292,13 @@ type WakeStepParams struct {
 // namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 //
 // max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due.
-// namespace: default 'default'. Errors: 22023 bad argument.
+// time_limit: start no further step after this long, or a fifth of statement_timeout if that is less; default none. namespace:
+// default 'default'. Errors: 22023 bad argument.
 func WakeStep(ctx context.Context, db DB, p WakeStepParams) (time.Duration, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "max_steps", "integer", p.MaxSteps)
+	optional(&a, "time_limit", "interval", p.TimeLimit)
 	return one(ctx, db, "r", "pgqueue.wake_step", &a, value[time.Duration])
 }
 

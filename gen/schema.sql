@@ -2281,16 +2281,19 @@ create function pgqueue.list_workers(namespace text default null) returns setof 
 
 -- Runs one bounded round of maintenance: reap_lost, archive_step, prune with release_stale, and wake_step. It does not call run_schedules.
 -- Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step; default each
--- step's own. namespace: default all. Errors: 22023 bad argument.
+-- step's own. time_limit: the time per step, as in prune_step; default none. With it, work may be left even if fewer than max_tasks were
+-- handled. namespace: default all. Errors: 22023 bad argument.
 create function pgqueue.maintain(
 	retention interval default null,
 	failed_retention interval default null,
 	max_tasks integer default null,
-	namespace text default null
+	namespace text default null,
+	time_limit interval default null
 ) returns pgqueue.maintained;
 
 -- Runs maintain until no work is left, committing after each batch, so progress survives a statement_timeout. Run it from psql or pg_cron
--- as a standalone statement. Arguments other than batch are the same as for maintain. batch: tasks per batch; default 10000.
+-- as a standalone statement. Arguments other than batch are the same as for maintain. batch: the most tasks per batch; default 10000. A
+-- batch also has a time_limit of 5 seconds.
 create procedure pgqueue.maintain_all(
 	retention interval default null,
 	failed_retention interval default null,
@@ -2404,8 +2407,8 @@ create function pgqueue.prune(
 -- Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Workers call it every few
 -- seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns
 -- zeros immediately, so the cost does not grow with the number of workers. While an old snapshot keeps thousands of deleted rows from being
--- removed, it deletes no more and returns zeros; prune does not wait. namespace: default 'default'.
-create function pgqueue.prune_step(namespace text default null) returns pgqueue.pruned;
+-- removed, it deletes no more and returns zeros; prune does not wait.
+create function pgqueue.prune_step(namespace text default null, time_limit interval default null) returns pgqueue.pruned;
 
 -- Returns throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total. Empty buckets are
 -- omitted. Counts are exact and percentiles are within 5%. A retried task counts each time it finishes.
@@ -2423,7 +2426,11 @@ create function pgqueue.queue_stats(namespace text default null) returns setof p
 
 -- Reclaims tasks from expired leases and closes those sessions. A task becomes READY and keeps its active key if it has attempts left, and
 -- otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled or a LATEST follower supersedes it.
-create function pgqueue.reap_lost(max_tasks integer default null, namespace text default null) returns pgqueue.reaped;
+create function pgqueue.reap_lost(
+	max_tasks integer default null,
+	namespace text default null,
+	time_limit interval default null
+) returns pgqueue.reaped;
 
 -- Corrects the counts of finished tasks after rows of pgqueue.task were deleted, changed or imported by hand. It scans the namespace's
 -- history without blocking other calls. Returns by how many tasks the counts were wrong. namespace: default 'default'.
@@ -2773,7 +2780,11 @@ create function pgqueue.unique_key(
 -- again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a
 -- snooze, holds and releases the backlog of a paused type or fairness key, and continues long cascades of discards. Without max_steps, it
 -- also runs archive_step if archiving is ten minutes behind.
-create function pgqueue.wake_step(namespace text default null, max_steps integer default null) returns interval;
+create function pgqueue.wake_step(
+	namespace text default null,
+	max_steps integer default null,
+	time_limit interval default null
+) returns interval;
 
 -- Rolls back a release's declarations in one transaction, and ignores those that it makes from now on. Each is declared again as the
 -- highest remaining release declared it. One that no other release has made stays, and any release may replace it; list_declarations shows
@@ -3353,7 +3364,9 @@ create table pgqueue.schedule ( -- table
 	error text,
 	errors integer not null,
 	-- While the schedule catches up, the end of the downtime. Runs before that time wait for their active key instead of being skipped.
-	missed_until timestamptz
+	missed_until timestamptz,
+	-- The first tick that was rejected since the schedule last worked or was changed.
+	failing_since timestamptz
 );
 
 -- The default value of the column breaking_version is the number of the newest migration that older programs cannot work with. The default

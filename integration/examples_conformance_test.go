@@ -44,6 +44,7 @@ func TestExampleConformance(t *testing.T) {
 		{"shutdown deadline", (*conformanceEnv).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
 		{"stuck", (*conformanceEnv).stuck, []string{"GRACE_SECONDS=0.1"}},
 		{"maintenance", (*conformanceEnv).maintenance, nil},
+		{"rejected schedule", (*conformanceEnv).rejectedSchedule, nil},
 		{"steps", (*conformanceEnv).steps, nil},
 		{"values", (*conformanceEnv).values, nil},
 		{"children", (*conformanceEnv).children, []string{"CONCURRENCY=1", "POLL_SECONDS=1"}}, // pgqueue.retry sends no notification

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // This file has the scenarios of TestExampleConformance for values, children and cleanup.
@@ -97,4 +98,12 @@ func (c *conformanceEnv) idleConnections(t *testing.T) {
 	Exec(t, locked, "rollback")
 	c.await(t, c.p, "commit them", "(select count(*) from public.shop_invoice) i where count = 12")
 	c.await(t, c.p, "close idle connections", sessions+" where open <= 7", c.role)
+}
+
+// rejectedSchedule, T7: the worker logs a schedule that keeps being rejected.
+func (c *conformanceEnv) rejectedSchedule(t *testing.T) {
+	slow.Long(t)
+	Exec(t, c.pool, RejectedSchedule)
+	c.launch(t)
+	c.p.Stderr.Await(t, "sync-eu", 1)
 }

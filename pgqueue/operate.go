@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/shrink"
 )
 
 // Retry makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt; see pgqueue.retry. If a newer task now holds its
@@ -104,10 +105,14 @@ func (c *Client) AdoptPending(ctx context.Context, taskName string) ([]Adoption,
 }
 
 // Reap reclaims tasks from expired leases; see pgqueue.reap_lost. Workers do this automatically.
-func (c *Client) Reap(ctx context.Context) (Reaped, error) {
-	return call(ctx, c, func(db gen.DB) (Reaped, error) {
-		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &c.namespace})
+func (c *Client) Reap(ctx context.Context) (reaped Reaped, err error) {
+	err = shrink.Run(new(shrink.DefaultSize), func(size int) (err error) {
+		reaped, err = call(ctx, c, func(db gen.DB) (Reaped, error) {
+			return gen.ReapLost(ctx, db, gen.ReapLostParams{MaxTasks: &size, Namespace: &c.namespace})
+		})
+		return err
 	})
+	return reaped, err
 }
 
 // SetRetention sets how long finished tasks are kept, for a type, a queue or the namespace; see
@@ -130,12 +135,18 @@ func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (er
 }
 
 // Prune deletes all finished tasks past their retention, one transaction per batch; see pgqueue.prune. Workers
-// do this automatically.
+// do this automatically. After a batch exceeds statement_timeout, Prune continues with smaller ones.
 func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned, err error) {
 	ctx = withSharedAuditEntry(ctx)
+	size := *cmp.Or(options.MaxTasks, new(shrink.DefaultSize))
 	for more := true; more; {
 		var part Pruned
-		if part, more, err = c.PruneBatch(ctx, options); err != nil {
+		err = shrink.Run(&size, func(size int) (err error) {
+			options.MaxTasks = &size
+			part, more, err = c.PruneBatch(ctx, options)
+			return err
+		})
+		if err != nil {
 			return total, err
 		}
 		total.Tasks += part.Tasks
@@ -148,8 +159,7 @@ func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned,
 
 // PruneBatch runs one batch of Prune and reports whether more tasks may remain.
 func (c *Client) PruneBatch(ctx context.Context, options PruneOptions) (part Pruned, more bool, err error) {
-	const defaultMaxTasks = 1000
-	batch := defaultMaxTasks
+	batch := shrink.DefaultSize
 	if options.MaxTasks != nil {
 		batch = *options.MaxTasks
 	}

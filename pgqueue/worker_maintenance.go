@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -64,13 +65,25 @@ func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 		if err != nil {
 			return nil, err
 		}
-		w.jobs.report(result.Overdue)
+		w.jobs.report(w.logWarnings(result.Overdue))
 		w.reportReaped(ctx, Reaped{Requeued: result.Requeued, Lost: result.Lost, Discarded: result.Discarded})
 		if result.NextRun == nil && p.Every != nil {
 			return new(jitter(interval)), nil
 		}
 		return result.NextRun, nil
 	}}
+}
+
+// logWarnings logs the warnings that run_job has listed among the overdue jobs, and returns the other elements.
+func (w *Worker) logWarnings(overdue []string) (jobs []string) {
+	for _, element := range overdue {
+		if warning, ok := strings.CutPrefix(element, "warning:"); ok {
+			w.log.Warn("maintenance has found a problem", "problem", warning)
+		} else {
+			jobs = append(jobs, element)
+		}
+	}
+	return jobs
 }
 
 // maxStagger returns the longest delay with which a worker takes up an overdue job. Without that random delay, jobs that began together
@@ -134,7 +147,7 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 // reap reclaims one batch of tasks from expired leases, whichever worker runs that job, and reports whether there were any.
 func (w *Worker) reap(ctx context.Context) (more bool, err error) {
 	reaped, err := callFor(ctx, w.db, conn.Maintenance, func(db gen.DB) (Reaped, error) {
-		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
+		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace, TimeLimit: new(time.Second)})
 	})
 	return w.reportReaped(ctx, reaped), err
 }

@@ -9,4 +9,7 @@ create table pgqueue.deferred_notification (
 comment on table pgqueue.deferred_notification is 'Always empty. Its trigger notifies workers when a transaction commits; see _defer_notification.';
 
 -- Maintenance that always progresses, and reports for operators.
+alter table pgqueue.schedule add column failing_since timestamptz;
+comment on column pgqueue.schedule.failing_since is 'The first tick that was rejected since the schedule last worked or was changed.';
+
 {{ .functions }}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/shrink"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -69,12 +70,18 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 	var total pgqueue.Pruned
 	bar := a.newProgress(0)
 	defer bar.end()
+	size := shrink.DefaultSize
 	for more := true; more; {
 		var part pgqueue.Pruned
-		var err error
-		options := p.options
-		options.Retention, options.FailedRetention = adjustRetention(start, options.Retention), adjustRetention(start, options.FailedRetention)
-		if part, more, err = c.PruneBatch(ctx, options); err != nil {
+		err := shrink.Run(&size, func(size int) (err error) {
+			options := p.options
+			options.MaxTasks = &size
+			options.Retention = adjustRetention(start, options.Retention)
+			options.FailedRetention = adjustRetention(start, options.FailedRetention)
+			part, more, err = c.PruneBatch(ctx, options)
+			return err
+		})
+		if err != nil {
 			bar.end()
 			if total.Tasks > 0 {
 				a.note(fmt.Sprintf("%s deleted before the error", plural(total.Tasks, "task")))

@@ -38,7 +38,8 @@ begin
 			select array_agg(i.id::uuid) filter (where i.number = 1), array_agg(i.id::uuid) filter (where i.number = 0)
 			from unnest(p_items, p_numbers) i (id, number)
 		) k (members, groups), pgqueue._advance_groups(p_namespace, k.members, k.groups,
-			case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
+			case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000,
+			pgqueue._now() + pgqueue._time_allowed({{ template "step time" }})) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		woken := pgqueue._resume_checked(p_namespace, p_items::uuid[], p_now);
 	elsif p_operation = 'apply pauses' then -- items: IDs of tasks, which _apply_pauses locks

@@ -34,7 +34,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "maintain that wakes nothing",
-		Edits: []Edit{{"maintain", "pgqueue.wake_step(n, v_steps) = interval '0'", "false"}},
+		Edits: []Edit{{"maintain", "pgqueue.wake_step(n, v_steps, v_time_limit - (pgqueue._now() - v_began)) = interval '0'", "false"}},
 		Tests: "TestG14_NoMaintenance",
 	},
 	{

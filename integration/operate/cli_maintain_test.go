@@ -199,3 +199,14 @@ func TestQ5_Metrics(t *testing.T) {
 	Exec(t, locker, "rollback")
 	m.stop(t)
 }
+
+func TestT7_MaintainLogsRejectedSchedule(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	e := NewEnv(t, RealClock, pgtest.Private())
+	s, _ := cliAsRole(t, e, gen.RoleKindWorker, gen.RoleKindReader)
+	Exec(t, e.Pool, RejectedSchedule)
+	m := maintain(t, s)
+	m.Stderr.Await(t, "sync-eu", 1)
+	m.stop(t)
+}

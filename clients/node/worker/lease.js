@@ -173,7 +173,8 @@ export class Lease {
 
   /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */
   async drained() {
-    const [reaped] = await this.#call('reap_lost', {}, 'requeued + lost + discarded > 0 as more, lost::integer');
+    const [reaped] = await this.#call('reap_lost', { time_limit: '1 second' },
+      'requeued + lost + discarded > 0 as more, lost::integer');
     reportLost(this.#db.log, reaped.lost);
     return !(reaped.more
       || (await this.#call('run_schedules', {}, "r <= interval '0' as more"))[0].more

@@ -7,6 +7,7 @@ import { jitter, now, pause } from './time.js';
 /** @import { Database } from './database.js' */
 
 export const JOBS = ['reap', 'schedules', 'wake', 'archive', 'prune', 'watch'];
+const WARNING = 'warning:'; // marks a line for the log among the overdue jobs
 const STALE = 1.5; // seconds after the last report of overdue jobs, when a poll asks for the next
 const UNWATCHED = 2.5; // seconds after it, when the job watch asks because no poll has
 const MAX_HOLD = 30; // seconds for which a job is left to a runner that a slow server has made late, before the random factor
@@ -52,6 +53,7 @@ export class Maintenance {
       try {
         const [{ seconds, overdue, lost }] = await this.#db.query(sql, { timeout, small: job === 'watch' });
         reportLost(this.#db.log, lost);
+        for (const line of overdue) if (line.startsWith(WARNING)) this.#db.log.warn(line.slice(WARNING.length), {});
         timeout = this.#db.timeout;
         this.#overdue.set(job, new AbortController());
         this.report(overdue);

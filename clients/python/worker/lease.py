@@ -177,7 +177,8 @@ class Lease:
 
     def drained(self) -> bool:
         """Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that."""
-        [reaped] = self._db.call("reap_lost", {}, "lost, requeued + lost + discarded > 0 as more")
+        columns = "lost, requeued + lost + discarded > 0 as more"
+        [reaped] = self._db.call("reap_lost", {"time_limit": "1 second"}, columns)
         log_lost(reaped.lost)
         return not (
             reaped.more

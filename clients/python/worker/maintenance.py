@@ -19,6 +19,14 @@ STALE = 1.5  # seconds after the last report of overdue jobs, when a poll asks f
 UNWATCHED = 2.5  # seconds after it, when the job watch asks because no poll has
 
 
+def log_warnings(overdue: Iterable[str]) -> None:
+    """Logs the warnings that run_job has listed among the overdue jobs."""
+    for element in overdue:
+        kind, _, text = element.partition(":")
+        if kind == "warning":
+            log.warning("%s", text)
+
+
 class Maintenance:
     """Runs the jobs that the database gives to this worker, and stands by for the others."""
 
@@ -59,6 +67,7 @@ class Maintenance:
             try:
                 [row] = self._db.query(sql, params, timeout)
                 log_lost(row.lost)
+                log_warnings(row.overdue)
                 self._overdue[job].clear()
                 self.report(row.overdue)
                 pause, timeout = row.pause, self._db.timeout

@@ -3,8 +3,8 @@
 --
 -- If the lease expired, the tasks' attempts count as lost (see _reap_tasks). Otherwise the worker called close_lease before the expiry, and
 -- close_lease skipped these tasks because they were locked or not yet visible to it. They then return to the queue without using up an
--- attempt (see _hand_back).
-create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
+-- attempt (see _hand_back). p_time_limit: see _reap_slices.
+create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint, p_time_limit interval)
 returns pgqueue.task_status[]
 language plpgsql
 volatile
@@ -12,6 +12,7 @@ as $$
 declare
 	v_lost constant boolean := coalesce(p_lease.expires_at, p_lease.lost_at) is not null;
 	v_heartbeat_age constant interval := case when v_lost then p_now - p_lease.renewed_at end;
+	v_began constant timestamptz := pgqueue._now();
 	v_batch bigint := p_limit;
 	v_ids uuid[];
 	v_failed uuid[];
@@ -25,9 +26,9 @@ begin
 				v_ids := null;
 				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_heartbeat_age, v_batch, v_failed);
 				exit when v_ids is null;
-				v_statuses := v_statuses || case when v_lost then pgqueue._reap_tasks(p_lease, v_ids, p_now)
+				v_statuses := v_statuses || case when v_lost then pgqueue._reap_slices(p_lease, v_ids, p_now, p_time_limit)
 					else pgqueue._hand_back(p_lease.namespace, v_ids, p_now) end;
-				exit when v_batch > 1;
+				exit when v_batch > 1 or pgqueue._now() - v_began >= p_time_limit;
 			exception when others then
 				raise warning 'pgqueue.reap_lost: worker %, lease %, task %: % (%)', p_lease.worker, p_lease.id,
 					case when cardinality(v_ids) = 1 then v_ids[1]::text else 'any' end, sqlerrm, sqlstate;

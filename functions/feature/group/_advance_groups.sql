@@ -16,9 +16,11 @@
 --   - SUBSTITUTE: a session that runs maintenance because the regular session has stalled (see _lock_job). The two sessions may run
 --     concurrently, so a substitute does insert rows in group_check.
 -- p_budget: how many rows of group_member to process before leaving the rest to maintenance. Each level of the graph counts as 4 more rows.
--- woken: the queues to notify. unfinished: true if the budget ran out.
+-- p_deadline: when to leave the rest to maintenance too. Discarding a task can be costly, because its failure task copies its data.
+-- woken: the queues to notify. unfinished: true if the budget or the time ran out.
 create or replace function pgqueue._advance_groups(
-	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
+	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, p_deadline timestamptz default null,
+	out woken text[], out unfinished boolean)
 returns record
 language plpgsql
 volatile
@@ -88,6 +90,14 @@ begin
 			end if;
 			if v_decision.verdict = 'BUSY' or v_decision.verdict = 'UNDECIDED' and p_caller <> 'MAINTENANCE' then
 				v_deferred := v_deferred || v_member.group_id;
+			end if;
+			if p_deadline is not null and v_decision.verdict <> 'BUSY' and pgqueue._now() >= p_deadline then
+				v_deferred := v_deferred || array(
+					select n.id from (select c.group_id from unnest(v_changed) c union select unnest(p_group_ids)) n (id)
+					where n.id > v_member.group_id
+					order by n.id);
+				p_budget := 0;
+				exit;
 			end if;
 		end loop;
 		p_group_ids := null;

@@ -1,6 +1,7 @@
 -- Deletes the rows of the groups p_group_ids from group_member and group_check. The caller must know that no task waits for these groups.
 -- Locked rows are skipped: another transaction may be recording a member's outcome, for example. If a group still has rows in group_member
 -- afterwards, the function inserts a new row in group_check, so that maintenance deletes the remaining rows later.
+-- The same goes for the members of a group beyond the first 100,000, which bounds the cost of deleting one task.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql
@@ -25,7 +26,7 @@ begin
 		from unnest(p_group_ids) i (id)
 		cross join lateral (select o.ctid as row_id from pgqueue.group_member o
 			where o.namespace = p_namespace and o.group_id between i.id and i.id
-			order by o.group_id for update skip locked) k));
+			order by o.group_id limit 100000 for update skip locked) k));
 	select array_agg(i.id) into v_remaining
 	from unnest(p_group_ids) i (id)
 	cross join lateral (

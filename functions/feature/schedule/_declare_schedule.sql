@@ -41,11 +41,12 @@ begin
 	values (s.namespace, s.name, s.owner, s.task, s.cron, s.zone, s.every, s.catch_up, s.next_at, s.next_at, 0)
 	on conflict on constraint schedule_pkey do update
 	set owner = coalesce(excluded.owner, k.owner), task = excluded.task, cron = excluded.cron, zone = excluded.zone, every = excluded.every,
-		catch_up = excluded.catch_up,
+		catch_up = excluded.catch_up, error = null, errors = 0, failing_since = null,
 		next_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
 			then k.next_at else excluded.next_at end,
-		due_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
-			or k.due_at is null then k.due_at
+		due_at = case when k.due_at is null then null
+			when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
+			then case when k.error is null then k.due_at else k.next_at end
 			else excluded.due_at end
 	where (k.owner <> excluded.owner) is not true
 		and ((k.owner, k.task::text, k.cron, k.zone)

@@ -1,5 +1,5 @@
 -- Reports the three most overdue schedules of a namespace, if they are more than a minute late. One that is catching up waits
--- for its own tasks, so it is late only if run_schedules is.
+-- for its own tasks, so it is late only if run_schedules is. One that is being rejected is late since its first rejected tick.
 create or replace function pgqueue._diagnose_schedules(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -7,7 +7,7 @@ stable
 parallel safe
 as $$
 select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
-	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._format_duration(p_now - s.next_at))
+	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._format_duration(p_now - d.since))
 		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'run_schedules is not being called.'),
 	case when s.error is null
 		then format(
@@ -16,8 +16,9 @@ select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 		else format('Declare it with another task, or end it: `select pgqueue.end_schedule(%L, %L)`.', s.name, p_namespace)
 	end
 from pgqueue.schedule s
-where s.namespace = p_namespace and s.due_at is not null and s.next_at < p_now - interval '1 minute'
+cross join lateral (select least(s.next_at, s.failing_since) as since) d
+where s.namespace = p_namespace and s.due_at is not null and d.since < p_now - interval '1 minute'
 	and (s.missed_until is null or s.error is not null or s.due_at < p_now - interval '1 minute')
-order by s.next_at, s.name
+order by d.since, s.name
 limit 3
 $$;

@@ -18,7 +18,7 @@ begin
 		perform pgqueue._raise_unknown_schedule(resume_schedule.name);
 	elsif s.due_at is null then
 		s.next_at := pgqueue._schedule_next_tick(s, pgqueue._now());
-		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0
+		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0, failing_since = null
 		where k.namespace = v_namespace and k.name = s.name;
 		perform pgqueue._audit(v_namespace, 'resume_schedule', jsonb_build_object('name', s.name));
 	end if;

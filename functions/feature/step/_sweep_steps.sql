@@ -19,7 +19,9 @@ declare
 	v_ready uuid[];
 	v_deleted uuid[];
 	v_batch record;
+	v_cleanup record;
 	v_failed uuid[];
+	v_left uuid[];
 begin
 	select array_agg(k.row_id), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
 		array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
@@ -42,14 +44,20 @@ begin
 		offset v_skipped
 		limit 500
 	) k;
-	v_batch := pgqueue._run_batch(v_namespace, 'resume', v_ready::text[], v_now);
+	if v_checks is null and v_skipped = 0 then
+		return s;
+	end if;
+	v_batch := pgqueue._run_slices(v_namespace, 'resume', v_ready::text[], v_now, {{ template "step time" }});
 	if v_batch.woken is not null then -- the batch had a READY task
 		s.woken := s.woken || v_batch.woken;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
-	v_failed := (v_batch.failed || (pgqueue._run_batch(v_namespace, 'delete steps', v_deleted::text[], v_now)).failed)::uuid[];
+	v_cleanup := pgqueue._run_slices(v_namespace, 'delete steps', v_deleted::text[], v_now, {{ template "step time" }});
+	v_failed := (v_batch.failed || v_cleanup.failed)::uuid[];
+	v_left := v_failed || v_ready[v_batch.done + 1:] || v_deleted[v_cleanup.done + 1:];
+	v_full := v_full or v_batch.unfinished or v_cleanup.unfinished;
 	if v_checks is not null then
-		delete from pgqueue.step_check c where c.namespace = v_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
+		delete from pgqueue.step_check c where c.namespace = v_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_left);
 	end if;
 	v_full := pgqueue._save_failure_offset(v_namespace, 'step checks', v_skipped, v_full, cardinality(v_failed));
 	s.unfinished := s.unfinished or v_full;

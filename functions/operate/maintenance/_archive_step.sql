@@ -53,7 +53,7 @@ begin
 		v_skipped := pgqueue._failure_offset(p_namespace, 'archive');
 		with finished as materialized (
 			select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0)
-				+ coalesce(pg_column_size(t.progress), 0) as bytes
+				+ coalesce(pg_column_size(t.progress), 0) + coalesce(pg_column_size(t.metadata), 0) as bytes
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
 				-- A task that was cancelled by force (see _force_cancel) is settled, but its handler may still be running. Leave the task

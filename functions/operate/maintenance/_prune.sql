@@ -3,11 +3,12 @@
 -- p_overrides: see _retention_override.
 -- p_exhaustive: if true, the function continues until it has deleted p_max tasks or can delete no more, and it also prunes tasks that are
 -- still in task_live, by archiving them first. If false, it prunes only task_history, with a single call of _prune_history.
+-- p_time_limit: see _run_slices. It also ends an exhaustive call.
 -- OUT tasks, windows: the numbers of deleted tasks and window keys.
 -- OUT last_id: the ID of the last deleted task.
 -- OUT unfinished: whether more may be left to delete.
 create or replace function pgqueue._prune(
-	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean,
+	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_time_limit interval default null,
 	out tasks bigint, out windows bigint, out last_id uuid, out unfinished boolean)
 returns record
 language plpgsql
@@ -28,7 +29,7 @@ declare
 begin
 	tasks := bigint '0';
 	loop
-		v_part := pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max - tasks, p_exhaustive);
+		v_part := pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max - tasks, p_exhaustive, p_time_limit);
 		tasks := tasks + v_part.tasks;
 		last_id := coalesce(v_part.last_id, last_id);
 		unfinished := v_part.unfinished;
@@ -44,7 +45,8 @@ begin
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			limit 1 for update skip locked
 		) t;
-		perform pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], p_now, p_substitute => true);
+		unfinished := (pgqueue._run_slices(p_namespace, 'archive', v_ctids::text[], p_now, p_time_limit, p_substitute => true)).unfinished;
+		exit when unfinished;
 	end loop;
 	windows := bigint '0';
 	perform from pgqueue.unique_window o where o.namespace = p_namespace and o.expires_at <= p_now and isfinite(o.expires_at)

@@ -2,11 +2,11 @@
 -- counts to count_log. It first calls _release_kept, so that group members that are no longer needed can be deleted too.
 -- p_exhaustive: if true, only tasks that were actually deleted count toward p_max. The function then selects further batches to make up for
 -- tasks that _delete_archived kept or whose deletion caused an error. If false, it selects at most one batch per queue, type and status.
--- p_overrides: see _retention_override. p_isolate: see _run_batch.
+-- p_overrides: see _retention_override. p_time_limit: see _run_slices. p_isolate: see _run_batch.
 -- tasks: the number of deleted tasks. last_id: the ID of the last one. unfinished: whether the function stopped early, so more may be left.
 create or replace function pgqueue._prune_history(
-	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_isolate boolean default false,
-	out tasks bigint, out last_id uuid, out unfinished boolean)
+	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_time_limit interval,
+	p_isolate boolean default false, out tasks bigint, out last_id uuid, out unfinished boolean)
 returns record
 language plpgsql
 set enable_seqscan = off
@@ -18,6 +18,8 @@ set jit = off
 as $$
 declare
 	v_remaining bigint := p_max;
+	v_began timestamptz;
+	v_time_left interval;
 	v_kind record;
 	v_ctids tid[];
 	v_batch record;
@@ -30,6 +32,7 @@ begin
 	tasks := bigint '0';
 	unfinished := false;
 	perform pgqueue._release_kept(p_namespace, p_max, p_exhaustive);
+	<<kinds>>
 	for v_kind in select k.* from pgqueue._prunable_kinds(p_namespace, p_now, p_overrides) k order by k.cutoff desc, k.oldest loop
 		v_pass := format('prune %s %L %L', v_kind.status, v_kind.queue, v_kind.name);
 		while v_remaining > 0 loop
@@ -44,9 +47,17 @@ begin
 				offset v_skipped
 				limit v_remaining
 				for update skip locked);
-			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_ctids::text[], p_now, p_isolate => p_isolate);
+			if v_remaining = p_max then -- the time that it takes to find the first tasks must not shrink every batch
+				v_began := pgqueue._now();
+			end if;
+			v_time_left := pgqueue._time_allowed(p_time_limit) - (pgqueue._now() - v_began);
+			if v_time_left <= interval '0' and v_remaining < p_max then
+				unfinished := true;
+				exit kinds;
+			end if;
+			v_batch := pgqueue._run_slices(p_namespace, 'prune', v_ctids::text[], p_now, v_time_left, p_isolate => p_isolate);
 			v_ids := coalesce(v_batch.deleted, '{}');
-			v_more := pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, cardinality(v_ctids) = v_remaining,
+			v_more := pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, cardinality(v_ctids) = v_remaining or v_batch.unfinished,
 				cardinality(v_batch.failed));
 			exit when v_ctids = '{}';
 			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null,
@@ -54,7 +65,9 @@ begin
 			tasks := tasks + cardinality(v_ids);
 			last_id := coalesce(v_ids[cardinality(v_ids)], last_id);
 			v_remaining := v_remaining - case when p_exhaustive then cardinality(v_ids)
-				else cardinality(v_ctids) - cardinality(v_batch.failed) end;
+				else v_batch.done - cardinality(v_batch.failed) end;
+			unfinished := unfinished or v_batch.unfinished;
+			exit kinds when v_batch.unfinished;
 			exit when not v_more;
 			if not p_exhaustive then
 				-- The batch was full, so this queue, type and status may have more tasks. Leave them to the next call.
@@ -70,6 +83,6 @@ exception when data_exception or integrity_constraint_violation or program_limit
 		raise;
 	end if;
 	select h.tasks, h.last_id, h.unfinished into tasks, last_id, unfinished
-	from pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max, p_exhaustive, true) h;
+	from pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max, p_exhaustive, p_time_limit, true) h;
 end
 $$;

@@ -1,6 +1,6 @@
 -- Discards one batch of the READY tasks that are past their expiry. It scans task_cancel_expiry_idx in order of expiry time and task ID.
 --
--- After a full batch, the next step resumes where this one stopped, which avoids rereading rows that were locked or caused errors. A step
+-- If tasks are left, the next step resumes where this one stopped, which avoids rereading rows that were locked or caused errors. A step
 -- that does not search resumes at the time of the previous one, which skips the dead index entries that an old snapshot keeps.
 create or replace function pgqueue._sweep_expiry(p_sweep pgqueue._sweep)
 returns pgqueue._sweep
@@ -22,8 +22,9 @@ declare
 	v_after_time constant timestamptz := coalesce(
 		case when v_cursor ->> 'id' is not null or not s.searching then (v_cursor ->> 'time')::timestamptz end, '-infinity');
 	v_after_id constant uuid := coalesce(v_cursor ->> 'id', '00000000-0000-0000-0000-000000000000')::uuid;
-	v_last_time timestamptz;
+	v_times timestamptz[];
 	v_ids uuid[];
+	v_run record;
 begin
 	with due as materialized (
 		select t.id, t.expires_at
@@ -34,12 +35,16 @@ begin
 		limit v_batch
 		for no key update skip locked
 	)
-	select array_agg(d.id order by d.expires_at, d.id), max(d.expires_at) into v_ids, v_last_time from due d;
-	s.cursors := s.cursors || jsonb_build_object('expiry', case when v_ids[v_batch] is null then jsonb_build_object('time', v_now)
-		else jsonb_build_object('time', v_last_time, 'id', v_ids[v_batch]) end);
-	s.unfinished := s.unfinished or v_ids[v_batch] is not null;
+	select array_agg(d.id order by d.expires_at, d.id), array_agg(d.expires_at order by d.expires_at) into v_ids, v_times from due d;
+	s.cursors := s.cursors || jsonb_build_object('expiry', jsonb_build_object('time', v_now));
 	if v_ids is not null then
-		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'expire', v_ids::text[], v_now)).woken;
+		v_run := pgqueue._run_slices(v_namespace, 'expire', v_ids::text[], v_now, {{ template "step time" }});
+		s.woken := s.woken || v_run.woken;
+		if v_run.unfinished or v_run.done = v_batch then
+			s.cursors := s.cursors || jsonb_build_object('expiry',
+				jsonb_build_object('time', v_times[v_run.done], 'id', v_ids[v_run.done]));
+			s.unfinished := true;
+		end if;
 	end if;
 	return s;
 end

@@ -16,6 +16,8 @@ declare
 	v_now constant timestamptz := s.now;
 	v_settled uuid[];
 	v_ready uuid[];
+	v_released record;
+	v_superseded record;
 begin
 	if not s.searching then
 		return s;
@@ -41,8 +43,10 @@ begin
 		for no key update skip locked
 	) r on true;
 	if coalesce(v_settled, v_ready) is not null then
-		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'release followers', v_settled::text[], v_now)).woken;
-		s.woken := s.woken || (pgqueue._run_batch(v_namespace, 'supersede', v_ready::text[], v_now)).woken;
+		v_released := pgqueue._run_slices(v_namespace, 'release followers', v_settled::text[], v_now, {{ template "step time" }});
+		v_superseded := pgqueue._run_slices(v_namespace, 'supersede', v_ready::text[], v_now, {{ template "step time" }});
+		s.woken := s.woken || v_released.woken || v_superseded.woken;
+		s.unfinished := s.unfinished or v_released.unfinished or v_superseded.unfinished;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
 	return s;

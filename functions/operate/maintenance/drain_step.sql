@@ -79,7 +79,7 @@ begin
 	if drain_step.prune is false then
 		return pgqueue._archive_step(v_namespace, 'infinity', 10000);
 	end if;
-	return (pgqueue._prune_namespaces(v_namespace, null, null, true)).unfinished;
+	return (pgqueue._prune_namespaces(v_namespace, null, null, true, {{ template "step time" }})).unfinished;
 end
 $$;
 comment on function pgqueue.drain_step is

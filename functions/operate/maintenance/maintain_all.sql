@@ -14,7 +14,7 @@ declare
 	v_more boolean;
 begin
 	loop
-		v_done := pgqueue.maintain(maintain_all.retention, maintain_all.failed_retention, v_batch, maintain_all.namespace);
+		v_done := pgqueue.maintain(maintain_all.retention, maintain_all.failed_retention, v_batch, maintain_all.namespace, '5 seconds');
 		v_more := pg_catalog.current_setting('pgqueue.maintenance_unfinished')::boolean;
 		commit;
 		exit when not v_more
@@ -25,4 +25,4 @@ begin
 end
 $$;
 comment on procedure pgqueue.maintain_all is
-'Runs maintain until no work is left, committing after each batch, so progress survives a statement_timeout. Run it from psql or pg_cron as a standalone statement. Arguments other than batch are the same as for maintain. batch: tasks per batch; default 10000.';
+'Runs maintain until no work is left, committing after each batch, so progress survives a statement_timeout. Run it from psql or pg_cron as a standalone statement. Arguments other than batch are the same as for maintain. batch: the most tasks per batch; default 10000. A batch also has a time_limit of 5 seconds.';

@@ -21,6 +21,7 @@ declare
 	v_jobs record := pgqueue._overdue_jobs(v_namespace, run_job.runner, v_now, interval '0.5 seconds');
 	v_chore pgqueue.chore;
 	v_reaped pgqueue.reaped := (0::bigint, 0::bigint, 0::bigint);
+	v_pruned pgqueue.pruned;
 	v_next interval;
 begin
 	if (run_job.job = any ({{ template "jobs" }}) and run_job.runner is not null) is not true then
@@ -44,6 +45,13 @@ begin
 	v_chore := pgqueue._lock_job(v_namespace, v_name, 'infinity');
 	if run_job.job = 'schedules' then
 		v_next := pgqueue.run_schedules(namespace => v_namespace);
+		if current_setting('pgqueue.schedule_rejected', true) = 'true' then -- set by _run_schedule
+			if v_chore.name is not null and (v_now - (v_chore.cursors ->> run_job.runner::text)::timestamptz
+					between interval '0' and interval '5 minutes') is not true then
+				v_chore.cursors := jsonb_build_object(run_job.runner, v_now); -- which runner was warned last, and when
+				v_jobs.jobs := array_remove(v_jobs.jobs || ('warning:' || pgqueue._rejection_warning(v_namespace)), null);
+			end if;
+		end if;
 	elsif run_job.job = 'wake' then
 		-- An idle namespace needs a step only now and then, which shows diagnose that the job is running.
 		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'wake' and c.due_at > v_now - interval '30 seconds';
@@ -58,10 +66,14 @@ begin
 		v_next := case when pgqueue._archive_step(v_namespace, v_now - interval '4.5 seconds', 5000) then interval '0'
 			else interval '3 seconds' end;
 	elsif run_job.job = 'prune' then
-		select case when p.tasks + p.windows > 0 then interval '0' else interval '5 seconds' end into v_next
-		from pgqueue.prune_step(v_namespace) p;
+		v_pruned := pgqueue.prune_step(v_namespace, {{ template "step time" }});
+		v_next := interval '5 seconds';
+		if v_pruned.tasks + v_pruned.windows > 0 or current_setting('pgqueue.maintenance_unfinished', true) = 'true' then
+			perform set_config('pgqueue.maintenance_unfinished', 'false', true);
+			v_next := interval '0';
+		end if;
 	else
-		v_reaped := pgqueue.reap_lost(namespace => v_namespace);
+		v_reaped := pgqueue.reap_lost(namespace => v_namespace, time_limit => {{ template "step time" }});
 		v_next := case when v_reaped.requeued + v_reaped.lost + v_reaped.discarded > 0 then interval '0'
 			else coalesce(run_job.every, interval '5 seconds') end;
 		v_chore.position := nullif(
@@ -72,7 +84,7 @@ begin
 	end if;
 	if v_chore.name is not null then
 		v_chore.due_at := pgqueue._now() + least(v_next, {{ template "longest job interval" }});
-		update pgqueue.chore c set runner = run_job.runner, due_at = v_chore.due_at, position = v_chore.position
+		update pgqueue.chore c set runner = run_job.runner, due_at = v_chore.due_at, position = v_chore.position, cursors = v_chore.cursors
 		where c.namespace = v_namespace and c.name = v_name;
 	end if;
 	return row(greatest(v_next, interval '0'), array_remove(v_jobs.jobs, run_job.job), v_reaped.requeued, v_reaped.lost,
@@ -82,5 +94,5 @@ $$;
 comment on function pgqueue.run_job is
 'Runs one step of a maintenance job, unless another worker of the namespace runs that job on time. Call it for each job when the worker starts, and again after next_run. If that is null, wait until poll or run_job lists the job as overdue. If neither has been called for 2.5 seconds, call the job watch.
 runner: a random ID that the worker keeps while it runs. job: reap (reap_lost), schedules (run_schedules), wake (wake_step), archive (archive_step), prune (prune_step) or watch. The job watch does nothing but return the overdue jobs at the right moments, so that its runner can take over within a second. A worker may leave out any job.
-overdue can also list two things for every worker to do, at most every few seconds: abandoned (list_abandoned_sessions has found sessions) and unhandled (list_unhandled may find tasks). An element that starts with "declarations:" is for compare_declarations. Ignore those that you do not know.
+overdue can also list two things for every worker to do, at most every few seconds: abandoned (list_abandoned_sessions has found sessions) and unhandled (list_unhandled may find tasks). An element that starts with "declarations:" is for compare_declarations. One that starts with "warning:" continues with a line for the worker''s log. Ignore those that you do not know.
 every: the interval of the job reap; default 5 seconds. A worker that passes it calls the job at that interval, whether or not it is overdue. namespace: default ''default''. Errors: 22023 bad argument.';

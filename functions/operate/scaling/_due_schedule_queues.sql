@@ -12,7 +12,8 @@ begin
 			'default')
 		from pgqueue.schedule s
 		cross join lateral (select s.task ->> 'task_name' as name, s.task ->> 'fairness_key' as fairness_key) t
-		where s.namespace = p_namespace and s.due_at <= p_now and not {{ template "is paused" "t" }}
+		where s.namespace = p_namespace and s.due_at <= p_now and (s.error is null or s.next_at <= p_now)
+			and not {{ template "is paused" "t" }}
 		order by s.due_at
 		limit 10000);
 end

@@ -1,0 +1,122 @@
+package lifecycle_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// costlyRow is a trigger function that stands for a large task: it moves the clock by a second. The 41st row of a transaction times out.
+const costlyRow = `create function public.costly() returns trigger language plpgsql as $$
+	declare
+		n integer := coalesce(nullif(current_setting('test.rows', true), '')::integer, 0) + 1;
+	begin
+		perform set_config('test.rows', n::text, true), setval(c, coalesce(pg_sequence_last_value(c), 0) + 1000000)
+		from to_regclass('pgqueue_test.ahead_by') c;
+		if n > 40 then
+			raise query_canceled using message = 'canceling statement due to statement timeout';
+		end if;
+		return null;
+	end $$`
+
+func TestM10_CostlyTasks(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, costlyRow+`;
+		create trigger costly after delete on pgqueue.task_history for each row when (old.payload = '1') execute function public.costly();
+		create trigger costly after insert on pgqueue.failure_record for each row execute function public.costly();
+		create trigger costly after delete on pgqueue.signal for each row execute function public.costly()`)
+	const (
+		each     = " from generate_series(1, 45);"
+		finished = "select pgqueue.discard((pgqueue.enqueue('t', '1')).task_id)" + each
+		cheap    = "select pgqueue.discard((pgqueue.enqueue('t', '0')).task_id)" + each
+		tick     = "select setval('pgqueue_test.ahead_by', nextval('pgqueue_test.ahead_by') + 1000000);"
+		undone   = "select pgqueue.declare_task('undo'), pgqueue.declare_task('t', on_failure => 'undo', on_failure_discarded => true);"
+		running  = undone + "select pgqueue.enqueue('t', max_attempts => 1)" + each +
+			"select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 100);"
+		tasks   = "pgqueue.task"
+		pending = "pgqueue.task where name = 't' and finished_at is null"
+		all     = "call pgqueue.maintain_all()"
+	)
+	job := func(name string) string { return "select pgqueue.run_job(md5('')::uuid, '" + name + "')" }
+	for name, c := range map[string]struct {
+		setup, call, left string
+		timeouts          int
+	}{
+		"prune":        {setup: finished, call: job("prune"), left: tasks},
+		"prune_step":   {setup: finished, call: "select pgqueue.prune_step()", left: tasks},
+		"drain":        {setup: finished, call: "select pgqueue.drain_step(pgqueue.open_lease('w'))", left: tasks},
+		"maintain_all": {setup: finished, call: all, left: tasks},
+		"after cheap tasks": {
+			setup: "select pgqueue.discard((pgqueue.enqueue('t', '1')).task_id);" + tick + cheap + tick + finished,
+			call:  job("prune"), left: tasks, timeouts: 1,
+		},
+		"reap":              {setup: running, call: job("reap"), left: pending},
+		"maintain_all reap": {setup: running, call: "call pgqueue.maintain_all('1 year', '1 year')", left: pending},
+		"expiry":            {setup: undone + "select pgqueue.enqueue('t', expires_after => '1 hour')" + each, call: job("wake"), left: pending},
+		"cascade": {
+			setup: "set transaction isolation level repeatable read;" + undone + // leaves the cascade to maintenance
+				`select pgqueue.enqueue_many('[{"task_name": "first"}]' || jsonb_agg('{"task_name": "t", "after": [1]}'::jsonb))` + each +
+				"select pgqueue.discard(id) from pgqueue.task where name = 'first'",
+			call: job("wake"), left: pending,
+		},
+		"signals of deleted tasks": {
+			setup: "select pgqueue.send_signal('s', task_id => (pgqueue.enqueue('t')).task_id)" + each + "delete from pgqueue.task",
+			call:  job("wake"), left: "pgqueue.signal",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Exec(t, e.Pool, "set local test.rows = -1000; select pgqueue.delete_namespace(true, 'default')")
+			Exec(t, e.Pool, c.setup)
+			clock.Forward(t, 40*24*time.Hour)
+			count := func() int { return Value[int](t, e.Pool, "select count(*) from "+c.left) }
+			left := count()
+			if left < 45 {
+				t.Fatalf("the setup has left %d rows", left)
+			}
+			for left > 0 {
+				before := left
+				_, err := e.Pool.Exec(t.Context(), c.call)
+				if server := (*pgconn.PgError)(nil); errors.As(err, &server) && server.Code == "57014" && c.timeouts > 0 {
+					c.timeouts--
+				} else if left = count(); err != nil || left == before || left > 0 && c.call[:4] == "call" {
+					t.Fatalf("%d of %d rows are left: %v", left, before, err)
+				}
+			}
+			CheckInvariants(t, e.Pool)
+		})
+	}
+
+	for _, c := range [][2]string{
+		{finished, "tasks from pgqueue.prune(max_tasks => 40)"},
+		{finished, "tasks from pgqueue.maintain(max_tasks => 40)"},
+		{running, "lost from pgqueue.reap_lost(40)"},
+	} {
+		Exec(t, e.Pool, "set local test.rows = -1000; select pgqueue.delete_namespace(true, 'default');"+c[0])
+		clock.Forward(t, 40*24*time.Hour)
+		if n := Value[int](t, e.Pool, "select "+c[1]); n != 40 {
+			t.Errorf("%d %s, want the whole batch", n, c[1])
+		}
+	}
+
+	Exec(t, e.Pool, "select pgqueue.delete_namespace(true, 'default');"+finished+running)
+	clock.Forward(t, 40*24*time.Hour)
+	client, err := pgqueue.NewClient(t.Context(), e.Pool, pgqueue.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if pruned, err := client.Prune(t.Context(), pgqueue.PruneOptions{}); err != nil || pruned.Tasks != 45 {
+		t.Errorf("Prune has deleted %d tasks: %v", pruned.Tasks, err)
+	}
+	if reaped, err := client.Reap(t.Context()); err != nil || reaped.Lost == 0 {
+		t.Errorf("Reap has reclaimed %d tasks: %v", reaped.Lost, err)
+	}
+}
