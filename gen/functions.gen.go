@@ -1655,6 +1655,26 @@ func signalWaitTargets(r *SignalWait) []any {
 	}
 }
 
+// StateCount is a row of pgqueue.state_count.
+//
+// The number of tasks in a state; see count_states.
+type StateCount struct {
+	// A status, or RETRYING, SCHEDULED, BLOCKED or HALTING.
+	State string
+	// The number of tasks.
+	Tasks int64
+	// Whether counting stopped early, so that there may be more.
+	Capped bool
+}
+
+const stateCountColumns = "r.state, r.tasks, r.capped"
+
+func stateCountTargets(r *StateCount) []any {
+	return []any{
+		&r.State, &r.Tasks, &r.Capped,
+	}
+}
+
 // StuckHandler is a row of pgqueue.stuck_handler.
 //
 // A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
@@ -2098,6 +2118,24 @@ const unhandledTypeColumns = "r.queue, r.task_name"
 func unhandledTypeTargets(r *UnhandledType) []any {
 	return []any{
 		&r.Queue, &r.TaskName,
+	}
+}
+
+// UpcomingTask is a row of pgqueue.upcoming_task.
+//
+// A task and its due time; see list_upcoming.
+type UpcomingTask struct {
+	// The task ID.
+	TaskID uuid.UUID
+	// When the task is or was due.
+	RunAfter time.Time
+}
+
+const upcomingTaskColumns = "r.task_id, r.run_after"
+
+func upcomingTaskTargets(r *UpcomingTask) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.RunAfter,
 	}
 }
 
@@ -2887,6 +2925,29 @@ func CountStartable(ctx context.Context, db DB, p CountStartableParams) (int64, 
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "slots", "boolean", p.Slots)
 	return one(ctx, db, "r", "pgqueue.count_startable", &a, value[int64])
+}
+
+// CountStatesParams are the arguments of pgqueue.count_states, which [CountStates] describes. Nil fields are omitted, so the
+// function's defaults apply.
+type CountStatesParams struct {
+	TaskName  *string
+	Queue     *string
+	Namespace *string
+}
+
+// CountStates calls pgqueue.count_states.
+//
+// Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000
+// tasks of each kind: claimable, due later, blocked, halting, and running or not yet archived. A count that needs more is
+// marked as capped. Archived tasks are counted in full. For exact counts, use queue_stats and count_waiting.
+//
+// task_name, queue: exact matches; default any. namespace: default 'default'.
+func CountStates(ctx context.Context, db DB, p CountStatesParams) ([]StateCount, error) {
+	var a args
+	optional(&a, "task_name", "text", p.TaskName)
+	optional(&a, "queue", "text", p.Queue)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, stateCountColumns, "pgqueue.count_states", &a, stateCountTargets)
 }
 
 // CountWaitingParams are the arguments of pgqueue.count_waiting, which [CountWaiting] describes. Nil fields are omitted, so the
@@ -4244,6 +4305,7 @@ type FindTasksParams struct {
 	SequenceKey      *string
 	Workflow         *uuid.UUID
 	FailureTasks     *bool
+	Among            []uuid.UUID
 }
 
 // FindTasks calls pgqueue.find_tasks.
@@ -4260,7 +4322,8 @@ type FindTasksParams struct {
 //
 // workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call
 // reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out
-// the workflow's failure tasks and their descendants, as a cancellation should; default true.
+// the workflow's failure tasks and their descendants, as a cancellation should; default true. among: only these tasks, at most
+// 10000, which are all checked regardless of time_limit.
 //
 // discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or
 // needed a member that did not succeed: expired, superseded, replaced or member.
@@ -4300,6 +4363,7 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "workflow", "uuid", p.Workflow)
 	optional(&a, "failure_tasks", "boolean", p.FailureTasks)
+	optionalSlice(&a, "among", "uuid[]", p.Among)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
@@ -5467,6 +5531,40 @@ func ListUnhandled(ctx context.Context, db DB, p ListUnhandledParams) ([]Unhandl
 	a.add("lease_id", "uuid", p.LeaseID)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, unhandledTypeColumns, "pgqueue.list_unhandled", &a, unhandledTypeTargets)
+}
+
+// ListUpcomingParams are the arguments of pgqueue.list_upcoming, which [ListUpcoming] describes. Nil fields are omitted, so the
+// function's defaults apply.
+type ListUpcomingParams struct {
+	Queue       *string
+	FairnessKey *string
+	FutureOnly  *bool
+	MaxTasks    *int
+	AfterTime   *time.Time
+	AfterID     *uuid.UUID
+	Namespace   *string
+}
+
+// ListUpcoming calls pgqueue.list_upcoming.
+//
+// Lists READY tasks by due time and then ID, except those that wait for another task, a limit, or a paused type or fairness
+// key. Claims also consider priority and fairness. To filter a page, pass its IDs to find_tasks as among. Reads one index entry
+// per result, and two per combination of queue, priority and fairness key.
+//
+// queue: default all. fairness_key: skip the tasks that the index shows not to have this key. Delayed and retrying tasks of
+// other keys may remain. future_only: only tasks that are not due yet, at a cost that does not depend on the fairness keys;
+// default false. max_tasks: 1 to 1000, default 50. A shorter page is the last. after_time, after_id: the previous page's last
+// row. namespace: default 'default'. Errors: 22023 bad argument, 54000 over 10,000 combinations.
+func ListUpcoming(ctx context.Context, db DB, p ListUpcomingParams) ([]UpcomingTask, error) {
+	var a args
+	optional(&a, "queue", "text", p.Queue)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "future_only", "boolean", p.FutureOnly)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "after_time", "timestamptz", p.AfterTime)
+	optional(&a, "after_id", "uuid", p.AfterID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, upcomingTaskColumns, "pgqueue.list_upcoming", &a, upcomingTaskTargets)
 }
 
 // ListWaitStatesParams are the arguments of pgqueue.list_wait_states, which [ListWaitStates] describes. Nil fields are omitted,

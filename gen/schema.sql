@@ -904,6 +904,16 @@ create table pgqueue.signal_wait ( -- type
 	delay interval
 );
 
+-- The number of tasks in a state; see count_states.
+create table pgqueue.state_count ( -- type
+	-- A status, or RETRYING, SCHEDULED, BLOCKED or HALTING.
+	state text not null,
+	-- The number of tasks.
+	tasks bigint not null,
+	-- Whether counting stopped early, so that there may be more.
+	capped boolean not null
+);
+
 -- A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
 create table pgqueue.stuck_handler ( -- type
 	-- The namespace.
@@ -1133,6 +1143,14 @@ create table pgqueue.unhandled_type ( -- type
 	queue text not null,
 	-- The task type.
 	task_name text not null
+);
+
+-- A task and its due time; see list_upcoming.
+create table pgqueue.upcoming_task ( -- type
+	-- The task ID.
+	task_id uuid not null,
+	-- When the task is or was due.
+	run_after timestamptz not null
 );
 
 -- An invariant violation; see check_invariants.
@@ -1554,6 +1572,15 @@ create function pgqueue.count_startable(
 	slots boolean default null
 ) returns bigint;
 
+-- Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000 tasks of
+-- each kind: claimable, due later, blocked, halting, and running or not yet archived. A count that needs more is marked as capped. Archived
+-- tasks are counted in full. For exact counts, use queue_stats and count_waiting.
+create function pgqueue.count_states(
+	task_name text default null,
+	queue text default null,
+	namespace text default null
+) returns setof pgqueue.state_count;
+
 -- Counts the retrying, scheduled and blocked tasks of each queue that has READY tasks. find_tasks lists them. Reads every pending task, but
 -- no history. namespace: default 'default'.
 create function pgqueue.count_waiting(namespace text default null) returns setof pgqueue.waiting_count;
@@ -1950,7 +1977,8 @@ create function pgqueue.find_tasks(
 	awaited_signal text default null,
 	sequence_key text default null,
 	workflow uuid default null,
-	failure_tasks boolean default null
+	failure_tasks boolean default null,
+	among uuid[] default null
 ) returns pgqueue.task_page;
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
@@ -2249,6 +2277,19 @@ create function pgqueue.list_tasks(task_ids uuid[], namespace text default null)
 -- name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old and, while archiving waits for an old snapshot, at most
 -- 15.
 create function pgqueue.list_unhandled(lease_id uuid, namespace text default null) returns setof pgqueue.unhandled_type;
+
+-- Lists READY tasks by due time and then ID, except those that wait for another task, a limit, or a paused type or fairness key. Claims
+-- also consider priority and fairness. To filter a page, pass its IDs to find_tasks as among. Reads one index entry per result, and two per
+-- combination of queue, priority and fairness key.
+create function pgqueue.list_upcoming(
+	queue text default null,
+	fairness_key text default null,
+	future_only boolean default null,
+	max_tasks integer default null,
+	after_time timestamptz default null,
+	after_id uuid default null,
+	namespace text default null
+) returns setof pgqueue.upcoming_task;
 
 -- Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs. Together with
 -- list_waits, it tells in which order to end or retry tasks, and what that does to others. task_ids: more than 250000 IDs are deprecated,

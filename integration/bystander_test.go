@@ -89,7 +89,7 @@ var bystanderCalls = map[string][]string{
 	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
 	"count_waiting": {``}, "list_causes": {``}, "get_scope": {`'{type} run 1'`}, "group_graph": {`'{group}'`}, "run_now": {`array['{ready}']::uuid[], '1 minute'`},
 	"explain_sequence": {`'{ready}'`}, "list_halted_sequences": {``},
-	"count_blocked": {``}, "count_halted_sequences": {``}, "list_retryable": {`array['{ready}']::uuid[]`},
+	"count_blocked": {``}, "count_states": {``}, "list_upcoming": {``}, "count_halted_sequences": {``}, "list_retryable": {`array['{ready}']::uuid[]`},
 	"withdraw_release": {`{release}`}, "restore_declaration": {`'weight', '{type} released'`}, "list_declarations": {``},
 	"declaration_warnings": {`'type', '{"{type}"}', 1`}, "compare_declarations": {`'{lease}', '{"{type}": {}}'`},
 	"report_handlers":     {`'{"{type}"}', '{10}', '{1 minute}'`},

@@ -164,8 +164,18 @@ type TaskFilter struct {
 // of tasks, so a page can be short or empty. The before parameter is a cursor: pass nil for the first page, and the previous page's NextID
 // for each later page. A nil NextID marks the last page. With a Workflow, which each call reads in full, limit has no maximum.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
+	p, err := c.searchParams(filter)
+	if err != nil {
+		return TaskPage{}, err
+	}
+	p.MaxTasks, p.Before = &limit, before
+	return call(ctx, c, func(db gen.DB) (TaskPage, error) { return gen.FindTasks(ctx, db, p) })
+}
+
+func (c *Client) searchParams(filter TaskFilter) (gen.FindTasksParams, error) {
 	if c.codec.encodes() && (filter.Payload != "" || filter.PayloadContains != nil) {
-		return TaskPage{}, invalidArgument("the database cannot search payloads that a codec has encoded: search by a key or by metadata")
+		return gen.FindTasksParams{}, invalidArgument(
+			"the database cannot search payloads that a codec has encoded: search by a key or by metadata")
 	}
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
@@ -175,7 +185,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, be
 		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
 		DiscardReason: optional(string(filter.DiscardReason)),
 		AwaitedSignal: optional(filter.AwaitedSignal), SequenceKey: optional(filter.SequenceKey), Workflow: filter.Workflow,
-		MaxTasks: &limit, Before: before, Namespace: &c.namespace,
+		Namespace: &c.namespace,
 	}
 	if filter.OmitFailureTasks {
 		p.FailureTasks = new(false)
@@ -189,7 +199,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, be
 	for _, status := range filter.Statuses {
 		p.Statuses = append(p.Statuses, string(status))
 	}
-	return call(ctx, c, func(db gen.DB) (TaskPage, error) { return gen.FindTasks(ctx, db, p) })
+	return p, nil
 }
 
 // ListTasks returns a summary of each task in input order, skipping unknown IDs.

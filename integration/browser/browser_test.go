@@ -231,7 +231,7 @@ func (s *site) shows(text string) {
 func (s *site) tabTo(words string) {
 	s.t.Helper()
 	var seen []string
-	for range 40 {
+	for range 41 {
 		s.press(kb.Tab)
 		text := eval[string](s, "(e => (e.labels?.[0]?.innerText || e.innerText || e.ariaLabel || '').trim())(document.activeElement)")
 		if text == words {

@@ -181,8 +181,8 @@ func (s *survey) useReading(c control) bool {
 		// Skip the live updates button. Testing it takes seconds, and TestBrowser_Live covers it.
 	case c.Route == "anchor":
 		s.visit(c.Page)
-		eval[bool](s.site, "document.querySelector('.skip').click(), true")
-		s.await("the content has the focus", "document.activeElement.id === 'main'")
+		eval[bool](s.site, fmt.Sprintf("[...document.links].find((a) => a.href === %q).click(), true", c.URL))
+		s.await("the target has the focus", fmt.Sprintf("document.activeElement.id === %q", s.parse(c.URL).Fragment))
 	case downloads[c.Route] != "":
 		s.download(c)
 	case readChecks[c.Route] == nil:
@@ -274,6 +274,10 @@ func (s *survey) useSearches() {
 		s.showsSearch("", url.Values{field: {value}})
 		s.checkSearchLinks(url.Values{field: {value}})
 	}
+	s.visit("/tasks")
+	s.use(kind, map[string]string{"order": "due"})
+	s.lists("#found .what a", "select id from pgqueue.task where claimable order by run_after, id limit 50")
+	s.checkSearchLinks(url.Values{"status": {"READY"}})
 	id := s.text("select max(id::text) from pgqueue.task")
 	s.visit("/tasks")
 	s.use(kind, map[string]string{"workflow": id})

@@ -40,6 +40,7 @@ const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.qu
 	const form = e.form, link = e.matches("a");
 	if (!link && !form) return e.dataset.kind = "script: " + e.id, {Kind: e.dataset.kind, Route: "script", Page: location.href};
 	const url = new URL(link ? e.getAttribute("href") : form.getAttribute("action"), document.baseURI);
+	if (e.closest(".periods")) url.hash = ""; // these links load another page
 	const path = url.pathname.slice(new URL(document.baseURI).pathname.length).replace(/\/[\w-]{26,}/, "/ID") || "/";
 	const Route = url.hash ? "anchor" : (link ? "GET" : (form.getAttribute("method") ?? "get").toUpperCase()) + " " + path;
 	const sent = link ? url.searchParams : new FormData(form, e);
@@ -200,6 +201,7 @@ func (s *survey) populate() (paths []string) {
 	s.exec(s.expand(`select pgqueue.spawn_children(ID, 1, 'parts', '[{"task_name": "part"}]')`, "", s.given("running", "parent")))
 	s.exec(s.expand(`select pgqueue.copy_task(ID, '2', discard_original => true)`, "", s.given("ready", "original")))
 	s.given("ready", "paused")
+	s.exec("select pgqueue.pause_queue('old 1')") // has no waiting tasks, so it is not a finding
 	s.exec("select pgqueue.pause_queue('paused'), pgqueue.pause_tasks(task_name => 'paused'), pgqueue.pause_tasks(fairness_key => 'paused')")
 	for id := range strings.SplitSeq(s.text("select string_agg(id, ' ') from (select max(id::text) as id from pgqueue.task where name not in ('old', 'call') group by name) t"), " ") {
 		paths = append(paths, "/tasks/"+id)

@@ -27,7 +27,7 @@ func TestBrowser_Overview(t *testing.T) {
 	s.exec("select pgqueue.enqueue('resize', queue => 'images') from generate_series(1, 42)")
 	s.exec("select pgqueue.pause_queue('images')")
 	s.emulateDisplay(1280, "light")
-	s.do("set the size", chromedp.EmulateViewport(1280, 850))
+	s.do("set the size", chromedp.EmulateViewport(1280, 1040))
 	s.open("/")
 	s.shows("Needs attention")
 	s.shows("Queue images has been paused")

@@ -92,7 +92,7 @@ func TestBrowser_RetryByKeyboard(t *testing.T) {
 	s.tabTo("Tasks")
 	s.press(kb.Enter)
 	s.await("the tasks are there", "document.title === 'Tasks · pgqueue'")
-	s.tabTo("FAILED")
+	s.tabTo("FAILED\n1")
 	s.press(" ")
 	s.tabTo("Task name")
 	s.press("send_invoice" + kb.Enter)

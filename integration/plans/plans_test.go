@@ -76,6 +76,7 @@ var scans = map[string]scan{
 	"list_queues":             {12, "reads the declared types, the open leases and the counts, and samples tasks"},
 	"list_counters":           {12, "searches the pending tasks for their types"},
 	"count_blocked":           {8, "counts the blocked tasks"},
+	"count_states":            {8, "samples 2,000 tasks of each kind"},
 	"count_waiting":           {8, "counts the pending tasks"},
 	"list_fairness_keys":      {8, "counts the pending tasks"},
 	"list_errors":             {8, "groups the failed tasks"},

@@ -199,6 +199,8 @@ var arguments = map[string][]string{
 	"list_halted_sequences": {``},
 
 	"count_halted_sequences": {``},
+	"count_states":           {``},
+	"list_upcoming":          {`max_tasks => 5`, `future_only => true, max_tasks => 5`},
 	"count_blocked":          {``},
 	"list_retryable":         {`array['{failed}', '{compensated}']::uuid[]`},
 

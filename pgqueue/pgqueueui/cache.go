@@ -93,6 +93,11 @@ func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 		case <-ctx.Done():
 		}
 	}
+	return c.peek()
+}
+
+// peek returns the latest value like read, but never starts a refresh.
+func (c *cache[T]) peek() (*T, freshness) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.last, freshness{c.at, c.err}

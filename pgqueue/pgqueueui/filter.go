@@ -95,36 +95,3 @@ func timeOrAge(text string) (time.Time, error) {
 }
 
 func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
-
-// total returns the number of tasks that a search matches, according to the cached counts, or 0 if that number is unknown. The counts are
-// kept only by queue and status, so a search with any other condition gives 0.
-func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64) {
-	for name := range query {
-		if name != "status" && name != "queue" && query.Get(name) != "" {
-			return 0
-		}
-	}
-	if slices.Contains(statuses, states.Halting) {
-		return 0
-	}
-	wants := func(s pgqueue.TaskStatus) bool { return len(statuses) == 0 || slices.Contains(statuses, s) }
-	if !wants(pgqueue.Ready) && wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
-		return 0 // a blocked task can also be retrying or scheduled, so a sum could count it twice
-	}
-	for _, q := range c.Queues {
-		waiting := c.Waiting[q.Queue]
-		if wants(pgqueue.Ready) {
-			waiting = pgqueue.WaitingCount{}
-		}
-		for state, tasks := range map[pgqueue.TaskStatus]int64{
-			pgqueue.Ready: q.Ready + q.Scheduled, pgqueue.Running: q.Running, pgqueue.Successful: q.Successful, pgqueue.Failed: q.Failed,
-			pgqueue.Lost: q.Lost, pgqueue.Discarded: q.Discarded,
-			states.Retrying: waiting.Retrying, states.Scheduled: waiting.Scheduled, states.Blocked: waiting.Blocked,
-		} {
-			if wants(state) && q.Queue == cmp.Or(query.Get("queue"), q.Queue) {
-				n += tasks
-			}
-		}
-	}
-	return n
-}

@@ -18,6 +18,8 @@ type finding struct {
 	pgqueue.Finding
 
 	Offers []link
+	// ReadOnly hides the Offers.
+	ReadOnly bool
 	// Task is the task ID that Finding.Remedy mentions, and Resource is the resource key that it mentions. Either may be empty.
 	Task, Resource string
 }

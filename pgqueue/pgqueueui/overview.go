@@ -86,6 +86,10 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 		title = chosen
 	} else if userOf(r).AllowWrite {
 		err = s.dropStaleOffers(r.Context(), d.Findings)
+	} else {
+		for i := range d.Findings {
+			d.Findings[i].ReadOnly = true
+		}
 	}
 	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, err
 }

@@ -43,7 +43,12 @@ type creation struct {
 type tasksData struct {
 	Filter pgqueue.TaskFilter
 	Form   url.Values
-	// Total is the number of matches according to the cached counts, or 0 if unknown.
+	// ByDue is true if Tasks are sorted by due time. Unsorted is the reason why they are not, if the user asked for that.
+	ByDue    bool
+	Unsorted string
+	// Counts has the matches in each state, or is nil if they were not counted.
+	Counts stateCounts
+	// Total is the number of matches, or 0 if unknown.
 	Total        int64
 	Age          string
 	Queues       []string
@@ -73,6 +78,9 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		parsed, err := taskID(id)
 		return view{location: "tasks/" + parsed.String()}, err
 	}
+	if query.Get("order") == "due" && !query.Has("status") {
+		query.Set("status", string(pgqueue.Ready)) // also keeps bulk actions from reaching finished tasks
+	}
 	data := tasksData{Form: r.URL.Query(), Age: query.Get("created")}
 	var err error
 	if data.Filter, err = s.allowedFilter(query); err != nil {
@@ -80,51 +88,42 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	}
 	search := searchOf(query)
 	data.All, data.Export, data.Actions = bulkLinks(search, data.Filter), "export?"+search.Encode(), actionsFor(data.Filter.Statuses...)
-	var before *pgqueue.TaskID
-	if text := query.Get("before"); text != "" {
-		id, err := taskID(text)
-		if err != nil {
-			return view{}, err
-		}
-		before = &id
-	}
-	page, err := s.client.FindTasks(r.Context(), data.Filter, perPage, before)
+	page, err := s.findPage(r.Context(), &data, query)
 	if err != nil {
 		return view{}, err
 	}
-	if data.Tasks, err = s.client.ListTasks(r.Context(), page.TaskIDs); err != nil {
+	if data.Tasks, err = s.client.ListTasks(r.Context(), page.ids); err != nil {
 		return view{}, err
 	}
-	data.setContinuation(query, page.NextID)
-	// If the counts could not be read, render the list without them. The overview page reports the error.
-	counted, fresh := s.counts.read(r.Context())
-	if counted != nil {
-		data.Total = counted.total(data.Form, data.Filter.Statuses)
-		for _, q := range counted.Queues {
-			data.Queues = append(data.Queues, q.Queue)
-		}
+	data.setContinuation(query, page)
+	data.Queues = s.knownQueues(data.Tasks)
+	var fresh freshness
+	if r.Header.Get("Hx-Request") == "" { // htmx only appends the rows
+		fresh = s.countMatches(r.Context(), &data, search)
 	}
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
 // setContinuation adds the number of tasks in d.Tasks to the counts from earlier requests, and stores the totals in d.Found and d.Shown. If
-// next is not nil, it also sets d.NextURL, which continues the search from that task ID.
+// the page is not the last, it also sets d.NextURL, which continues the search in the same order.
 //
-// Each FindTasks call scans a bounded number of tasks, so it may return less than a full page. The browser then requests d.NextURL
+// Each request scans a bounded number of tasks, so it may return less than a full page. The browser then requests d.NextURL
 // automatically until the page is full, at most maxAutoContinues times. The URL always has the parameter "shown". For an automatic request,
 // it also has "found" and "looks", the number of automatic requests so far.
-func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
+func (d *tasksData) setContinuation(query url.Values, page resultPage) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	autoContinues, _ := strconv.Atoi(query.Get("looks"))
 	shown, _ := strconv.Atoi(query.Get("shown"))
 	d.Found, d.Shown = found+len(d.Tasks), shown+len(d.Tasks)
-	if next == nil {
+	if page.cursor == "" {
 		return
 	}
-	seconds, nanoseconds := next.Time().UnixTime()
-	d.SearchedTo = time.Unix(seconds, nanoseconds)
+	d.SearchedTo = page.searchedTo
 	d.AutoContinue = d.Found < perPage && autoContinues < maxAutoContinues
-	query.Set("before", next.String())
+	if !d.ByDue {
+		query.Del("order")
+	}
+	query.Set(page.parameter, page.cursor)
 	query.Set("shown", strconv.Itoa(d.Shown))
 	query.Del("found")
 	query.Del("looks")

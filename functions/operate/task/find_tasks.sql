@@ -24,7 +24,8 @@ create or replace function pgqueue.find_tasks(
 	awaited_signal text default null,
 	sequence_key text default null,
 	workflow uuid default null,
-	failure_tasks boolean default null)
+	failure_tasks boolean default null,
+	among uuid[] default null)
 returns pgqueue.task_page
 language plpgsql
 stable
@@ -66,7 +67,8 @@ declare
 	v_key record;
 	v_lock_keys uuid[];
 	v_bare_key constant text := replace(find_tasks.active_key, E'\\', '');
-	v_workflow uuid[];
+	-- The only tasks that can match, or null to scan the tables.
+	v_among uuid[];
 	v_candidates uuid[];
 	v_live uuid[];
 	v_history uuid[];
@@ -77,6 +79,8 @@ declare
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	elsif cardinality(find_tasks.among) > 10000 then
+		raise exception using errcode = '22023', message = 'among must have at most 10000 IDs';
 	elsif find_tasks.discard_reason is not null then
 		v_statuses := array(select s from unnest(v_statuses) s where s in ('DISCARDED', 'HALTING'));
 	end if;
@@ -88,8 +92,11 @@ begin
 		v_lock_keys := v_key.hashes;
 	end if;
 	if find_tasks.workflow is not null then
-		v_workflow := pgqueue._workflow_tasks(v_namespace, find_tasks.workflow, find_tasks.failure_tasks is not false);
-	elsif v_statuses <> '{HALTING}' then
+		v_among := coalesce(pgqueue._workflow_tasks(v_namespace, find_tasks.workflow, find_tasks.failure_tasks is not false), '{}');
+	end if;
+	if find_tasks.among is not null then
+		v_among := array(select unnest(find_tasks.among) intersect select unnest(coalesce(v_among, find_tasks.among)));
+	elsif v_among is null and v_statuses <> '{HALTING}' then
 		v_candidates := pgqueue._history_candidates(v_namespace,
 			v_statuses || case when 'HALTING' = any (v_statuses) then array['FAILED', 'LOST', 'DISCARDED'] end,
 			find_tasks.task_name, find_tasks.queue, find_tasks.active_key, v_lock_keys);
@@ -98,8 +105,8 @@ begin
 		if 'HALTING' = any (v_statuses) then
 			v_halting := pgqueue._halting_tasks(v_namespace, {{ template "search step" }}, v_from, v_before);
 		end if;
-		if find_tasks.workflow is not null then
-			v_live := array(select i from unnest(v_workflow) i where i < v_before);
+		if v_among is not null then
+			v_live := array(select i from unnest(v_among) i where i < v_before);
 			v_history := v_live;
 			v_page.next_id := null;
 		elsif v_statuses = '{HALTING}' then
@@ -186,7 +193,7 @@ begin
 			v_page.next_id := v_page.task_ids[v_max];
 			return v_page;
 		end if;
-		exit when v_page.next_id is null or v_workflow is null and pgqueue._now() > v_now + v_limit;
+		exit when v_page.next_id is null or v_among is null and pgqueue._now() > v_now + v_limit;
 		v_before := v_page.next_id;
 	end loop;
 	return v_page;
@@ -195,7 +202,7 @@ $$;
 comment on function pgqueue.find_tasks is
 'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. active_key may be a derived key, or either spelling of a template''s. With it, task_name also matches the types that share its keys (see share_keys). explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
-workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out the workflow''s failure tasks and their descendants, as a cancellation should; default true.
+workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out the workflow''s failure tasks and their descendants, as a cancellation should; default true. among: only these tasks, at most 10000, which are all checked regardless of time_limit.
 discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST or replaced by a copy, or needed a member that did not succeed: expired, superseded, replaced or member.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
 payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text, unless a codec has encoded it. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.

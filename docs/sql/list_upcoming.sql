@@ -1,0 +1,3 @@
+select pgqueue.enqueue('send_invoice', delay => '1 hour');
+-- example
+select * from pgqueue.list_upcoming(future_only => true);

@@ -1,0 +1,97 @@
+{{- $columns := `t.id, t.queue, t.name, t.status, t.attempt + coalesce(t.earlier_failures, 0) as attempt, t.run_after,
+			pgqueue._blocked_by(t.claimable, t.waits_for) as waits_for, t.suspended_in = t.lease_number as suspended` -}}
+{{- $selected := `t.queue = coalesce(count_states.queue, t.queue) and t.name = coalesce(count_states.task_name, t.name)` -}}
+create or replace function pgqueue.count_states(
+	task_name text default null,
+	queue text default null,
+	namespace text default null)
+returns setof pgqueue.state_count
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('count_states', count_states.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_max constant integer := 2000;
+	v_halting constant uuid[] := pgqueue._halting_tasks(v_namespace, v_max);
+	v_queues text[];
+	v_priorities integer[];
+	v_lanes text[];
+begin
+	select l.queues, l.priorities, l.lanes into v_queues, v_priorities, v_lanes
+	from pgqueue._claimable_lanes(v_namespace, count_states.queue,
+		array[{{ template "timer lane" }}, {{ template "unkeyed lane" }}], v_max) l;
+	-- No index has the status. So sample each partial index of task_live, which keeps a backlog in one state from hiding the others. A
+	-- count is exact if the samples that cover its state are complete.
+	return query
+	with sample as materialized (
+		(select 'claimable' as source, s.*
+		from (select distinct q.name from unnest(v_queues) q (name) order by q.name) q
+		cross join lateral (
+			select {{ $columns }}
+			from pgqueue.task_live t where t.namespace = v_namespace and t.claimable and t.queue = q.name
+			order by t.priority desc, t.lane, t.run_after, t.id limit v_max
+		) s
+		limit v_max)
+		union all
+		(select 'future', s.*
+		from unnest(v_queues, v_priorities, v_lanes) l (queue, priority, lane)
+		cross join lateral (
+			select {{ $columns }}
+			from pgqueue.task_live t
+			where t.namespace = v_namespace and t.claimable and t.queue = l.queue and t.priority = l.priority and t.lane = l.lane
+				and t.run_after > v_now
+			order by t.run_after, t.id limit v_max
+		) s
+		limit v_max)
+		union all
+		(select 'waiting', {{ $columns }}
+		from pgqueue.task_live t where t.namespace = v_namespace and t.waits_for is not null order by t.waits_for limit v_max)
+		union all
+		(select 'leased', {{ $columns }}
+		from pgqueue.task_live t where t.namespace = v_namespace and t.lease_id is not null order by t.lease_id desc limit v_max)
+	), incomplete as materialized (
+		select s.source from sample s group by s.source having count(*) = v_max
+		union all
+		select s.source from unnest(array['claimable', 'future']) s (source) where cardinality(v_lanes) = v_max
+	), live as materialized (
+		select distinct on (t.id) t.* from sample t where {{ $selected }} order by t.id
+	), archived as materialized (
+		select t.status, t.tasks from pgqueue._archived t where t.namespace = v_namespace and {{ $selected }}
+	)
+	select s.state,
+		(select count(*) from live t
+			where pgqueue._in_states(s.states, t.status, t.attempt, t.run_after, t.waits_for, t.suspended, v_now))
+			+ (select coalesce(sum(a.tasks), 0)::bigint from archived a where a.status::text = s.state),
+		exists (select from incomplete i where i.source = any (s.sources))
+	from (
+		select v.*, array[v.state] as states
+		from (values
+			(1, 'READY', '{claimable,waiting}'::text[]), (2, 'RUNNING', '{leased}'), (3, 'SUCCESSFUL', '{leased}'),
+			(4, 'FAILED', '{leased}'), (5, 'LOST', '{leased}'), (6, 'DISCARDED', '{leased}'), (7, 'RETRYING', '{claimable,waiting}'),
+			(8, 'SCHEDULED', '{future,waiting}'), (9, 'BLOCKED', '{future,waiting}')
+		) v (ordinal, state, sources)
+		offset 0
+	) s
+	order by s.ordinal;
+	return query
+	select 'HALTING', count(*), cardinality(v_halting) = v_max
+	from unnest(v_halting) h (id)
+	cross join lateral (
+		select o.queue, o.name from pgqueue.task o where o.namespace = v_namespace and o.id between h.id and h.id order by o.id limit 1
+	) t
+	where {{ $selected }};
+end
+$$;
+comment on function pgqueue.count_states is
+'Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000 tasks of each kind: claimable, due later, blocked, halting, and running or not yet archived. A count that needs more is marked as capped. Archived tasks are counted in full. For exact counts, use queue_stats and count_waiting.
+task_name, queue: exact matches; default any. namespace: default ''default''.';

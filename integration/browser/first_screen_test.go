@@ -1,0 +1,59 @@
+package browser
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// onScreen returns JavaScript that tests whether a selector matches elements, and all are within the window.
+func onScreen(selector string) string {
+	return fmt.Sprintf(`((all) => all.length && all.every((r) => r.height && r.top >= 0 && r.bottom <= innerHeight && r.right <= innerWidth))(
+		[...document.querySelectorAll(%q)].map((e) => e.getBoundingClientRect()))`, selector)
+}
+
+// However many warnings there are, the first screen has each kind of them, the counts and the first queues.
+func TestBrowser_FirstScreen(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.halt(30)
+	s.given("stuck", "hung")
+	s.given("ready", "images")
+	s.exec("select pgqueue.enqueue('sync', queue => 'region-' || i, run_after => now() - interval '1 hour') from generate_series(1, 9) i")
+	s.exec("select pgqueue.pause_queue('images'), pgqueue.pause_tasks(fairness_key => 'tenant:' || i) from generate_series(1, 12) i")
+	s.do("set the size", chromedp.EmulateViewport(1366, 768))
+	s.open("/")
+	s.loaded()
+	s.expect("the first screen is complete", onScreen(".alerts li, .figures, #queues tbody tr:nth-child(-n+8)"))
+	s.wantTrue("each finding is in the group of its kind", fmt.Sprintf(`select (count(distinct check_name), count(*)) = (%s)
+		from pgqueue.diagnose() where severity in ('WARNING', 'CRITICAL')`,
+		eval[string](s, "['.findings', '.findings li'].map((q) => document.querySelectorAll(q).length).join()")))
+
+	s.click("#alert-waiting_tasks")
+	s.await("the link leads to its group", onScreen("#check-waiting_tasks"))
+	s.click("#more-waiting_tasks > summary")
+	s.given("ready", "late")
+	s.await("an update keeps the group open, with every button",
+		"[...document.querySelectorAll('#check-waiting_tasks .button')].filter((b) => b.checkVisibility()).length === 10")
+	s.emulateDisplay(390, "dark")
+	s.expect("it fits a phone", "document.documentElement.scrollWidth <= document.documentElement.clientWidth")
+	s.clickThrough("#more-waiting_tasks .button")
+	s.await("it asks for confirmation", "document.querySelector('.sure')")
+	s.checkConsoleEmpty()
+}
+
+func TestBrowser_DueOrder(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.given("ready", "now")
+	s.exec(`select pgqueue.enqueue('remind', queue => 'q' || i % 2, priority => i % 3, fairness_key => 't' || nullif(i % 5, 0),
+		delay => (1 + i * 37 % 70) * interval '1 hour') from generate_series(1, 70) i`)
+	s.emulateDisplay(1366, "dark")
+	s.open("/tasks")
+	s.showsValue("select 'READY 71 RUNNING 0'")
+	s.submit(".search button", map[string]string{"status": "SCHEDULED", "order": "due"})
+	s.showsValue("select 'SCHEDULED 70'")
+	s.click("#further a")
+	s.shows("End of results")
+	s.lists("#found .what a", "select id from pgqueue.task where name = 'remind' order by run_after")
+	s.checkConsoleEmpty()
+}

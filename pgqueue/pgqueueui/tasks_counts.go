@@ -1,0 +1,102 @@
+package pgqueueui
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/ops/states"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// stateCounts has the number of tasks by state.
+type stateCounts map[string]pgqueue.StateCount
+
+// Of returns the count of a state as text.
+func (c stateCounts) Of(state pgqueue.TaskStatus) string {
+	count := c[string(state)]
+	if count.Capped {
+		return number(count.Tasks) + "+"
+	}
+	return number(count.Tasks)
+}
+
+// Capped reports whether any count is only a lower bound.
+func (c stateCounts) Capped() bool {
+	return slices.ContainsFunc(states.All, func(s pgqueue.TaskStatus) bool { return c[string(s)].Capped })
+}
+
+// total returns the number of tasks that are in any of the selected states, and whether the counts determine it.
+func (c stateCounts) total(selected []pgqueue.TaskStatus) (n int64, known bool) {
+	wants := func(s pgqueue.TaskStatus) bool {
+		if s != pgqueue.Ready && states.Within(s, pgqueue.Ready) {
+			return slices.Contains(selected, s) && !slices.Contains(selected, pgqueue.Ready)
+		}
+		return slices.Contains(selected, s) || len(selected) == 0 && s != states.Halting
+	}
+	if wants(states.Halting) && len(selected) > 1 || wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
+		return 0, false // a task can be in two of these states
+	}
+	for _, state := range states.All {
+		if count, counted := c[string(state)]; wants(state) {
+			if !counted || count.Capped {
+				return 0, false
+			}
+			n += count.Tasks
+		}
+	}
+	return n, true
+}
+
+// byState sums the counts of a queue, or of all queues for "".
+func (c *counts) byState(queue string) stateCounts {
+	sums := stateCounts{}
+	for _, q := range c.Queues {
+		if queue != "" && q.Queue != queue {
+			continue
+		}
+		waiting := c.Waiting[q.Queue]
+		for state, tasks := range map[pgqueue.TaskStatus]int64{
+			pgqueue.Ready: q.Ready + q.Scheduled, pgqueue.Running: q.Running, pgqueue.Successful: q.Successful, pgqueue.Failed: q.Failed,
+			pgqueue.Lost: q.Lost, pgqueue.Discarded: q.Discarded,
+			states.Retrying: waiting.Retrying, states.Scheduled: waiting.Scheduled, states.Blocked: waiting.Blocked,
+		} {
+			sums[string(state)] = pgqueue.StateCount{Tasks: sums[string(state)].Tasks + tasks}
+		}
+	}
+	return sums
+}
+
+// countMatches sets d.Counts and d.Total, unless the search has a filter that counts cannot apply. If the total is capped, it takes the
+// one that the overview has cached. It does not refresh that, which would read every pending task.
+func (s *Handler) countMatches(ctx context.Context, d *tasksData, search url.Values) freshness {
+	for name := range search {
+		if name != "status" && name != "queue" && name != "name" {
+			return freshness{}
+		}
+	}
+	fresh := freshness{At: time.Now()}
+	d.Counts, fresh.Err = s.client.CountStates(ctx, d.Filter.TaskName, d.Filter.Queue)
+	var known bool
+	d.Total, known = d.Counts.total(d.Filter.Statuses)
+	if cached, age := s.counts.peek(); !known && cached != nil && d.Filter.TaskName == "" {
+		d.Total, _ = cached.byState(d.Filter.Queue).total(d.Filter.Statuses)
+		fresh.At = age.At
+	}
+	return fresh
+}
+
+// knownQueues returns the queues to suggest: those of the listed tasks, and those that the overview has cached.
+func (s *Handler) knownQueues(listed []pgqueue.TaskSummary) (names []string) {
+	for _, t := range listed {
+		names = append(names, t.Queue)
+	}
+	if cached, _ := s.counts.peek(); cached != nil {
+		for _, q := range cached.Queues {
+			names = append(names, q.Queue)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
