@@ -62,14 +62,10 @@ func readDocument(t *testing.T, path string) document {
 			d.blocks = append(d.blocks, block{line: line, text: string(n.Lines().Value(source))})
 		case *ast.HTMLBlock:
 			comment := string(n.Lines().Value(source))
-			if marker := strings.TrimSpace(comment); marker == emptyDatabase || marker == restNeedsCI {
+			if marker := strings.TrimSpace(comment); marker == emptyDatabase || marker == restNeedsCI || marker == needsDatabase {
 				d.blocks = append(d.blocks, block{line: line, mark: marker})
 			} else if hidden, found := strings.CutPrefix(comment, setupCommentPrefix); found {
 				d.blocks = append(d.blocks, block{line: line + 1, language: "sql", text: hidden})
-			}
-		case *ast.Paragraph, *ast.TextBlock:
-			if words := strings.Fields(string(n.Lines().Value(source))); strings.Contains(strings.Join(words, " "), needsDatabase) {
-				d.blocks = append(d.blocks, block{line: line, mark: needsDatabase})
 			}
 		case *ast.Heading:
 			d.anchors[anchor(string(n.Lines().Value(source)))] = true
