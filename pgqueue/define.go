@@ -156,6 +156,8 @@ func typeArguments(p gen.DeclareTaskParams) map[string]any {
 //
 // Register also declares the type named by OnFailure. If OnFailure is nil, a failure task that was declared earlier is kept; see
 // [NoFailureTask].
+//
+// Like an enqueue, Register warns of a window below 1 ms, and of fields that JSON drops from a type with [TaskOptions.UniquePayload].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
 		if next := t.failureType(); next != nil {

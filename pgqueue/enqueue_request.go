@@ -12,6 +12,9 @@ import (
 
 // Request describes an enqueue without a [TaskType]. A field with the zero value uses the default that is declared in the database for
 // TaskName, or else the built-in default.
+//
+// Unlike in a TaskType, a Window below 1 ms is [ErrInvalidWindow], and an empty key means none. To have an empty key rejected, declare
+// the type with [Client.Register].
 type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
@@ -234,6 +237,9 @@ type TaskOptions[T any] struct {
 	// UniquePayload derives the active key from the task name, queue and payload. It cannot be combined with UniqueWhileActive. If it is
 	// set, an enqueue rejects arguments that contain invalid UTF-8. JSON encoding replaces all invalid bytes with U+FFFD, so different
 	// arguments could otherwise get the same key. The client warns if JSON drops a field of T that is not tagged `json:"-"`.
+	//
+	// JSON drops a field, at any depth, that is unexported, shares its name with an embedded field, or is next to an embedded marshaler
+	// such as time.Time. Types with their own MarshalJSON, and values in fields of an interface type, are not checked.
 	UniquePayload bool
 	// UniqueRequest returns the window key, an idempotency key. For the duration Window after the first request is accepted, repeating that
 	// request returns the same task, and a different request with that key fails with ErrConflict. Window is rounded to milliseconds, with

@@ -41,6 +41,16 @@ var (
 	// transaction cannot see the change. Nothing was written. Retry the transaction.
 	ErrRace = errors.New("unique enqueue race")
 	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument is invalid.
+	//
+	// The client also returns it for these options and arguments:
+	//   - WithGroup on a schedule, or on a member of EnqueueGroup. Put it on the group's last task instead.
+	//   - Different groups in one batch or graph. Make one call per group, in one transaction.
+	//   - WithNoWait on an item of a batch or graph. Set NoWait in BatchOptions or GraphOptions.
+	//   - A Namespace in an options struct that is not the client's, except in Diagnose. Use a client with that Config.Namespace.
+	//   - After in the options of PreviewPrune. Leave it out.
+	//   - An argument struct with only unexported fields, which encodes as {}, unless the type's key functions read it. Export the fields,
+	//     or implement json.Marshaler.
+	//   - A string with invalid UTF-8 under UniquePayload. Use []byte.
 	ErrInvalidArgument = errors.New("invalid argument")
 	// ErrStandby (25006): the server is a standby, or the server or the transaction is read-only. Error.Message has the server's reason.
 	ErrStandby = errors.New("pgqueue: the server is a standby in recovery; connect to the primary")

@@ -316,6 +316,13 @@ type registration struct {
 // The handler's context is cancelled on timeout, task cancellation, lease loss or the end of the shutdown grace
 // period; context.Cause reports which. An error or panic fails the attempt. See also [Snooze], [Discard] and
 // [RetryAfter].
+//
+// A panic or runtime.Goexit in the handler, in Handle middleware or in a JSON marshaller fails the attempt, and stores the stack. An
+// error whose methods panic, such as a typed nil, fails it too. A panic in the Claimed, Written or Stuck callback of a [Middleware] is
+// only logged.
+//
+// Go cannot recover from a panic in a goroutine that the handler starts, a stack overflow, concurrent map writes or running out of
+// memory. Panics in your slog.Handler or in pgx hooks and tracers are not recovered either.
 func Handle[T any](w *Worker, t *TaskType[T], f func(ctx context.Context, task *Task[T]) error) {
 	w.handle(t.name, registration{run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue), definition: t})
 }

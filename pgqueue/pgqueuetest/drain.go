@@ -26,10 +26,12 @@ type DrainOptions struct {
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int
 	// AllowPanics keeps a handler's panic from failing the test.
+	// The panic is returned as an outcome instead.
 	AllowPanics bool
 	// TimeOutSignals makes waits for signals time out, and implies Delayed. Otherwise those tasks keep waiting.
 	TimeOutSignals bool
 	// TimeOutChildren makes waits for children time out once nothing else is left to run, and implies Delayed.
+	// A task with several open waits has them all timed out together.
 	TimeOutChildren bool
 }
 
