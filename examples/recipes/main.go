@@ -1,4 +1,4 @@
-// Recipes runs the code of docs/guide/recipes.md.
+// Recipes runs the code of docs/guide/recipes.md. It needs the tables of schema.sql.
 //
 //	recipes work [--slow]   run a worker for all recipes
 //	recipes NAME            enqueue the tasks of one recipe, and wait until no task is pending
@@ -84,13 +84,21 @@ func connect(ctx context.Context, config pgqueue.Config) error {
 }
 
 func work(ctx context.Context) error {
+	worker, err := newWorker(ctx)
+	if err != nil {
+		return err
+	}
+	return worker.Run(ctx)
+}
+
+func newWorker(ctx context.Context) (*pgqueue.Worker, error) {
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 10})
 	for _, r := range recipes {
 		if err := r.setUp(ctx, worker); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return worker.Run(ctx)
+	return worker, nil
 }
 
 // slowly is a middleware that sleeps for a second before and after each handler. This leaves time to kill the worker before the handler
