@@ -134,7 +134,7 @@ func (l *ledger) checkWaitReasons() {
 	l.reached.when(cycle, "cycle")
 }
 
-// mayMissOutcome reports whether the outcome of e may be unknown to a group that e is a member of. docs/guide/groups.md describes this
+// mayMissOutcome reports whether the outcome of e may be unknown to a group that e is a member of. G6 describes this
 // limitation, which has two cases here. In the first, a prune above READ COMMITTED deletes e without seeing that e joined the group after
 // the prune's snapshot. In the second, on_duplicate LATEST supersedes a member with a newer task, and the newer task is deleted before the
 // enqueue that adds the member commits.
