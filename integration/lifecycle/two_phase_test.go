@@ -35,7 +35,8 @@ func TestI9_PreparedOutcomes(t *testing.T) {
 		"close_lease(LEASE, NS)",
 		"enqueue_unique('later', '2', active_key => 'k', on_duplicate => 'LATEST', NS)",
 	} {
-		t.Run(call[:strings.Index(call, "(")], func(t *testing.T) {
+		function, _, _ := strings.Cut(call, "(")
+		t.Run(function, func(t *testing.T) {
 			e := NewEnv(t)
 			lease := e.Lease(t, time.Hour)
 			Exec(t, e.Pool, "select pgqueue.enqueue('now', namespace => $1)", e.NS)
