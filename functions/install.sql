@@ -95,6 +95,7 @@ $$;
 {{ template "base/role/_require_producer.sql" . }}
 {{ template "base/role/list_namespaces.sql" . }}
 {{ template "base/role/_revoke_public.sql" . }}
+{{ template "base/role/_grant_types.sql" . }}
 {{ template "base/role/_apply_grants.sql" . }}
 {{ template "base/role/_grant.sql" . }}
 {{ template "base/role/grant_producer.sql" . }}

@@ -66,6 +66,7 @@ begin
 	loop
 		execute v_statement;
 	end loop;
+	perform pgqueue._grant_types(p_role_name);
 	return v_roles;
 end
 $$;

@@ -11,6 +11,7 @@ set jit = off
 as $$
 declare
 	v_namespace text;
+	v_type regtype;
 	v_deleted integer;
 	v_revoked integer := 0;
 begin
@@ -29,6 +30,14 @@ begin
 	if exists (select from pg_roles r where r.rolname = revoke_grants.role_name) then
 		execute format('revoke all on all routines in schema pgqueue from %I', revoke_grants.role_name);
 		execute format('revoke all on all tables in schema pgqueue from %I', revoke_grants.role_name);
+		for v_type in
+			select t.oid
+			from pg_type t
+			where t.typnamespace = 'pgqueue'::regnamespace and exists (
+				select from aclexplode(t.typacl) a where a.grantee = (select to_regrole(quote_ident(revoke_grants.role_name))))
+		loop
+			execute format('revoke all on type %s from %I cascade', v_type, revoke_grants.role_name);
+		end loop;
 		execute format('revoke all on schema pgqueue from %I', revoke_grants.role_name);
 	end if;
 	perform pgqueue._apply_grants(revoke_grants.role_name);
