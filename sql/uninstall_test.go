@@ -96,3 +96,33 @@ func TestUninstallLoopback(t *testing.T) {
 		t.Errorf("by a superuser: left is %q, %v", left, err)
 	}
 }
+
+// Uninstall and its script name the functions and triggers that will fail, but go ahead, because they work again after an install.
+func TestUninstallNamesCallers(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newMigratedDatabase(t)
+	conn := s.connect(t)
+	execute(t, conn, `create schema app; create table app.orders (id int);
+		create function app."Send it"() returns void language plpgsql as $$ begin perform "pgqueue".ENQUEUE('send'); end $$;
+		create function app.on_order() returns trigger language plpgsql as $$ begin perform app."Send it"(); return null; end $$;
+		create trigger invoice after insert on app.orders execute function app.on_order();
+		create function app.tally() returns bigint language sql set search_path = pgqueue as 'select count(*) from task_view';
+		create function app.unrelated() returns text language sql as $$ select current_setting('pgqueue.notify') || 'my_pgqueue.enqueue' $$`)
+	want := []string{
+		`function app."Send it"() uses schema pgqueue and fails without it`,
+		"function app.on_order() uses schema pgqueue and fails without it; it is run by trigger invoice on table app.orders",
+		"function app.tally() uses schema pgqueue and fails without it",
+	}
+	execute(t, conn, "begin; set local search_path = app")
+	var notes []string
+	_, err := Uninstall(t.Context(), conn, func(text string) { notes = append(notes, text) })
+	if slices.Sort(notes); err != nil || !slices.Equal(notes, want) {
+		t.Errorf("got %q, %v, want %q", notes, err, want)
+	}
+	wantResult(t, conn, "select current_setting('search_path')", "app")
+	execute(t, conn, "rollback")
+	if _, stderr, err := s.run(t, must(t)(UninstallScript()), "psql", "-Xq", "-v", "ON_ERROR_STOP=1"); err != nil || !strings.Contains(stderr, want[1]) {
+		t.Errorf("the script: %v\n%s", err, stderr)
+	}
+}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
@@ -20,7 +21,10 @@ installed by the CLI, with psql or as an extension. It shows a task count and
 asks for confirmation. Roles are not removed.
 
 It fails if other objects, such as your own views, depend on the schema. If the
-queue is in use, it reports the blocking sessions and retries until Ctrl-C.`,
+queue is in use, it reports the blocking sessions and retries until Ctrl-C.
+
+It names your functions that use the schema, and their triggers. They are kept,
+and fail until the schema is installed again.`,
 		Example: `  pgqueue uninstall
   pgqueue uninstall --yes`,
 		Args: cobra.NoArgs,
@@ -30,7 +34,7 @@ queue is in use, it reports the blocking sessions and retries until Ctrl-C.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only count the tasks")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only count the tasks and name your affected objects")
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "yes")
 	return cmd
@@ -40,6 +44,18 @@ func (a *app) uninstall(ctx context.Context, conn *pgx.Conn, dryRun, yes bool) e
 	found, installed, err := sql.LookInside(ctx, conn)
 	if err != nil {
 		return err
+	}
+	warnings, err := sql.UninstallWarnings(ctx, conn)
+	if err != nil {
+		return err
+	}
+	for _, warning := range warnings {
+		a.note(warning)
+	}
+	noteIfNew := func(text string) {
+		if !slices.Contains(warnings, text) {
+			a.note(text)
+		}
 	}
 	database := conn.Config().Database
 	contents := fmt.Sprintf("%s (%d pending, %d of them running)", plural(found.Tasks, "task"), found.Pending, found.Running)
@@ -54,7 +70,7 @@ func (a *app) uninstall(ctx context.Context, conn *pgx.Conn, dryRun, yes bool) e
 	}
 	left := []string{}
 	if remove {
-		if left, err = sql.Uninstall(ctx, conn, a.note); err != nil {
+		if left, err = sql.Uninstall(ctx, conn, noteIfNew); err != nil {
 			return err
 		}
 	}
@@ -62,6 +78,7 @@ func (a *app) uninstall(ctx context.Context, conn *pgx.Conn, dryRun, yes bool) e
 	case a.json:
 		return a.printJSON(map[string]any{
 			"installed": installed, "removed": remove, "tasks": found.Tasks, "pending": found.Pending, "running": found.Running, "left": left,
+			"warnings": warnings,
 		})
 	case !installed:
 		a.printf("there is no schema pgqueue in database %s\n", database)

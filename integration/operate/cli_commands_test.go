@@ -187,6 +187,12 @@ func cliUninstall(t *testing.T, bin string) {
 		}
 	}
 	reader := ConnectPlain(t, e.DB.URL())
+	Exec(t, reader, "create function public.send() returns void language plpgsql as $$ begin perform pgqueue.enqueue('t'); end $$")
+	const warning = "function public.send() uses schema pgqueue"
+	preview := s.Start(t, "", "uninstall", "--dry-run", "--json")
+	if code := preview.Wait(t); code != 0 || !strings.Contains(preview.Stdout.String(), `"warnings":["`+warning) {
+		t.Errorf("uninstall --dry-run: exit code %d, output %q", code, &preview.Stdout)
+	}
 	Exec(t, reader, "begin")
 	Exec(t, reader, "select from pgqueue.task")
 	p := s.Start(t, "", "uninstall", "--yes")
@@ -194,6 +200,9 @@ func cliUninstall(t *testing.T, bin string) {
 	Exec(t, reader, "commit")
 	if code := p.Wait(t); code != 0 || !strings.HasPrefix(p.Stdout.String(), "removed schema pgqueue from database ") {
 		t.Errorf("uninstall --yes: exit code %d, output %q, %s", code, &p.Stdout, &p.Stderr)
+	}
+	if strings.Count(p.Stderr.String(), warning) != 1 {
+		t.Errorf("uninstall --yes does not name the function once: %s", &p.Stderr)
 	}
 	if out := s.Run(t, "", "uninstall", "--yes", "--json"); !strings.Contains(out, `"installed":false`) {
 		t.Errorf("uninstall of nothing prints %q", out)
