@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -120,4 +121,19 @@ func TestMigrateNamesTheFailingLine(t *testing.T) {
 	}
 	wantResult(t, conn, "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()", "0")
 	wantResult(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
+}
+
+// The tern CLI evaluates its configuration as a template, with the functions that code packages have, before it connects.
+func TestTernInTheSourcesNamesTheCommand(t *testing.T) {
+	config, err := os.ReadFile("tern.conf")
+	if err != nil {
+		t.Fatal(err)
+	}
+	code, err := migrate.LoadCodePackage(fstest.MapFS{"install.sql": {Data: config}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := code.Eval(nil); err == nil || !strings.Contains(err.Error(), "pgqueue sql --tern DIR") {
+		t.Errorf("got %v, want an error that names the command", err)
+	}
 }
