@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -66,13 +67,17 @@ func afterSteps(loaded []migration) []afterStep {
 	return steps
 }
 
-// runAfterStep builds the step's index or runs its repair, and then drops s.Function to record that the step has finished. It does nothing
-// if that function is already gone.
-func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
-	pending, err := m.hasFunction(ctx, s.Function)
-	if err != nil || !pending {
-		return err
+// stepNames lists steps by the names of their files.
+func stepNames(steps []afterStep) string {
+	names := make([]string, len(steps))
+	for i, s := range steps {
+		names[i] = strings.TrimPrefix(s.Function, "_after_")
 	}
+	return strings.Join(names, ", ")
+}
+
+// runAfterStep builds the step's index or runs its repair, and then drops s.Function to record that the step has finished.
+func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 	if err := checkOwner(ctx, m.conn); err != nil {
 		return err
 	}

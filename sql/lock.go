@@ -32,17 +32,21 @@ type locker interface {
 	unlock(ctx context.Context) error
 }
 
+// isPooled detects a connection pooler: the process ID that it sends to its clients on connecting differs from the backend's.
+func isPooled(ctx context.Context, conn *pgx.Conn) (bool, error) {
+	var pid uint32
+	if err := conn.QueryRow(ctx, "select pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
+		return false, fmt.Errorf("check the connection: %w", err)
+	}
+	return pid != conn.PgConn().PID(), nil
+}
+
 // lock waits for the advisory lock that excludes other migrators, and returns a function that releases it. It polls, because a statement
 // that waits for the lock holds a snapshot. A "create index concurrently" by the lock's holder would wait for that snapshot, and the two
 // would deadlock.
-func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock func() error, err error) {
-	// Detect a connection pooler: the process ID that it sends to its clients on connecting differs from the backend's.
-	var pid uint32
-	if err := conn.QueryRow(ctx, "select pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
-		return nil, fmt.Errorf("check the connection: %w", err)
-	}
+func lock(ctx context.Context, conn *pgx.Conn, pooled bool, notify func(text string)) (unlock func() error, err error) {
 	var l locker = sessionLock{conn}
-	if pid != conn.PgConn().PID() {
+	if pooled {
 		l = &pooledLock{work: conn}
 	}
 	for poll := 1; ; poll++ {
@@ -123,7 +127,12 @@ func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 }
 
 func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
-	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; set local idle_in_transaction_session_timeout = 0"); err != nil {
+	lift, err := script{}.render("lift timeouts")
+	if err != nil {
+		return false, err
+	}
+	settings := migrationPrelude + lift + "set local idle_in_transaction_session_timeout = 0"
+	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; "+settings); err != nil {
 		return false, err
 	}
 	// Use the simple protocol. The extended protocol would keep a portal open until the next statement, and the portal's snapshot would

@@ -66,10 +66,7 @@ func blockingSessions(ctx context.Context, conn *pgx.Conn) (sessions string, err
 	if err != nil {
 		return "", err
 	}
-	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, migrationPrelude); err != nil {
-			return err
-		}
+	err = withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, "select coalesce(("+query+"), '')").Scan(&sessions)
 	})
 	if err != nil {

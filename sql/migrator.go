@@ -15,45 +15,64 @@ type migrator struct {
 	conn   *pgx.Conn
 	loaded []migration
 	notify func(text string)
+	pooled bool // conn goes through a connection pooler
 }
 
-func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) error {
+// migrateVersions brings the schema to the last version in loaded, and returns its versions before and after.
+func migrateVersions(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) (before, after int, err error) {
 	if err := checkServer(ctx, conn); err != nil {
-		return err
+		return 0, 0, err
 	}
-	m := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}
-	found, err := readState(ctx, conn, len(loaded))
+	m, newest := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}, len(loaded)
+	found, err := m.readState(ctx)
 	if err != nil {
-		return err
+		return 0, 0, err
 	}
-	if found.needsWork(len(loaded)) {
-		if found, err = m.migrate(ctx); err != nil {
+	before = found.version
+	// While the lock is held, a barrier belongs to a newer release's upgrade, for which this release need not wait.
+	if found.needsWork(newest) || found.strayBarrier(newest) && !found.locked {
+		if m.pooled, err = isPooled(ctx, conn); err != nil {
+			return 0, 0, err
+		}
+		err = m.withoutSessionTimeouts(ctx, func() (err error) {
+			found, err = m.migrate(ctx)
 			return err
+		})
+		if err != nil {
+			return 0, 0, err
 		}
 	}
-	if found.version > len(loaded) {
-		return checkCompatible(ctx, conn, found.version, len(loaded))
+	if found.version > newest {
+		return before, found.version, checkCompatible(ctx, conn, found.version, newest)
 	}
 	if err := checkComplete(ctx, conn, loaded); err != nil {
-		return err
+		return 0, 0, err
 	}
-	return m.reportReplication(ctx, found)
+	return before, newest, m.reportReplication(ctx, found)
 }
 
 // migrate takes the migration lock, and installs or upgrades the schema, repairs its recorded version or finishes an interrupted upgrade,
 // as needed. It returns the state of the database before these changes.
 func (m migrator) migrate(ctx context.Context) (found state, err error) {
-	unlock, err := lock(ctx, m.conn, m.notify)
+	unlock, err := lock(ctx, m.conn, m.pooled, m.notify)
 	if err != nil {
 		return found, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 
 	newest := len(m.loaded)
-	if found, err = readState(ctx, m.conn, newest); err != nil || !found.needsWork(newest) {
+	if found, err = m.readState(ctx); err != nil {
 		return found, err
 	}
+	if found.strayBarrier(newest) {
+		if err := m.run(ctx, script{}, "remove barrier"); err != nil {
+			return found, err
+		}
+		m.notify("undid the preparation for an upgrade to a newer schema, which was never applied")
+	}
 	switch {
+	case !found.needsWork(newest):
+		return found, nil
 	case found.version == 0:
 		err = m.install(ctx)
 	case found.version < newest:
@@ -67,7 +86,11 @@ func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	if warning := found.mismatchWarning(); warning != "" {
 		m.notify(warning)
 	}
-	return found, m.finish(ctx)
+	return found, m.finish(ctx, found)
+}
+
+func (m migrator) readState(ctx context.Context) (state, error) {
+	return readState(ctx, m.conn, len(m.loaded), withMigrationTx)
 }
 
 func (m migrator) install(ctx context.Context) error {
@@ -95,7 +118,7 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	err := m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
 	if err == nil || m.conn.IsClosed() {
 		// a closed connection cannot remove the barrier, but the barrier blocks calls only during an upgrade's transaction, and the next
-		// upgrade removes it
+		// migration removes it
 		return err
 	}
 	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -104,16 +127,27 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 }
 
 // finish runs the unfinished index builds and data repairs (the files in after/), and then drops the objects that an upgrade has replaced.
-// This also completes an earlier upgrade that was interrupted after its commit.
-func (m migrator) finish(ctx context.Context) error {
-	for _, s := range afterSteps(m.loaded) {
+// This also completes an earlier upgrade that was interrupted after its commit. before is the state before the migration.
+func (m migrator) finish(ctx context.Context, before state) error {
+	found, err := m.readState(ctx)
+	if err != nil {
+		return err
+	}
+	steps := found.pending(m.loaded)
+	for i, s := range steps {
 		if err := m.runAfterStep(ctx, s); err != nil {
+			m.notify("the queue can be used, but migrate again to finish these steps: " + stepNames(steps[i:]))
+			if m.pooled && timedOut(err) {
+				m.notify(poolerAdvice)
+			}
 			return fmt.Errorf("the schema is upgraded, but step %s is unfinished, so migrate again: %w", s.Function, err)
 		}
 	}
-	found, err := readState(ctx, m.conn, len(m.loaded))
-	if err != nil || !found.retired {
-		return err
+	if left := before.pending(m.loaded); len(left) > 0 {
+		m.notify("finished the steps that an earlier migration had left: " + stepNames(left))
+	}
+	if !found.retired {
+		return nil
 	}
 	return m.run(ctx, script{}, "await transactions", "drop retired")
 }
@@ -186,15 +220,4 @@ func scanScript(ctx context.Context, tx pgx.Tx, name string, args []any, dest ..
 		return err
 	}
 	return tx.QueryRow(ctx, query, args...).Scan(dest...)
-}
-
-// withMigrationTx runs work in a READ COMMITTED transaction with its own search path and lock timeout, whatever the session's settings are.
-func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
-	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		// If the migrator freezes or loses its network, this idle timeout makes the server end the session and so release its locks.
-		if _, err := tx.Exec(ctx, migrationPrelude+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
-			return err
-		}
-		return work(tx)
-	})
 }

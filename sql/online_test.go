@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"reflect"
@@ -23,6 +24,11 @@ func mustLoad(t testing.TB) []migration {
 		t.Fatal(err)
 	}
 	return loaded
+}
+
+func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) error {
+	_, _, err := migrateVersions(ctx, conn, loaded, notify)
+	return err
 }
 
 func mustMigrate(t testing.TB, conn *pgx.Conn, loaded []migration) (notes string) {
@@ -178,11 +184,12 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 			if phase != "tables" {
 				execute(t, conn, enqueue) // an index build or a data repair must not block enqueues
 			}
-			execute(t, conn, fmt.Sprintf("select pg_terminate_backend(%d)", killed.PgConn().PID()))
+			kill(t, conn, killed)
 			if running.Wait() == nil {
 				t.Fatal("the killed migration reported success")
 			}
 			execute(t, conn, enqueue)
+			wantResult(t, conn, "select bool_and(severity = 'WARNING' and remedy ~ 'pgqueue migrate')"+upgradeFindings, "true")
 			execute(t, holder, "rollback; select pg_advisory_unlock_all()")
 			mustMigrate(t, conn, next)
 			if n := value[int](t, conn, "select count(*) from pgqueue.task where made_up is null"); n != 0 {

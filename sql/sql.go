@@ -103,18 +103,28 @@ func Version() (int, error) {
 // Migrate requires PostgreSQL 14 or newer and UTF8 encoding. The settings of conn are left unchanged. If conn goes through a connection
 // pooler, Migrate opens a second connection with the same configuration while it changes the schema.
 //
+// Timeouts of the session or its role, such as statement_timeout, do not limit Migrate: use ctx for that. Only through a pooler do they
+// apply to index builds.
+//
 // The queue can stay in use. If a long transaction blocks the migration, Migrate backs off so that enqueues and workers are not held up. It
 // logs the blocking session with slog and retries until ctx is done.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
 // MigrateNotify is like Migrate, but passes its messages to notify. The messages report blocking sessions, settings that the upgrade has
-// changed, your own database objects that the upgrade affects, and problems with logical replication.
+// changed, your own database objects that the upgrade affects, unfinished steps, and problems with logical replication.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
+	_, _, err := MigrateVersions(ctx, conn, notify)
+	return err
+}
+
+// MigrateVersions is like MigrateNotify, but also returns the schema's version before and after. Unlike [InstalledVersion], it waits for
+// a concurrent upgrade regardless of the session's timeouts.
+func MigrateVersions(ctx context.Context, conn *pgx.Conn, notify func(text string)) (before, after int, err error) {
 	loaded, err := load()
 	if err != nil {
-		return err
+		return 0, 0, err
 	}
-	return migrateTo(ctx, conn, loaded, notify)
+	return migrateVersions(ctx, conn, loaded, notify)
 }
 
 // server holds the server properties that decide whether a migration can run.

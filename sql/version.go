@@ -23,9 +23,13 @@ type state struct {
 	recorded          []int
 	compatibilityRows int
 	readable          bool
-	// unfinished is set if index builds or data repairs from after/ are pending. retired is set if objects that an upgrade has replaced
-	// have yet to be dropped.
-	unfinished, retired bool
+	// unfinished holds the functions of the pending steps from after/.
+	unfinished []string
+	// retired is set if objects that an upgrade has replaced have yet to be dropped.
+	retired bool
+	// barrier is set if the functions have a barrier that the current role can remove, and that no script has reserved. locked is set if
+	// there is such a barrier and a session holds the migration lock.
+	barrier, locked bool
 }
 
 // InstalledVersion returns the schema version of a database, or 0 if pgqueue is not installed. It needs no privileges.
@@ -37,20 +41,30 @@ func InstalledVersion(ctx context.Context, conn *pgx.Conn) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	found, err := readState(ctx, conn, newest)
+	found, err := readState(ctx, conn, newest, withReadTx)
 	return found.version, err
 }
 
-func readState(ctx context.Context, conn *pgx.Conn, newest int) (s state, err error) {
+// txRunner is withReadTx or withMigrationTx.
+type txRunner func(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error
+
+func readState(ctx context.Context, conn *pgx.Conn, newest int, withTx txRunner) (s state, err error) {
 	query, err := script{Version: newest}.render("state")
 	if err != nil {
 		return s, err
 	}
-	err = withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
+	err = withTx(ctx, conn, func(tx pgx.Tx) error {
 		if err := s.readRows(ctx, tx); err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, query, s.recorded).Scan(&s.version, &s.unfinished, &s.retired)
+		err := tx.QueryRow(ctx, query, s.recorded).Scan(&s.version, &s.unfinished, &s.retired, &s.barrier)
+		if err != nil || !s.barrier {
+			return err
+		}
+		var holder *string
+		err = scanScript(ctx, tx, "lock holder", nil, &holder)
+		s.locked = holder != nil
+		return err
 	})
 	if err != nil {
 		return s, fmt.Errorf("read the schema version: %w", err)
@@ -80,7 +94,15 @@ func (s state) consistent() bool {
 }
 
 func (s state) needsWork(newest int) bool {
-	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
+	return s.version < newest || s.version == newest && (len(s.unfinished) > 0 || s.retired || !s.consistent())
+}
+
+// strayBarrier reports whether there is a barrier although this release has nothing to upgrade.
+func (s state) strayBarrier(newest int) bool { return s.barrier && s.version == newest }
+
+// pending returns the unfinished steps, in the order in which they must run.
+func (s state) pending(loaded []migration) []afterStep {
+	return slices.DeleteFunc(afterSteps(loaded), func(step afterStep) bool { return !slices.Contains(s.unfinished, step.Function) })
 }
 
 // mismatchWarning returns a warning if a row of the version table names a different version than that of the installed tables, as happens

@@ -21,7 +21,8 @@ concurrently. A newer schema, or one that matches no release, is left unchanged.
 If pgqueue is installed as an extension, use "alter extension pgqueue update".
 
 The queue can stay in use. If an open transaction blocks the migration, the
-command reports that session and retries until Ctrl-C.
+command reports that session and retries until Ctrl-C. It lifts the role's
+timeouts, except for index builds through a pooler.
 
 It also repairs the version table after a partial restore, and reports problems
 with logical replication.
@@ -42,20 +43,13 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	before, err := sql.InstalledVersion(ctx, conn)
-	if err != nil {
-		return err
-	}
 	note := func(text string) {
 		if !a.json && isTerminal(a.errOut) {
 			text = wrap(text, a.readingWidth(), len("pgqueue: "))
 		}
 		a.note(text)
 	}
-	if err := sql.MigrateNotify(ctx, conn, note); err != nil {
-		return err
-	}
-	after, err := sql.InstalledVersion(ctx, conn)
+	before, after, err := sql.MigrateVersions(ctx, conn, note)
 	if err != nil {
 		return err
 	}

@@ -61,6 +61,27 @@ end
 $barrier$;
 {{ end }}
 
+{{- /*
+A migrator removes a barrier that an upgrade to a newer release has abandoned. Scripts hold no lock between adding the barrier and
+upgrading, so they reserve it for an hour. Its comment has the deadline. Released migrators rely on that, and on the text that
+"remove barrier" matches.
+*/ -}}
+{{- define "reserve barrier" }}
+do $$
+begin
+	if to_regproc('pgqueue._upgrade_barrier') is not null then
+		execute format('comment on function pgqueue._upgrade_barrier is %L', extract(epoch from now() + interval '1 hour'));
+	end if;
+end
+$$;
+{{ end }}
+
+{{- define "unreserved barrier" }}
+		select from pg_proc p
+		where p.pronamespace = to_regnamespace('pgqueue') and p.proname = '_upgrade_barrier' and pg_get_userbyid(p.proowner) = current_user
+			and coalesce(substring(obj_description(p.oid, 'pg_proc') from '^[0-9]+')::numeric, 0) < extract(epoch from now())
+{{- end }}
+
 {{- define "remove barrier" }}
 do $$
 declare

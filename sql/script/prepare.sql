@@ -4,6 +4,7 @@
 begin;
 set local search_path = pg_catalog, pg_temp;
 set local lock_timeout = '{{ lockTimeout }}';
+{{- template "lift timeouts" }}
 do $$
 declare
 	v_version integer;
@@ -20,9 +21,11 @@ begin
 end
 $$;
 {{- template "add barrier" }}
+{{- template "reserve barrier" }}
 commit;
 
 begin;
 set local search_path = pg_catalog, pg_temp;
+{{- template "lift timeouts" }}
 {{- template "await transactions" }}
 commit;

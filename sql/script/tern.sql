@@ -29,8 +29,10 @@ begin
 {{- if .From }}
 {{ template "check upgrade" . }}
 {{- template "add barrier" }}
+{{- template "reserve barrier" }}
 {{- end }}
 {{ template "give way" }}
+{{- template "explain cancel" }}
 {{- template "hint as detail" }}
 end
 $pgqueue$;
@@ -41,6 +43,8 @@ begin
 		{{ template "pin" }}
 {{- template "await transactions" }}
 	end if;
+exception
+{{- template "explain cancel" }}
 end
 $pgqueue$;
 {{ end }}
@@ -57,6 +61,7 @@ begin
 {{ .Migrations }}
 {{- if lt .Number .Version }}{{ template "show notes" }}{{ end }}
 {{ template "give way" }}
+{{- template "explain cancel" }}
 {{- template "hint as detail" }}
 end
 $pgqueue$;

@@ -26,11 +26,13 @@ begin
 			end;
 	end if;
 {{- template "owner" }}
+{{- template "announce transaction timeout" }}
 {{ .Migrations }}
 
 	perform pg_catalog.set_config('check_function_bodies', v_check_bodies, true);
 	perform pg_catalog.set_config('lock_timeout', v_lock_timeout, true);
 	perform pg_catalog.set_config('search_path', v_search_path, true);
 {{ template "give way" }}
+{{- template "explain cancel" }}
 end
 $pgqueue$;

@@ -82,11 +82,12 @@ alter table pgqueue.schema_migration alter column version set default {{ .Versio
 {{- template "repair version" . }}
 {{- end }}
 
-{{- /* The version, and whether an upgrade has left steps or retired objects. $1 has the rows of schema_migration. */ -}}
+{{- /* The version, and what an upgrade has left: see the type state in version.go. $1 has the rows of schema_migration. */ -}}
 {{- define "state" -}}
 select {{ template "installed version" . }},
-	exists (select from pg_proc p where p.pronamespace = to_regnamespace('pgqueue') and p.proname ~ '^_after_'),
-	exists ({{ template "retired" }})
+	array(select p.proname::text from pg_proc p where p.pronamespace = to_regnamespace('pgqueue') and p.proname ~ '^_after_'),
+	exists ({{ template "retired" }}),
+	exists ({{ template "unreserved barrier" }})
 from (select max(v) from unnest($1::integer[]) v) r (v_recorded)
 {{- end }}
 

@@ -1,7 +1,7 @@
 -- Lists the checks that the function diagnose runs, in output order. p_namespace is used only in the ok_message of the check 'retention'.
 -- scope: what the check examines. DATABASE means the database or server, and NAMESPACE means one namespace's tasks. THOROUGH means every
 -- task, so such a check runs only on request.
--- ok_message: what to report if the check finds nothing, or null if the check does not apply to this database.
+-- ok_message: what to report if the check finds nothing, or null to leave the check out in that case.
 create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out ok_message text)
 returns setof record
 language sql
@@ -36,6 +36,8 @@ values
 	('wraparound', 'DATABASE', 'No table is close to a forced vacuum.'),
 	('notify_queue', 'DATABASE', 'The server''s notification queue is nearly empty.'),
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
+	('upgrade', 'DATABASE', null),
+	('indexes', 'DATABASE', null),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
 	('replication', 'DATABASE', (
 		select 'No publication or subscription is known to break the queue.'

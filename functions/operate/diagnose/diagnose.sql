@@ -67,6 +67,8 @@ begin
 			|| array(select f from pgqueue._diagnose_bloat() f)
 			|| array(select f from pgqueue._diagnose_wraparound() f)
 			|| array(select f from pgqueue._diagnose_settings() f)
+			|| array(select f from pgqueue._diagnose_upgrade() f)
+			|| array(select f from pgqueue._diagnose_indexes() f)
 			|| array(select f from pgqueue._diagnose_privileges() f)
 			|| array(select f from pgqueue._diagnose_replication() f)
 			|| array(select f from pgqueue._diagnose_server() f);

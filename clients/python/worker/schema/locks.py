@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from .session import Connect, MigrationError, Notify, Session
 from .sources import render
+from .timeouts import migration_session
 
 KEY = "pg_catalog.hashtextextended('pgqueue.migrate', 0)"
 POLL_SECONDS, POLLS_BEFORE_REPORT = 0.05, 40
@@ -20,9 +21,8 @@ Result = TypeVar("Result")
 @contextmanager
 def migration_lock(session: Session, connect: Connect, notify: Notify) -> Iterator[None]:
     """It polls, because a waiting statement has a snapshot, for which the holder's index builds would wait."""
-    pooled = session.value("select pg_catalog.pg_backend_pid()") != session.raw.info.backend_pid
     for poll in count(1):
-        with pooled_lock(connect) if pooled else session_lock(session) as locked:
+        with pooled_lock(connect) if session.pooled else session_lock(session) as locked:
             if locked:
                 yield
                 return
@@ -45,7 +45,7 @@ def session_lock(session: Session) -> Iterator[bool]:
 def pooled_lock(connect: Connect) -> Iterator[bool]:
     """A session's lock would stay on a pooler's server connection, so a second connection's transaction holds it."""
     with connect() as raw:
-        holder = Session(raw)
+        holder = migration_session(raw)
         with holder.transaction():
             holder.query("set local idle_in_transaction_session_timeout = 0")
             yield holder.value(f"select pg_catalog.pg_try_advisory_xact_lock({KEY})")

@@ -5,8 +5,9 @@ from typing import Any
 from .locks import migration_lock, retry_when_blocked
 from .plan import plan
 from .session import PRELUDE, Connect, MigrationError, Notify, Session, literal
-from .sources import Step, newest_version, render, steps
+from .sources import Step, newest_version, render
 from .state import State, check_compatible, check_complete
+from .timeouts import POOLER_ADVICE, TIMED_OUT, migration_session, without_session_timeouts
 
 CREATE_SCHEMA = "if to_regnamespace('pgqueue') is null then create schema pgqueue; end if;"
 NOTES = "select coalesce(current_setting('pgqueue.upgrade_notes', true), '')"
@@ -19,13 +20,17 @@ def migrate(connect: Connect, notify: Notify) -> int:
     behind a pooler. notify gets messages for the operator, such as the sessions that block the upgrade.
     """
     with connect() as raw:
-        session = Session(raw)
+        session = migration_session(raw)
         migrator = Migrator(session, notify)
         migrator.commit(block(render("check server")))
         found = State.read(session)
-        if found.needs_work():
-            with migration_lock(session, connect, notify):
+        # While the lock is held, a barrier belongs to a newer release's upgrade, for which this one need not wait.
+        if found.needs_work() or (found.stray_barrier and not found.locked):
+            with without_session_timeouts(session), migration_lock(session, connect, notify):
                 found = State.read(session)
+                if found.stray_barrier:
+                    migrator.commit(render("remove barrier"))
+                    notify("undid the preparation for an upgrade to a newer schema, which was never applied")
                 if found.needs_work():
                     migrator.run(found)
         if found.version > newest_version():
@@ -45,6 +50,10 @@ def block(statements: str) -> str:
     return f"do $migration$ begin {PRELUDE}{statements}\nend $migration$"
 
 
+def names(steps: list[Step]) -> str:
+    return ", ".join(step["Function"].removeprefix("_after_") for step in steps)
+
+
 class Migrator:
     def __init__(self, session: Session, notify: Notify) -> None:
         self._session, self._notify = session, notify
@@ -62,9 +71,11 @@ class Migrator:
             self.commit(render("repair version", version=found.version))
         if warning := found.mismatch():
             self._notify(warning)
-        for step in steps():
-            self._finish(step)
-        if State.read(self._session).retired:
+        upgraded = State.read(self._session)
+        self._finish(upgraded.pending())
+        if left := found.pending():
+            self._notify(f"finished the steps that an earlier migration had left: {names(left)}")
+        if upgraded.retired:
             self.commit(render("await transactions"))
             self.commit(render("drop retired"))
 
@@ -86,24 +97,30 @@ class Migrator:
         try:
             self._apply(start)
         except BaseException:
-            if not self._session.raw.closed:  # a barrier that stays blocks nothing, and the next upgrade removes it
+            if not self._session.raw.closed:  # a barrier that stays blocks nothing, and the next run removes it
                 self._session.transact(render("remove barrier"))
             raise
 
-    def _finish(self, step: Step) -> None:
+    def _finish(self, steps: list[Step]) -> None:
+        for i, step in enumerate(steps):
+            try:
+                self._run_step(step)
+            except MigrationError as error:
+                self._notify(f"the queue can be used, but migrate again to finish these steps: {names(steps[i:])}")
+                # psycopg2 has no code for an error that ends the session, as transaction_timeout does.
+                if self._session.pooled and error.code in (*TIMED_OUT, None):
+                    self._notify(POOLER_ADVICE)
+                message = f"the schema is upgraded, but step {step['Function']} is unfinished, so migrate again"
+                raise MigrationError(f"{message}: {error}", error.code) from error
+
+    def _run_step(self, step: Step) -> None:
         """A step is unfinished while its function exists."""
         function = "pgqueue." + step["Function"]
-        if self._session.value(f"select pg_catalog.to_regproc('{function}') is null"):
-            return
-        try:
-            if step["Index"]:
-                retry_when_blocked(self._session, self._notify, lambda: self._build_index(step))
-            else:
-                self._repair(function)
-            self.commit(f"drop function {function}")
-        except MigrationError as error:
-            message = f"the schema is upgraded, but step {step['Function']} is unfinished, so migrate again: {error}"
-            raise MigrationError(message, error.code) from error
+        if step["Index"]:
+            retry_when_blocked(self._session, self._notify, lambda: self._build_index(step))
+        else:
+            self._repair(function)
+        self.commit(f"drop function {function}")
 
     def _build_index(self, step: Step) -> None:
         self._session.query(f"drop index concurrently if exists pgqueue.{step['Index']}")  # an interrupted build's

@@ -2,10 +2,12 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
+from functools import cached_property
 from typing import Any
 
 LOCK_TIMEOUT = "1500ms"  # see sql/lock_retry.go
 PRELUDE = f"set local search_path = pg_catalog, pg_temp; set local lock_timeout = '{LOCK_TIMEOUT}'; "
+IDLE_TIMEOUT = "set local idle_in_transaction_session_timeout = '30s'"
 
 Connect = Callable[[], AbstractContextManager[Any]]  # opens a new connection of the driver, and closes it on exit
 Notify = Callable[[str], object]
@@ -20,12 +22,18 @@ class MigrationError(Exception):
 
 
 class Session:
-    def __init__(self, raw: Any) -> None:
-        self.raw = raw
+    def __init__(self, raw: Any, timeouts: str = IDLE_TIMEOUT) -> None:
+        """timeouts is SQL that runs at the start of each transaction."""
+        self.raw, self._timeouts = raw, timeouts
         raw.autocommit = True
         if hasattr(raw, "prepare_threshold"):
             # Use only the simple protocol: it works behind every pooler, and leaves no portal that holds a snapshot.
             raw.prepare_threshold = None
+
+    @cached_property
+    def pooled(self) -> bool:
+        """A pooler sends its clients a process ID that differs from the backend's."""
+        return bool(self.value("select pg_catalog.pg_backend_pid()") != self.raw.info.backend_pid)
 
     def query(self, sql: str) -> Any:
         """Returns the first row, if there is one."""
@@ -43,10 +51,9 @@ class Session:
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Ignores the session's settings. If this process freezes, the idle timeout releases its locks."""
-        settings = "set local idle_in_transaction_session_timeout = '30s'; set local jit = off"
-        self.query("begin isolation level read committed; " + PRELUDE + settings)
+        """If this process freezes, the idle timeout releases its locks."""
         try:
+            self.query(f"begin isolation level read committed; {PRELUDE}set local jit = off; {self._timeouts}")
             yield
         except BaseException:
             if not self.raw.closed:

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from .session import MigrationError, Session, literal
-from .sources import newest_version, render, tables
+from .sources import Step, newest_version, render, steps, tables
 
 
 @dataclass(frozen=True)
@@ -13,6 +13,9 @@ class State:
     retired: bool  # objects that an upgrade has replaced are still there
     recorded: list[int]  # the rows of tern's version table, if this role may read them
     consistent: bool  # both version tables have the one row that they should
+    steps: tuple[str, ...] = ()  # the functions of the unfinished steps
+    stray_barrier: bool = False  # of an upgrade to a newer release; this role can remove it, and no script reserved it
+    locked: bool = False  # there is a barrier, and a session holds the migration lock
 
     @classmethod
     def read(cls, session: Session) -> "State":
@@ -25,9 +28,15 @@ class State:
             if "schema_compatibility" in readable:
                 rows = session.value("select count(*) from pgqueue.schema_compatibility")
             query = render("state", version=newest_version()).replace("$1", f"array{recorded}")
-            version, unfinished, retired = session.query(query)
+            version, unfinished, retired, barrier = session.query(query)
+            locked = barrier and session.value(render("lock holder")) is not None
         consistent = "schema_migration" not in readable or (recorded == [version] and rows == 1)
-        return cls(version, unfinished, retired, recorded, consistent)
+        stray = barrier and version == newest_version()
+        return cls(version, bool(unfinished), retired, recorded, consistent, tuple(unfinished), stray, locked)
+
+    def pending(self) -> list[Step]:
+        """The unfinished steps, in the order in which they must run."""
+        return [step for step in steps() if step["Function"] in self.steps]
 
     def needs_work(self) -> bool:
         if self.version == newest_version():
