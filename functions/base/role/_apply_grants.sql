@@ -10,6 +10,7 @@
 -- An upgrade calls this while the queue is paused, and every GRANT rewrites its object's whole list of privileges. So each object gets at
 -- most one, and a function none if no role lacks it. Views always get one, because Citus does not copy their privileges to a new node.
 -- Roles are sorted because pg_dump lists privileges in the order of granting.
+-- The slice [:] decompresses a long list once, which aclexplode would do for each entry.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql
@@ -53,7 +54,7 @@ begin
 			from (
 				select unnest(k.roles) from kind k where pgqueue._grant_covers(k.kind, p.proname)
 				except
-				select a.grantee from aclexplode(p.proacl) a where a.grantor = p.proowner
+				select a.grantee from aclexplode(p.proacl[:]) a where a.grantor = p.proowner
 			) l (role)
 		) m
 		where p.pronamespace = 'pgqueue'::regnamespace and not starts_with(p.proname, '_') and m.roles is not null

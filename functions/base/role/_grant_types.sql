@@ -26,7 +26,7 @@ begin
 			from (
 				select g.oid from grantee g where g.named or c.oid is not null
 				except
-				select a.grantee from aclexplode(t.typacl) a where a.grantor = t.typowner
+				select a.grantee from aclexplode(t.typacl[:]) a where a.grantor = t.typowner
 			) l (role)
 		) m
 		where t.typnamespace = 'pgqueue'::regnamespace and t.typtype in ('c', 'd', 'e') and not starts_with(t.typname, '_')

@@ -24,7 +24,7 @@ begin
 	for v_type in
 		select t.oid::regtype
 		from pg_type t
-		cross join lateral aclexplode(coalesce(t.typacl, acldefault('T', t.typowner))) a
+		cross join lateral aclexplode(coalesce(t.typacl[:], acldefault('T', t.typowner))) a
 		left join pg_class c on c.oid = t.typrelid
 		where t.typnamespace = 'pgqueue'::regnamespace and t.typtype in ('c', 'd', 'e') and a.grantee = 0
 			and (t.typname <> '_namespaced_grants' or not exists (select from pgqueue._grants() g where g.namespace <> ''))

@@ -31,10 +31,10 @@ begin
 		execute format('revoke all on all routines in schema pgqueue from %I', revoke_grants.role_name);
 		execute format('revoke all on all tables in schema pgqueue from %I', revoke_grants.role_name);
 		for v_type in
-			select t.oid
+			select t.oid::regtype
 			from pg_type t
 			where t.typnamespace = 'pgqueue'::regnamespace and exists (
-				select from aclexplode(t.typacl) a where a.grantee = (select to_regrole(quote_ident(revoke_grants.role_name))))
+				select from aclexplode(t.typacl[:]) a where a.grantee = (select to_regrole(quote_ident(revoke_grants.role_name))))
 		loop
 			execute format('revoke all on type %s from %I cascade', v_type, revoke_grants.role_name);
 		end loop;
