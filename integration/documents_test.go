@@ -17,7 +17,7 @@ import (
 // The pages with the numbered guarantees and cases that tests cite, relative to the repository's root.
 const (
 	guaranteesPage = "docs/reference/guarantees.md"
-	casesPage      = "docs/project/cases.md"
+	casesPage      = "integration/cases.md"
 )
 
 // numberedLine matches the start of a guarantee or case, and captures its number.

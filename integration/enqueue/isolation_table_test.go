@@ -26,13 +26,13 @@ var isolationStates = []struct{ state, meaning string }{
 	{"pending unchanged", "Holder pending and unchanged"},
 	{"pending being written", "Holder pending, with an uncommitted update"},
 	{"pending changed", "Holder claimed after the snapshot"},
-	{"settled before", "Holder settled before the snapshot"},
-	{"settled after", "Holder settled after the snapshot"},
-	{"retried after", "Settled holder retried after the snapshot"},
+	{"settled before", "Holder finished before the snapshot"},
+	{"settled after", "Holder finished after the snapshot"},
+	{"retried after", "Finished holder retried after the snapshot"},
 	{"pruned before", "Holder pruned before the snapshot"},
-	{"pruned after", "Settled holder pruned after the snapshot"},
+	{"pruned after", "Finished holder pruned after the snapshot"},
 	{"key taken after", "First taken after the snapshot"},
-	{"moved on", "Taken from a settled holder after the snapshot"},
+	{"moved on", "Taken from a finished holder after the snapshot"},
 }
 
 var isolationTable = []isolationCell{

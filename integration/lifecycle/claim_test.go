@@ -75,7 +75,7 @@ func TestClaimSkipsLockedRows(t *testing.T) {
 }
 
 // L2: claiming a task, reclaiming it from an expired lease or calling hand_back invalidates its previous lease number. An outcome with an
-// old number changes nothing, and does not wait for the task's current worker. This covers Case15 of docs/project/cases.md.
+// old number changes nothing, and does not wait for the task's current worker. This covers Case15 of integration/cases.md.
 func TestLeaseNumberFences(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)

@@ -178,7 +178,7 @@ func TestReapSurvivesBadRow(t *testing.T) {
 }
 
 // L6: the worker that ran a LOST task's last attempt can still record the outcome, but a call with any other lease number cannot. If a
-// newer task has taken the active key in the meantime, it keeps the key. See Case20 in docs/project/cases.md.
+// newer task has taken the active key in the meantime, it keeps the key. See Case20 in integration/cases.md.
 func TestLostExecutionReportsLate(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)
@@ -217,7 +217,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 }
 
 // L7: if a task is retried manually after a newer task has taken its active key, both tasks run. The result of retry identifies the key's
-// holder. See Case19 in docs/project/cases.md.
+// holder. See Case19 in integration/cases.md.
 func TestRetryWithNewerHolder(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)
