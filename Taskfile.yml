@@ -75,7 +75,7 @@ tasks:
     cmd: bash .ci/monitoring
 
   test:pg-cron:
-    desc: Run the jobs of docs/operate/pg_cron.md, on Debian's PostgreSQL 15
+    desc: Run the pg_cron jobs of docs/operate/maintenance.md, on Debian's PostgreSQL 15
     cmd: bash .ci/pg-cron
 
   mutations:

@@ -150,7 +150,7 @@ func TestL1_TenRoundsOfBlockedTasks(t *testing.T) {
 	}
 }
 
-// docs/operate/retention.md: the indexes can be rebuilt while the queue is in use, and the rebuild waits for older transactions.
+// docs/operate/maintenance.md: the indexes can be rebuilt while the queue is in use, and the rebuild waits for older transactions.
 func TestReindexBesideWork(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "other sessions rebuild the indexes of the shards")
