@@ -5153,7 +5153,8 @@ type ListFairnessKeysParams struct {
 // ListFairnessKeys calls pgqueue.list_fairness_keys.
 //
 // Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys,
-// the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace.
+// the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace. The scheduled
+// count includes tasks in backoff and suspended tasks.
 //
 // queue: default all. order_by: backlog (default) or wait. max_keys: 1 to 1000, default 100. namespace: default 'default'.
 //

@@ -2181,7 +2181,8 @@ create function pgqueue.list_failure_links(task_ids uuid[], namespace text defau
 create function pgqueue.list_failure_types(namespace text default null) returns setof pgqueue.failure_type;
 
 -- Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys, the tasks
--- without one get a row too. The counts are exact, so it reads all pending tasks of the namespace.
+-- without one get a row too. The counts are exact, so it reads all pending tasks of the namespace. The scheduled count includes tasks in
+-- backoff and suspended tasks.
 create function pgqueue.list_fairness_keys(
 	queue text default null,
 	order_by text default null,

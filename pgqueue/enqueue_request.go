@@ -273,7 +273,8 @@ type TaskOptions[T any] struct {
 
 	// OnFailure is the type of the failure task, which the database enqueues in the transaction that ends a task as FAILED or
 	// LOST. It must have the same argument type, or json.RawMessage. The failure task gets the same payload and metadata, and no
-	// keys. Its handler calls Task.Failure for details. OnFailure takes effect only through Client.Register.
+	// keys. Its handler calls Task.Failure for details. OnFailure takes effect only through Client.Register, which declares both
+	// types. Worker.Run returns an error if that declaration is missing.
 	OnFailure Definition
 	// OnFailureDiscarded also enqueues the OnFailure task when a task is cancelled or discarded, unless it is discarded because a newer
 	// task replaced it (see Latest).

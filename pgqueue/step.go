@@ -34,7 +34,8 @@ var errStepEndedTx = errors.New("its function called Commit or Rollback; remove 
 // If f fails, what happens next depends on the handler:
 //   - If the handler returns the error, the next attempt runs f again.
 //   - If the handler continues, for example with a fallback, the error is stored. In later runs, Step returns a copy of it that works with
-//     errors.Is and errors.As.
+//     errors.Is and errors.As. errors.Is compares type and message. errors.As restores the types whose fields are plain data or
+//     wrapped errors.
 //   - If the handler returns an error that does not wrap the error of any step, sleep or wait, all failed steps run again.
 //
 // Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. Steps, sleeps and
@@ -56,8 +57,14 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 
 // StepTx is like [Step], but commits the step together with f's writes to tx, which therefore happen exactly once. The transaction comes
 // from the client's pool, at its default isolation level, and is repeated after a serialization failure. f must have no other effects, and must not
-// end the transaction: if the step cannot be saved because f called Commit or Rollback, the task is discarded.
+// end the transaction: if the step cannot be saved because f called Commit or Rollback, the task is discarded. If f then returns an
+// error of its own, or its context has ended, the attempt fails as usual instead.
 // If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
+//
+// tx works only until f returns, and later calls fail. Unread rows, or a goroutine that is still in a call, fail the attempt.
+//
+// Prefer SET LOCAL and the methods of tx. After a statement that changes the session, such as SET, the connection is closed when the
+// step ends. It is also closed after a call of tx.Conn, because f could keep it.
 func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, tx pgx.Tx) (R, error)) (R, error) {
 	return stepInTx(ctx, task.steps(), name, nil, func(tx gen.DB) (R, error) { return f(ctx, tx.(pgx.Tx)) })
 }

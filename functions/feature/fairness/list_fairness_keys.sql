@@ -55,6 +55,6 @@ begin
 end
 $$;
 comment on function pgqueue.list_fairness_keys is
-'Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys, the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace.
+'Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys, the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace. The scheduled count includes tasks in backoff and suspended tasks.
 queue: default all. order_by: backlog (default) or wait. max_keys: 1 to 1000, default 100. namespace: default ''default''.
 Errors: 22023 bad argument.';
