@@ -1,6 +1,8 @@
 package feature_test
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
@@ -39,6 +42,22 @@ func TestZ3_SequencesInCLIAndUI(t *testing.T) {
 	e.DiscardByHandler(t, e.WantDue(t, ids[1])[0])
 	cli.Run(t, "", "discard", ids[1].String())
 	e.RunInOrder(t, ids[2])
+}
+
+// Z2: a sequence continues after a failed task that has WithContinueSequence, and halts at the next failure without it.
+func TestZ2_WithContinueSequence(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := NewClientEnv(t)
+	key, once := pgqueue.WithSequenceKey("s"), pgqueue.WithMaxAttempts(1)
+	continues := h.EnqueueJob(t, 1, key, once, pgqueue.WithContinueSequence())
+	halts, last := h.EnqueueJob(t, 2, key, once), h.EnqueueJob(t, 3, key, once)
+	w := h.NewWorker()
+	pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return errors.New("boom") })
+	NoError(t, w.RunUntilEmpty(t.Context()))
+	h.AwaitStatus(t, continues, pgqueue.Failed)
+	h.AwaitStatus(t, halts, pgqueue.Failed)
+	h.AwaitStatus(t, last, pgqueue.Ready)
 }
 
 // The test corrupts a sequence with direct SQL in several ways. Each time, check_invariants must report the violated rule.

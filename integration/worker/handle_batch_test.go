@@ -291,3 +291,34 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 	}, RealClock)
 }
+
+// S13, Y4: Batch.Guard locks every task for the handler's transaction. If one is lost, it fails, and the handler runs again with the others.
+func TestS13_BatchGuard(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t, RealClock)
+	jobs(t, e, 1, 3, ", max_attempts => 1")
+	newBatchHandlerEnv(t, e, sized(3), func(ctx context.Context, b *jobBatch) error {
+		var want error
+		if hasJob(b, 2) {
+			Exec(t, e.Pool, "select pgqueue.cancel($1, $2, force => true)", b.Tasks[1].ID, e.NS)
+			want = pgqueue.ErrLeaseLost
+		}
+		return pgx.BeginFunc(ctx, e.Pool, func(tx pgx.Tx) error {
+			err := b.Guard(ctx, tx)
+			if !errors.Is(err, want) {
+				t.Errorf("Guard of %v returned %v, want %v", b.Args(), err, want)
+			}
+			if err != nil {
+				return err
+			}
+			unlocked, err := e.Pool.Exec(ctx,
+				"select id from pgqueue.task where namespace = $1::text and status = 'RUNNING' for no key update skip locked", e.NS)
+			if n := unlocked.RowsAffected(); n != 0 {
+				t.Errorf("%d guarded tasks are not locked", n)
+			}
+			return err
+		})
+	}).drain(t, "[[1 2 3] [1 3]]")
+	wantTally(t, e, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
+}
