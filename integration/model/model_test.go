@@ -109,6 +109,7 @@ func (m *model) apply(c *call, level string, now time.Time, a response, seen vie
 	codes := m.rejections(c)
 	if len(codes) == 0 && a.code != "" && m.awaitClosesCycle(c) {
 		codes = []string{"22023"}
+		m.reached.add("await_children would close a cycle")
 	}
 	if len(codes) > 0 || a.code != "" {
 		if !slices.Contains(codes, a.code) {

@@ -134,17 +134,34 @@ func (m *model) joinsFromBehind(c *call) bool {
 	})
 }
 
-// awaitClosesCycle reports whether c is a call of await_children whose task would be part of a cycle. The database refuses the call if it
-// cannot resolve that by reordering a sequence (Z12).
+// awaitClosesCycle reports whether c is a call of await_children that would close a cycle which no reordering resolves (Z12). The caller
+// would wait for a task that is behind a running or suspended one, which is the caller or waits for it.
 func (m *model) awaitClosesCycle(c *call) bool {
 	if c.function != "await_children" {
 		return false
 	}
 	t, edges := m.byID[arg[string](c.args, "task_id")], m.waitEdges()
-	for _, child := range t.savedStep(arg[string](c.args, "children")).children {
-		edges[t.id] = append(edges[t.id], child.id)
+	wait := family{of: t.savedStep(arg[string](c.args, "children")), until: arg[string](c.args, "until")}
+	if wait.met() {
+		return false
 	}
-	return cyclic(edges)
+	edges[t.id] = append(edges[t.id], wait.needed()...)
+	awaited := reachable(edges, t.id)
+	return slices.ContainsFunc(m.tasks, func(ahead *task) bool {
+		return (ahead.is(running) || ahead.is(ready) && ahead.suspended) && reachable(edges, ahead.id)[t.id] &&
+			slices.ContainsFunc(m.tasks, func(other *task) bool { return awaited[other.id] && other.behind(ahead) })
+	})
+}
+
+// reachable returns the nodes of a directed graph to which a path leads from start, including start.
+func reachable(edges map[string][]string, start string) map[string]bool {
+	found := map[string]bool{}
+	for next := []string{start}; len(next) > 0; next = next[1:] {
+		if id := next[0]; !found[id] {
+			found[id], next = true, append(next, edges[id]...)
+		}
+	}
+	return found
 }
 
 type sequenceExplanation struct {

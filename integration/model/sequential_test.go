@@ -12,16 +12,7 @@ import (
 // model.
 func TestSequential(t *testing.T) {
 	slow.Test(t)
-	explore(t, newDatabase(t, 0), func(h *history) variant {
-		return &sequential{h, newModel(h.reached, func(key scoped) string {
-			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
-			found := decode[receipt](h.db.query(holder.sql()))
-			if len(found) == 0 {
-				return ""
-			}
-			return found[0].TaskID
-		})}
-	})
+	explore(t, newDatabase(t, 0), func(h *history) variant { return newSequential(h) })
 }
 
 // sequential is the test variant without concurrency. It runs one call at a time, each in its own transaction at a random isolation level,
@@ -29,6 +20,17 @@ func TestSequential(t *testing.T) {
 type sequential struct {
 	*history
 	model *model
+}
+
+func newSequential(h *history) *sequential {
+	return &sequential{h, newModel(h.reached, func(key scoped) string {
+		holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
+		found := decode[receipt](h.db.query(holder.sql()))
+		if len(found) == 0 {
+			return ""
+		}
+		return found[0].TaskID
+	})}
 }
 
 func (s *sequential) step() {
