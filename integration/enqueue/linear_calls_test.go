@@ -35,7 +35,7 @@ var linearLifecycle = linearLoad{
 // It reads tasks only at the end. A transaction that outlasts its own window can create a task and then give the window to a holder. If that
 // holder ends before the commit, a read finds the later event without the earlier one, as it would with single enqueues in a transaction.
 var linearBothKeys = linearLoad{
-	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall, fixedSnapshots: true,
+	sessions: 6, keyCount: 4, sessionCalls: 50, window: 40 * time.Millisecond, call: (*linearSession).bothKeysCall,
 	keysOf: func(random *rand.Rand, k *linearKey) (active, window string) {
 		switch random.IntN(6) {
 		case 0:
@@ -226,10 +226,12 @@ func (s *linearSession) enqueueBatch(ctx context.Context, requests []linearReque
 		if level == ReadCommitted {
 			got, err = gen.EnqueueMany(ctx, s.pool, p)
 		} else {
+			s.setFixedSnapshotEnd(linearNever)
 			err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(level)}, func(tx pgx.Tx) (err error) {
 				got, err = gen.EnqueueMany(ctx, tx, p)
 				return err
 			})
+			s.setFixedSnapshotEnd(time.Since(s.begin))
 		}
 		if code, _ := linearError(err); code == "40001" && level == Serializable {
 			return nil, nil

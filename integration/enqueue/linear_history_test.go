@@ -36,6 +36,9 @@ type linearHistory struct {
 	calls int
 	open  int // number of calls that got no reply
 	wrong []error
+	// fixedSnapshotEnd is when each session's last batch above READ COMMITTED ended, or linearNever while it runs.
+	fixedSnapshotEnd [linearSessions]time.Duration
+	deadlocked       bool // see excuseDeadlock
 }
 
 // linearLoad describes the calls of a history.
@@ -46,8 +49,6 @@ type linearLoad struct {
 	sessionCalls int           // calls per session
 	window       time.Duration // the length of every window
 	call         func(*linearSession, context.Context)
-	// fixedSnapshots is true if some batches run above READ COMMITTED.
-	fixedSnapshots bool
 	// keysOf chooses the keys of a request, and is called with linearHistory.mu locked.
 	keysOf func(*rand.Rand, *linearKey) (active, window string)
 }
@@ -145,10 +146,8 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 		if code, sent = linearError(err); !sent {
 			s.wait(ctx)
 			return false
-		} else if code == "40P01" && s.fixedSnapshots && OrOnCitus(false, true) {
-			// B4 allows this beside a batch above READ COMMITTED. Only Citus is slow enough to get there, so one server still tests
-			// for deadlocks that last. The call has had no effect.
-			return false
+		} else if code == "40P01" && OrOnCitus(false, true) && s.excuseDeadlock(begin) {
+			return false // the call has had no effect
 		} else if code != "" && code != "PQ008" && code != "PQ009" {
 			s.fault(withDetail(err))
 			return false
@@ -181,6 +180,24 @@ func (s *linearSession) note(ctx context.Context, invoke func() ([]linearNote, e
 		s.wait(ctx)
 	}
 	return err == nil
+}
+
+// excuseDeadlock reports whether B4 explains the 40P01 of a call that began at begin: a batch above READ COMMITTED must have run during
+// the call. A deadlock check rarely falls in that batch's short wait, and only on Citus, so it excuses one call per history.
+func (h *linearHistory) excuseDeadlock(begin time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.deadlocked || slices.Max(h.fixedSnapshotEnd[:]) <= begin {
+		return false
+	}
+	h.deadlocked = true
+	return true
+}
+
+func (s *linearSession) setFixedSnapshotEnd(end time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fixedSnapshotEnd[s.number] = end
 }
 
 // linearError classifies a call's error. sent is false if the call never reached the server. Otherwise code is the SQLSTATE with which the

@@ -53,12 +53,19 @@ func TestLinearizable_BothKeys(t *testing.T) {
 	e := NewEnv(t, RealClock)
 	pool := e.DB.Pool(t, AtLevel(ReadCommitted), WithStatementTimeout(), pgtest.MaxConns(linearSessions))
 	random := slow.Rand(t, 0)
+	deadlocks := 0
 	for range slow.Size(3, 12) * *Long {
 		h := newLinearHistory(t, random, linearBothKeys, e.NewNamespace().NS, pool, e.Pool)
 		h.run(t.Context(), func(context.Context, int) error { return nil })
 		ran := time.Since(h.begin)
 		h.finish(t)
 		t.Logf("%d calls in %s, checked after %s", h.calls, ran, time.Since(h.begin))
+		if h.deadlocked {
+			deadlocks++
+		}
+	}
+	if limit := 2 * *Long; deadlocks > limit {
+		t.Errorf("%d histories had a deadlock, but B4's rare case explains at most %d", deadlocks, limit)
 	}
 }
 
