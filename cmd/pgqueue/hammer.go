@@ -33,11 +33,14 @@ free capacity. The report counts the tasks that had to be woken by the sweep
 
 It runs on a temporary PostgreSQL server. With --database-url or DATABASE_URL,
 it creates its own namespace in that database, which must be migrated, and
-empties it afterwards. The exit code is 1 if a guarantee was violated.`,
+empties it afterwards. The exit code is 1 if a guarantee was violated.
+
+This command is not listed in pgqueue --help.`,
 		Example: `  pgqueue hammer --sessions 16 --keys 10 --workers 4 --duration 30s
   pgqueue hammer --batches --sessions 8 --rounds 1000
   pgqueue hammer --limits --duration 1h`,
-		Args: cobra.NoArgs,
+		Args:   cobra.NoArgs,
+		Hidden: true, // it tests pgqueue itself, and is no part of operating a queue
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("namespace") {
 				return usagef("hammer creates its own namespace")

@@ -40,7 +40,7 @@ func TestDocuments_CLIReference(t *testing.T) {
 	page.WriteString("Every command accepts the [global flags](#pgqueue).\n\n| Command | Description |\n| --- | --- |\n")
 	fmt.Fprintf(&sections, "\n## pgqueue\n\n```text\n%s```\n", helpText(t))
 	for _, c := range newRootCommand(&app{out: &output{w: io.Discard}}).Commands() {
-		if !c.IsAvailableCommand() {
+		if !c.IsAvailableCommand() && !c.Hidden {
 			continue
 		}
 		help, _, _ := strings.Cut(helpText(t, c.Name()), "\nGlobal Flags:")

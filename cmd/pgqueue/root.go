@@ -113,7 +113,8 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		add(groupRepair, audited(c))
 	}
 	add(groupSetup, newDemoCommand(), newMigrateCommand(a), withExtensionFlag(a, newSQLCommand(a)), newUninstallCommand(a), newDevCommand(a), newVersionCommand(a))
-	add(groupMaintain, newMaintainCommand(a), newHealthCommand(a), audited(newPruneCommand(a)), newReapCommand(a), newHammerCommand())
+	add(groupMaintain, newMaintainCommand(a), newHealthCommand(a), audited(newPruneCommand(a)), newReapCommand(a))
+	root.AddCommand(newHammerCommand())
 	root.SetHelpCommandGroupID(groupSetup)
 	addCompletion(root, groupSetup)
 	return root

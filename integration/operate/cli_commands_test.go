@@ -78,6 +78,10 @@ func cliHelp(t *testing.T, bin string) {
 			t.Errorf("pgqueue --help has no %s", name)
 		}
 	}
+	if strings.Contains(s.Run(t, "", "--help"), "hammer") {
+		t.Error("pgqueue --help lists hammer")
+	}
+	WantInOutput(t, s.Run(t, "", "hammer", "--help"), "pgqueue hammer [flags]")
 	var version struct{ Schema int }
 	decode(t, s.Run(t, "", "version", "--json"), &version)
 	if version.Schema < 2 {
