@@ -3,10 +3,16 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"strings"
 
 	"github.com/pgqueue/pgqueue/internal/envelope"
 	"github.com/pgqueue/pgqueue/internal/jsonb"
+)
+
+var (
+	escapes  = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[@-Z\\-_])`)
+	controls = regexp.MustCompile(`[\x00-\x08\x0b-\x1f\x7f]`)
 )
 
 // escapeControls is like jsonb.EscapeUnsafe, and also escapes the other control characters, except newlines and tabs.

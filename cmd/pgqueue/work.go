@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/cmd/pgqueue/internal/shell"
 	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -182,19 +182,21 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 		}
 		defer func() { err = errors.Join(err, stop()) }()
 	}
-	g, err := newGuard()
+	runner, err := shell.NewRunner(shell.Config{
+		Command: o.command, Environment: a.commandEnvironment(o.env), KillDaemons: o.killDaemons, Logger: a.log,
+	})
 	if err != nil {
 		return err
 	}
-	r := &runner{app: a, options: o, guard: g, environment: a.commandEnvironment(o.env)}
-	pgqueue.HandleOther(w, r.run)
+	h := &workHandler{app: a, runner: runner, storeResult: o.result}
+	pgqueue.HandleOther(w, h.run)
 
 	start := time.Now()
 	done := make(chan struct{})
 	defer close(done)
 	go a.handleSignals(done, w)
-	err = errors.Join(w.Run(ctx), g.close())
-	s := r.summary()
+	err = errors.Join(w.Run(ctx), runner.Close())
+	s := h.summary()
 	s.Seconds = time.Since(start).Seconds()
 	if a.json {
 		err = errors.Join(err, a.printJSON(map[string]any{"summary": s}))
@@ -230,26 +232,3 @@ func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 		}
 	}
 }
-
-// commandOutcome is the JSON form of the outcome of running the user's command for one task.
-type commandOutcome struct {
-	TaskID   pgqueue.TaskID `json:"task_id"`
-	Name     string         `json:"name"`
-	Queue    string         `json:"queue"`
-	Attempt  int            `json:"attempt"`
-	Outcome  string         `json:"outcome"`
-	ExitCode *int           `json:"exit_code,omitempty"`
-	Seconds  float64        `json:"seconds"`
-	Error    string         `json:"error,omitempty"`
-}
-
-type workSummary struct {
-	Completed   int64   `json:"completed"`
-	Failed      int64   `json:"failed"`
-	Discarded   int64   `json:"discarded"`
-	Interrupted int64   `json:"broken_off"`
-	Seconds     float64 `json:"seconds"`
-}
-
-// task is a task whose payload is not decoded.
-type task = pgqueue.Task[json.RawMessage]

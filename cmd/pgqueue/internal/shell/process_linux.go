@@ -1,4 +1,4 @@
-package main
+package shell
 
 // A command's descendants can leave its process group, as those of timeout(1) and setsid(1) do. To find them, the worker gives each command
 // a unique value of RLIMIT_LOCKS, its mark. Linux has not enforced that limit since 2.4, and unlike an environment variable, every

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/pgqueue/pgqueue/cmd/pgqueue/internal/shell"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const exitDiscard = 100
+
+// workHandler turns the exit code and output of each task's shell command into the task's outcome, and reports it.
+type workHandler struct {
+	app         *app
+	runner      *shell.Runner
+	storeResult bool
+
+	completed, failed, discarded, interrupted atomic.Int64
+}
+
+func (h *workHandler) summary() workSummary {
+	return workSummary{
+		Completed: h.completed.Load(), Failed: h.failed.Load(), Discarded: h.discarded.Load(), Interrupted: h.interrupted.Load(),
+	}
+}
+
+func (h *workHandler) run(ctx context.Context, t *task) error {
+	start := time.Now()
+	var stdout capture
+	stderr := tail{next: h.app.errOut}
+	state, err := h.runner.Run(ctx, t, h.stdout(&stdout), &stderr)
+	out := commandOutcome{TaskID: t.ID, Name: t.Name, Queue: t.Queue, Attempt: t.Attempt, Seconds: time.Since(start).Seconds()}
+	if state != nil && state.ExitCode() >= 0 {
+		code := state.ExitCode()
+		out.ExitCode = &code
+	}
+	cause := context.Cause(ctx)
+	log := h.app.log.With("task", t.ID, "name", t.Name, "attempt", t.Attempt, "took", time.Since(start).Round(time.Millisecond).String())
+	switch {
+	case err == nil:
+		out.Outcome = "completed"
+		h.completed.Add(1)
+		h.setResult(t, &stdout)
+		log.Info("task completed")
+	case errors.Is(cause, pgqueue.ErrShutdown) || errors.Is(cause, pgqueue.ErrLeaseLost):
+		out.Outcome = "broken_off"
+		h.interrupted.Add(1)
+	default:
+		if text := stderr.text(); text != "" {
+			err = fmt.Errorf("%w: %s", err, text)
+		}
+		out.Error = err.Error()
+		out.Outcome = "failed"
+		if cause == nil && out.ExitCode != nil && *out.ExitCode == exitDiscard {
+			out.Outcome = "discarded"
+			err = pgqueue.Discard(err)
+			h.discarded.Add(1)
+		} else {
+			h.failed.Add(1)
+		}
+	}
+	if h.app.json {
+		err = errors.Join(err, h.app.printJSON(out))
+	}
+	return err
+}
+
+// stdout returns the destination of a command's standard output.
+func (h *workHandler) stdout(result *capture) io.Writer {
+	switch {
+	case h.storeResult:
+		return result
+	case h.app.json: // stdout is reserved for the JSON outcomes
+		return h.app.errOut
+	}
+	return os.Stdout
+}
+
+// setResult stores the command's stdout as the task's result if --result is set. If the output is too long or is not JSON, it only logs a
+// warning, and the task still succeeds.
+func (h *workHandler) setResult(t *task, stdout *capture) {
+	if !h.storeResult {
+		return
+	}
+	text := bytes.TrimSpace(stdout.bytes())
+	var err error
+	switch {
+	case len(text) == 0 && !stdout.over:
+		return
+	case stdout.over:
+		err = fmt.Errorf("stdout has more than %d bytes", maxResult)
+	case !json.Valid(text):
+		err = errors.New("stdout is not JSON")
+	default:
+		err = t.SetResult(json.RawMessage(text))
+	}
+	if err != nil {
+		h.app.log.Warn("no result stored", "task", t.ID, "name", t.Name, "error", err)
+	}
+}
+
+// commandOutcome is the JSON form of the outcome of running the user's command for one task.
+type commandOutcome struct {
+	TaskID   pgqueue.TaskID `json:"task_id"`
+	Name     string         `json:"name"`
+	Queue    string         `json:"queue"`
+	Attempt  int            `json:"attempt"`
+	Outcome  string         `json:"outcome"`
+	ExitCode *int           `json:"exit_code,omitempty"`
+	Seconds  float64        `json:"seconds"`
+	Error    string         `json:"error,omitempty"`
+}
+
+type workSummary struct {
+	Completed   int64   `json:"completed"`
+	Failed      int64   `json:"failed"`
+	Discarded   int64   `json:"discarded"`
+	Interrupted int64   `json:"broken_off"`
+	Seconds     float64 `json:"seconds"`
+}
+
+// task is a task whose payload is not decoded.
+type task = pgqueue.Task[json.RawMessage]
