@@ -37,9 +37,9 @@ func TestDrill(t *testing.T) {
 func (c *conformanceEnv) install(t *testing.T, source string) {
 	t.Helper()
 	app := t.TempDir()
-	imports := strings.NewReplacer("from worker import", "from pgqueue import", "./worker/index.js", "pgqueue")
+	imports := strings.NewReplacer("from worker import", "from pgqueue import", "../../../examples/node/", "./")
 	copyFile := func(name string) string {
-		return writeText(t, app, name, imports.Replace(readText(t, source, "examples", c.language, name)))
+		return writeText(t, app, name, imports.Replace(readText(t, source, "integration/conformance", c.language, name)))
 	}
 	switch c.language {
 	case "go":
@@ -58,10 +58,12 @@ func (c *conformanceEnv) install(t *testing.T, source string) {
 	default:
 		installPythonPackage(t, source, app)
 		c.set("PYTHONPATH=" + app)
-		c.command = "PYTHON " + copyFile("conformance.py")
+		program := "conformance.py"
 		if c.language == "django" {
+			program = "main.py"
 			copyFile("conformance_tasks.py")
 		}
+		c.command = "PYTHON " + copyFile(program)
 	}
 }
 

@@ -41,12 +41,12 @@ type conformanceWorker struct {
 // conformanceWorkers has each client in its page's production configuration, under the name of its language, and the alternatives.
 var conformanceWorkers = map[string]conformanceWorker{
 	"go":          {"go", "go run ./integration/conformance", nil},
-	"python":      {"python", "PYTHON examples/python/conformance.py", []string{"PGQUEUE_DRIVER=psycopg"}},
-	"django":      {"django", "PYTHON examples/django/conformance.py", nil},
-	"node":        {"node", "node examples/node/conformance.js", nil},
-	"psycopg2":    {"python", "examples/python/conformance.py", nil},
-	"django pool": {"django", "PYTHON examples/django/conformance.py", []string{"POOL_SIZE=10"}},
-	"node url":    {"node", "node examples/node/conformance.js", []string{"NO_POOL=1"}},
+	"python":      {"python", "PYTHON conformance/python/conformance.py", []string{"PGQUEUE_DRIVER=psycopg"}},
+	"django":      {"django", "PYTHON conformance/django/main.py", nil},
+	"node":        {"node", "node conformance/node/conformance.js", nil},
+	"psycopg2":    {"python", "conformance/python/conformance.py", nil},
+	"django pool": {"django", "PYTHON conformance/django/main.py", []string{"POOL_SIZE=10"}},
+	"node url":    {"node", "node conformance/node/conformance.js", []string{"NO_POOL=1"}},
 }
 
 // conformanceEnv holds a worker process under test and its database. The worker's role has only the privileges that its page asks for, and
@@ -108,12 +108,18 @@ func (c *conformanceEnv) prepare(t *testing.T) {
 	c.set(c.env...)
 	if c.language == "django" {
 		Exec(t, c.pool, "select pgqueue.grant_reader($1)", c.role)
-		site := t.TempDir()
-		source, err := filepath.Abs("../clients/python/worker")
-		noError(t, err)
-		noError(t, os.Symlink(source, filepath.Join(site, "pgqueue")))
-		c.set("PYTHONPATH=" + site)
+		c.set("PYTHONPATH=" + linkPythonPackage(t))
 	}
+}
+
+// linkPythonPackage returns a directory for PYTHONPATH, in which the working tree's package has its installed name.
+func linkPythonPackage(t *testing.T) string {
+	t.Helper()
+	site := t.TempDir()
+	source, err := filepath.Abs("../clients/python/worker")
+	noError(t, err)
+	noError(t, os.Symlink(source, filepath.Join(site, "pgqueue")))
+	return site
 }
 
 // url returns the worker's database URL, with a query.

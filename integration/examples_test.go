@@ -87,7 +87,7 @@ func TestExampleFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// These are tested by TestExamplesInPSQL, .ci/monitoring, .ci/deploy, TestRecipes and TestExampleConformance, respectively.
+	// These are tested by TestExamplesInPSQL, .ci/monitoring, .ci/deploy, TestRecipes and TestExampleDjango, respectively.
 	folders := []string{"psql", "monitoring", "deploy", "recipes", "django"}
 	for _, l := range languages {
 		folders = append(folders, l.name)

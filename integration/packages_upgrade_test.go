@@ -60,16 +60,20 @@ def wait(gate):
 // useRelease replaces the worker and its package with those of the release in the directory source.
 func (c *conformanceEnv) useRelease(t *testing.T, source string) {
 	t.Helper()
+	programs := filepath.Join(source, "integration/conformance")
+	if _, err := os.Stat(filepath.Join(programs, "python")); os.IsNotExist(err) { // up to schema 38
+		programs = filepath.Join(source, "examples")
+	}
 	switch c.language {
 	case "go":
 		c.command = filepath.Join(source, "bin/conformance")
 	case "python":
-		c.command = "PYTHON " + filepath.Join(source, "examples/python/conformance.py")
+		c.command = "PYTHON " + filepath.Join(programs, "python/conformance.py")
 	case "node":
 		modules, err := filepath.Abs("../clients/node/node_modules")
 		noError(t, err)
 		noError(t, os.Symlink(modules, filepath.Join(source, "node_modules")))
-		c.command = "node " + filepath.Join(source, "examples/node/conformance.js")
+		c.command = "node " + filepath.Join(programs, "node/conformance.js")
 	case "django":
 		app := t.TempDir()
 		installPythonPackage(t, source, app)

@@ -1,5 +1,5 @@
 // Command conformance is the Go worker that TestExampleConformance tests. To pass the same test, a worker in another language must behave
-// like this one.
+// like this one. Those for Python, Django and Node are in the subdirectories.
 //
 // The worker is configured as its page advises for production, and serves the queue "default". It takes its settings from the environment
 // variables DATABASE_URL, PGQUEUE_NAMESPACE, CONCURRENCY, LEASE_SECONDS, POLL_SECONDS and SHUTDOWN_SECONDS, and these optional ones:

@@ -103,7 +103,7 @@ def reserve(fail: bool = False) -> None:
         cursor.execute("insert into shop_reservation (order_id) values (1)")
         if fail:
             raise ValueError("out of stock")
-        return cursor.rowcount
+        return int(cursor.rowcount)
 
     current_task().steps.transaction("reserve", function)
 
@@ -208,7 +208,7 @@ def hog(payload: str) -> None:
 
 
 @task
-def own(payload: str) -> str:
+def own(payload: str) -> object:
     run = current_task()
     run.set_progress(payload)
     if run.get_progress() != payload:
@@ -250,4 +250,4 @@ def swallow(payload: str) -> None:
 
 @task
 def bug(payload: str) -> object:
-    return {}["email"]
+    return {}["email"]  # type: ignore[index]

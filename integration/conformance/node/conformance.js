@@ -2,9 +2,12 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
-import pg from 'pg';
-import { configFromEnv, Discard, RetryAfter, SignalTimeout, Snooze, Worker } from './worker/index.js';
+import { configFromEnv, Discard, RetryAfter, SignalTimeout, Snooze, Worker } from 'pgqueue';
+
+// The application's pool comes from another copy of pg than the package's own.
+const pg = createRequire(new URL('../../../examples/node/', import.meta.url))('pg');
 
 const HOUR = 3600;
 const { EMBEDDED, NO_POOL, POOL_SIZE } = process.env;

@@ -97,11 +97,11 @@ def announce(task: Task, step: str, result: object = None) -> object:
 
 
 def reserve(task: Task, fail: bool = False) -> None:
-    def function(cursor) -> int:
+    def function(cursor: Any) -> int:
         cursor.execute("insert into shop_reservation (order_id) values (1)")
         if fail:
             raise ValueError("out of stock")
-        return cursor.rowcount
+        return int(cursor.rowcount)
 
     task.steps.transaction("reserve", function)
 
@@ -218,11 +218,11 @@ def passon(task: Task) -> object:
 
 
 def session(task: Task) -> object:
-    def dirty(cursor) -> None:
+    def dirty(cursor: Any) -> None:
         cursor.execute("set app.tenant = 'a'; set work_mem = '77MB'; create temp table leftover ()")
         cursor.execute("select pg_advisory_lock(63)")
 
-    def look(cursor) -> object:
+    def look(cursor: Any) -> object:
         cursor.execute("""select concat(current_setting('app.tenant', true),
             nullif(current_setting('work_mem') = '77MB', false), to_regclass('pg_temp.leftover'))""")
         return cursor.fetchone()[0]

@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import signal
+from typing import Any
 
 import django
 from django.conf import settings
@@ -22,7 +23,7 @@ class Output(io.TextIOBase):
         return os.write(1, text.replace("Serving the health check on", "health").encode())
 
 
-options = conninfo_to_dict(os.environ["DATABASE_URL"])
+options: dict[str, Any] = conninfo_to_dict(os.environ["DATABASE_URL"])
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
 if "POOL_SIZE" in os.environ:
     options["pool"] = {"min_size": 1, "max_size": int(os.environ["POOL_SIZE"])}
