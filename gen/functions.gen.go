@@ -2765,6 +2765,10 @@ type CompleteManyParams struct {
 // that to archive_step. Commit promptly, because an enqueue that adds one of them to a group then waits for this transaction.
 // Default false.
 //
+// Even with archive, the call leaves some tasks to maintenance: members of groups, LOST tasks, tasks that it skips because they
+// are locked, and tasks whose payload and progress take over 8 kB as stored. It leaves all of them if archiving waits for an
+// old snapshot or a replica identity, or if the history rejects one of them or stays locked for the lock timeout.
+//
 // Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.
 func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID, error) {
 	var a args
@@ -2910,11 +2914,16 @@ type CountStartableParams struct {
 // more and none of the sample can start, it returns 1. It locks no task. Like a claim, it saves its position in the index if
 // that has many dead entries, unless the transaction is read-only or above READ COMMITTED.
 //
+// The result can be too low if tasks have several resource keys, if over 1000 keys have waiting tasks, or with slots, if over
+// 100000 tasks of batch handlers are due or running. If over 10000 finished tasks await archiving, or archiving waits for an
+// old snapshot, each lease may count as one task, whatever it runs.
+//
 // queues: default all, as does *. include_running: also count the tasks that live workers are running, so that busy workers are
 // not scaled down; default false. max_tasks: the largest result, 1 to 100000; default 1000. namespace: default 'default'.
 //
 // slots: count workers' slots instead of tasks; default false. A batch then counts as one, and as none while it waits to fill;
-// see report_handlers. For batches, the sample grows to at most about 200000 tasks.
+// see report_handlers. A partial batch counts if a task would expire before its wait is over. Tasks whose resource key has free
+// capacity but has not woken them yet count as one each. For batches, the sample grows to at most about 200000 tasks.
 //
 // Errors: 22023 bad argument.
 func CountStartable(ctx context.Context, db DB, p CountStartableParams) (int64, error) {
@@ -3396,6 +3405,10 @@ type DiagnoseParams struct {
 // Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe
 // first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of
 // tasks, so it can run every minute.
+//
+// The checks replication, upgrade and indexes are listed only where they apply, and a running upgrade is OK. The check
+// waiting_tasks stays OK, and says that it cannot tell, if only a worker that declares no queues could run the tasks. Without
+// thorough, stuck_handlers samples the tasks of workers that do not call report_stuck.
 //
 // thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default
 // false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured
@@ -4178,7 +4191,8 @@ type ExportTasksParams struct {
 //
 // origins: which items get the field origin, which names their task: 'all', as replace_originals requires, or 'needed' for
 // LATEST tasks and types that take a key from the payload; default none. With it, a corrected item runs however its keys are
-// declared, and the newest LATEST payload of a key wins; see enqueue_many.
+// declared, and the newest LATEST payload of a key wins; see enqueue_many. Without it, enqueuing a correction that changes a
+// declared active key raises PQ003.
 //
 // task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
 func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
@@ -5915,7 +5929,7 @@ type PauseTasksParams struct {
 // in the background.
 //
 // task_name, fairness_key: pass exactly one. A class such as tenant:* is not accepted. exact: if true, such a text is taken as
-// one key, whose tenant is named *; default false. namespace: default 'default'.
+// one key, whose tenant is named *; default false. Searches still read that text as the class. namespace: default 'default'.
 //
 // Errors: 22023 bad argument, or more than 1000 pauses.
 func PauseTasks(ctx context.Context, db DB, p PauseTasksParams) (bool, error) {

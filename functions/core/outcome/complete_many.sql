@@ -120,4 +120,5 @@ comment on function pgqueue.complete_many is
 'Like complete, for many tasks in one statement. An oversized result fails only that task''s attempt, as fail would. Returns the IDs of tasks left unchanged because their lease was lost.
 wait: if false, the call fails without changing anything if a lock is not granted within 100 ms; see list_locked. Default true.
 archive: if true, a call with at least 16 tasks moves them to the history at once where it can, which costs less than leaving that to archive_step. Commit promptly, because an enqueue that adds one of them to a group then waits for this transaction. Default false.
+Even with archive, the call leaves some tasks to maintenance: members of groups, LOST tasks, tasks that it skips because they are locked, and tasks whose payload and progress take over 8 kB as stored. It leaves all of them if archiving waits for an old snapshot or a replica identity, or if the history rejects one of them or stays locked for the lock timeout.
 Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.';

@@ -46,5 +46,5 @@ $$;
 comment on function pgqueue.pause_tasks is
 'Stops claims of one task type or one fairness key, in all queues, until resume_tasks. Returns false if it was paused already. The pause applies on commit, also to tasks that are enqueued or retried later. Running tasks continue, and held tasks use no attempts but can expire.
 Held tasks are READY and get the wait reason pause type NAME or pause fairness KEY. For a large backlog, wake_step does that in the background.
-task_name, fairness_key: pass exactly one. A class such as tenant:* is not accepted. exact: if true, such a text is taken as one key, whose tenant is named *; default false. namespace: default ''default''.
+task_name, fairness_key: pass exactly one. A class such as tenant:* is not accepted. exact: if true, such a text is taken as one key, whose tenant is named *; default false. Searches still read that text as the class. namespace: default ''default''.
 Errors: 22023 bad argument, or more than 1000 pauses.';
