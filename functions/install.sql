@@ -978,12 +978,12 @@ $$;
 {{ template "operate/citus/distribute.sql" . }}
 
 -- A migration cannot create this trigger, because it runs before the functions exist.
+-- It must not fire for replicated rows: a subscriber may be unable to defer a trigger or to notify, and would stop applying changes.
 do $$
 begin
 	if not pgqueue._distributed() and not exists (select from pg_trigger g where g.tgfoid = 'pgqueue._notify_at_commit'::regproc) then
 		create constraint trigger notify_at_commit after insert on pgqueue.deferred_notification initially deferred
 		for each row execute function pgqueue._notify_at_commit();
-		alter table pgqueue.deferred_notification enable always trigger notify_at_commit;
 	end if;
 end
 $$;

@@ -18,15 +18,15 @@ type replica struct {
 	from, to              *pgx.Conn // superuser connections to the publisher and the subscriber
 }
 
-func subscribe(t testing.TB, publisher, subscriber testDB, publication string) replica {
+func subscribe(t testing.TB, publisher, subscriber testDB, publication string, options ...string) replica {
 	t.Helper()
 	r := replica{publisher, subscriber, publisher.as("postgres").connect(t), subscriber.as("postgres").connect(t)}
 	execute(t, r.from, "create publication copy "+publication)
 	// Create the replication slot separately. When both databases are on one server, "create subscription" would hang, because creating the
 	// slot waits for all open transactions, including that of the command itself.
 	execute(t, r.from, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput')", subscriber.name))
-	execute(t, r.to, fmt.Sprintf("create subscription %s connection '%s' publication copy with (create_slot = false)",
-		subscriber.name, publisher.as("postgres").url(t)))
+	execute(t, r.to, fmt.Sprintf("create subscription %s connection '%s' publication copy with (%s)",
+		subscriber.name, publisher.as("postgres").url(t), strings.Join(append(options, "create_slot = false"), ", ")))
 	t.Cleanup(func() {
 		if _, err := r.to.Exec(context.WithoutCancel(t.Context()), "drop subscription "+subscriber.name); err != nil {
 			t.Error(err)
@@ -77,6 +77,23 @@ func skipBeforePG15(t testing.TB, conn *pgx.Conn) {
 	if value[int](t, conn, "select current_setting('server_version_num')::integer") < 150000 {
 		t.Skip("needs PostgreSQL 15")
 	}
+}
+
+// U2, I9: a subscriber that prepares the publisher's two-phase transactions applies one that would have woken a worker.
+func TestU2_TwoPhaseSubscriber(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	publisher, subscriber := newMigratedDatabase(t), newMigratedDatabase(t)
+	skipBeforePG15(t, publisher.connect(t))
+	r := subscribe(t, publisher, subscriber, "for all tables", "two_phase")
+	await(t, "two-phase decoding", nil, func() bool {
+		return value[bool](t, r.to, "select subtwophasestate = 'e' from pg_subscription where subname = current_database()")
+	})
+	execute(t, r.from, "select pgqueue.enqueue('t'); select pgqueue.claim(pgqueue.open_lease('busy', '1 hour'))")
+	execute(t, r.from, "select pgqueue.poll(pgqueue.open_lease('idle', '1 hour'), wait_for => '1 hour')")
+	execute(t, r.from, "begin; select pgqueue.fail((select id from pgqueue.task), 1, 'no'); prepare transaction '"+publisher.name+"'")
+	execute(t, r.from, "commit prepared '"+publisher.name+"'")
+	await(t, "the failure", nil, func() bool { return value[bool](t, r.to, "select exists (select from pgqueue.attempt)") })
 }
 
 // U2: a logical replication subscriber receives every row and can replace the publisher as a working queue. This holds whether Migrate or a

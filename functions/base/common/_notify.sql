@@ -1,5 +1,5 @@
 -- Notifies workers, unless the setting pgqueue.notify is off. PREPARE TRANSACTION rejects a transaction that has notified, so a server
--- that allows it defers the notification to the commit.
+-- that allows it defers the notification to the commit. The trigger for that does not fire in a replica session.
 --
 -- p_target is either a queue's name, which wakes all of its workers through the namespace's channel, or a list of leases (see
 -- _waiters_to_wake), each of which has a channel of its own. Callers pass both on as "queues to notify".
@@ -9,7 +9,7 @@ language plpgsql
 volatile
 as $$
 declare
-	v_defer boolean := current_setting('max_prepared_transactions') <> '0';
+	v_defer boolean := current_setting('max_prepared_transactions') <> '0' and current_setting('session_replication_role') <> 'replica';
 	v_lease text;
 begin
 	if current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') then
