@@ -3622,8 +3622,8 @@ type EnqueueParams struct {
 // Returns a receipt for the new task (CREATED), or for the existing task with the same key (REUSED or REPLACED; see
 // on_duplicate).
 //
-// A new task notifies workers waiting on its queue, unless the setting pgqueue.notify is off or the transaction commits in two
-// phases. Workers then find the task by polling.
+// A new task notifies workers waiting on its queue. PREPARE TRANSACTION fails after a notification (0A000), so for two-phase
+// commit, set pgqueue.notify to off before the call. Workers then find the task by polling.
 //
 // task_name: required, 1 to 200 bytes. payload: any JSON value up to the type's limit (default 1 MiB); default JSON null.
 //

@@ -65,20 +65,24 @@ func TestI9_EndsOfTransactions(t *testing.T) {
 	NotOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
 	e := NewEnv(t)
+	replace := "select pgqueue.enqueue_unique('t', to_jsonb(random()), active_key => 'k', on_duplicate => 'LATEST', " +
+		"delay => '10 minutes', namespace => '" + e.NS + "')"
+	Exec(t, e.Pool, replace)
+	replace = strings.Replace(replace, "10 minutes", "0", 1)
 	listener, conn := waitingListener(t, e), e.Session(t, ReadCommitted)
-	expand := strings.NewReplacer("ENQUEUE", "select pgqueue.enqueue('t', namespace => '"+e.NS+"')", "GID", e.DB.Name)
+	expand := strings.NewReplacer("REPLACE", replace, "GID", e.DB.Name)
 	for queries, want := range map[string]int{
-		"begin; ENQUEUE; PREPARE  TRANSACTION 'GID''s'; | commit prepared 'GID''s'":                          0,
-		"begin; ENQUEUE | /* a */ prepare transaction $$GID$$ /* b */ -- c | commit prepared 'GID'":          0,
-		"begin; set constraints all immediate; ENQUEUE | prepare transaction E'GID' | commit prepared 'GID'": 0,
-		"begin; savepoint s; ENQUEUE; rollback to s | commit":                                                0,
-		"begin; savepoint s; ENQUEUE; rollback to s; ENQUEUE | commit":                                       1,
-		"begin; ENQUEUE; ENQUEUE | commit and chain | ENQUEUE | end":                                         2,
-		"begin; ENQUEUE; set constraints all immediate; ENQUEUE | commit":                                    1,
-		"begin; ENQUEUE; set local pgqueue.notify = off | commit":                                            1,
-		"begin; set local session_replication_role = replica; ENQUEUE | commit":                              1,
-		"begin; declare c cursor with hold for ENQUEUE | commit | close c":                                   1,
-		"ENQUEUE, '; prepare transaction ''GID'''":                                                           1,
+		"begin; REPLACE; PREPARE  TRANSACTION 'GID''s'; | commit prepared 'GID''s'":                          0,
+		"begin; REPLACE | /* a */ prepare transaction $$GID$$ /* b */ -- c | commit prepared 'GID'":          0,
+		"begin; set constraints all immediate; REPLACE | prepare transaction E'GID' | commit prepared 'GID'": 0,
+		"begin; savepoint s; REPLACE; rollback to s | commit":                                                0,
+		"begin; savepoint s; REPLACE; rollback to s; REPLACE | commit":                                       1,
+		"begin; REPLACE; REPLACE | commit and chain | REPLACE | end":                                         2,
+		"begin; REPLACE; set constraints all immediate; REPLACE | commit":                                    1,
+		"begin; REPLACE; set local pgqueue.notify = off | commit":                                            1,
+		"begin; set local session_replication_role = replica; REPLACE | commit":                              1,
+		"begin; declare c cursor with hold for REPLACE | commit | close c":                                   1,
+		"REPLACE, '; prepare transaction ''GID'''":                                                           1,
 	} {
 		for query := range strings.SplitSeq(expand.Replace(queries), "|") {
 			Exec(t, conn, query)
@@ -90,6 +94,17 @@ func TestI9_EndsOfTransactions(t *testing.T) {
 	if rows := Value[int](t, e.Pool, "select count(*) from pgqueue.deferred_notification"); rows != 0 {
 		t.Errorf("%d rows remain", rows)
 	}
+}
+
+// An enqueue that wakes a worker leaves no trigger pending, which would keep its transaction from dropping the schema.
+func TestEnqueueThenDropSchema(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	_, conn := StartOwnServer(t, map[string]string{"max_prepared_transactions": "1"})
+	Exec(t, conn, "select from pgqueue.poll(pgqueue.open_lease('idle', '1 hour'), wait_for => '1 hour')")
+	Exec(t, conn, `select pgqueue.enqueue('t'), pgqueue.enqueue_unique('t', active_key => 'a'),
+			pgqueue.try_enqueue('t'), pgqueue.try_enqueue_unique('t', active_key => 'b'), pgqueue.enqueue_many('[{"task_name": "t"}]');
+		drop schema pgqueue cascade`)
 }
 
 // L35: the shared test server allows two-phase commit. One that does not, as by default, notifies on both channels without the trigger.
@@ -109,6 +124,7 @@ func TestL35_WithoutTwoPhaseCommit(t *testing.T) {
 			t.Errorf("%s: notified with %v, %v; want the payload %q", function, got, err, payload)
 		}
 	}
+	Exec(t, conn, "select pgqueue.pause_queue('default', namespace => 'claim'), pgqueue.resume_queue('default', namespace => 'claim')")
 	if size := Value[int](t, conn, "select pg_relation_size('pgqueue.deferred_notification')"); size != 0 {
 		t.Errorf("the table of deferred notifications has %d bytes", size)
 	}

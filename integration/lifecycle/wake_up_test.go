@@ -73,7 +73,8 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 	expect("it is gone, others may wait", 1)
 }
 
-// I9: an enqueue can be prepared while a worker waits for a notification, with pgqueue.notify on or off. The worker finds the task by polling.
+// I9: while a worker waits for a notification, an enqueue sends NOTIFY, which makes PREPARE TRANSACTION fail. With pgqueue.notify off, the
+// transaction can be prepared, and the worker finds the task by polling.
 // The test also runs LISTEN and grants a role access to a single namespace. With such a grant, the authorization check runs an UNLISTEN
 // (see _reject_restricted_operation), which must not prevent PREPARE TRANSACTION in a listening session.
 func TestI9_PreparedEnqueue(t *testing.T) {
@@ -101,13 +102,12 @@ func TestI9_PreparedEnqueue(t *testing.T) {
 		claim(0)
 		Exec(t, conn, "begin")
 		Exec(t, conn, enqueue)
-		Exec(t, conn, prepare)
-		Exec(t, conn, "rollback prepared '"+e.DB.Name+"'")
+		_, err := conn.Exec(t.Context(), prepare)
+		WantError(t, err, "0A000")
 
 		Exec(t, conn, "begin")
 		Exec(t, conn, "set local pgqueue.notify = off")
 		Exec(t, conn, enqueue)
-		Exec(t, conn, "set constraints all immediate")
 		Exec(t, conn, prepare)
 		claim(0)
 		Exec(t, conn, "commit prepared '"+e.DB.Name+"'")

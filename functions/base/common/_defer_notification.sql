@@ -7,7 +7,7 @@ volatile
 set enable_seqscan = off
 as $$
 declare
-	-- The transaction's latest notifications, so that a loop of enqueues does not queue a trigger event for each task.
+	-- The transaction's latest notifications, so that a loop of calls does not queue a trigger event for each task.
 	v_deferred text[] := nullif(current_setting('pgqueue.deferred_notifications', true), '')::text[];
 	v_this text := array[p_channel, p_payload]::text;
 	v_row tid;

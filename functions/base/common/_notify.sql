@@ -3,13 +3,16 @@
 --
 -- p_target is either a queue's name, which wakes all of its workers through the namespace's channel, or a list of leases (see
 -- _waiters_to_wake), each of which has a channel of its own. Callers pass both on as "queues to notify".
-create or replace function pgqueue._notify(p_namespace text, p_target text)
+-- p_deferrable is false for an enqueue's new tasks. A deferred trigger would slow every producer down, and keep its transaction from
+-- truncating or dropping the queue's tables.
+create or replace function pgqueue._notify(p_namespace text, p_target text, p_deferrable boolean default true)
 returns void
 language plpgsql
 volatile
 as $$
 declare
-	v_defer boolean := current_setting('max_prepared_transactions') <> '0' and current_setting('session_replication_role') <> 'replica';
+	v_defer boolean := p_deferrable and current_setting('max_prepared_transactions') <> '0'
+		and current_setting('session_replication_role') <> 'replica';
 	v_lease text;
 begin
 	if current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') then

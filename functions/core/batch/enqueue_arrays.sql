@@ -93,7 +93,7 @@ begin
 	if enqueue_arrays.group_id is not null then
 		perform pgqueue._on_enqueued(v_namespace, v_receipts, enqueue_arrays.group_id, null);
 	end if;
-	perform pgqueue._notify(v_namespace, q)
+	perform pgqueue._notify(v_namespace, q, p_deferrable => false)
 	from (
 		select (i.r).queue, min((i.r).created_at) as created_at, min((i.r).run_after) as run_after
 		from (select unnest(v_receipts)) i (r)

@@ -47,7 +47,7 @@ begin
 	if enqueue_many.group_id is not null or v_after then
 		perform pgqueue._on_enqueued(v_namespace, v_receipts, enqueue_many.group_id, case when v_after then enqueue_many.items end);
 	end if;
-	perform pgqueue._notify(v_namespace, q)
+	perform pgqueue._notify(v_namespace, q, p_deferrable => false)
 	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
 		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
 	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;

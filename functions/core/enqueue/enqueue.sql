@@ -14,7 +14,7 @@ declare
 		{{ template "request arguments" }}), wait);
 begin
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q)
+		perform pgqueue._notify(v_namespace, q, p_deferrable => false)
 		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
@@ -27,7 +27,7 @@ $$;
 comment on function pgqueue.enqueue is
 'Enqueues a task. If no key is passed or declared for its type, this always creates a new task.
 Returns a receipt for the new task (CREATED), or for the existing task with the same key (REUSED or REPLACED; see on_duplicate).
-A new task notifies workers waiting on its queue, unless the setting pgqueue.notify is off or the transaction commits in two phases. Workers then find the task by polling.
+A new task notifies workers waiting on its queue. PREPARE TRANSACTION fails after a notification (0A000), so for two-phase commit, set pgqueue.notify to off before the call. Workers then find the task by polling.
 
 task_name: required, 1 to 200 bytes. payload: any JSON value up to the type''s limit (default 1 MiB); default JSON null.
 queue: default ''default''. priority: -100 to 100, highest first; default 0. run_after, delay: the earliest start, as a time or as an interval from now. Pass at most one; default immediately.

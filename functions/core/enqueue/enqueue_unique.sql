@@ -14,7 +14,7 @@ declare
 		{{ template "request arguments" }}, p_unique => true), wait);
 begin
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q)
+		perform pgqueue._notify(v_namespace, q, p_deferrable => false)
 		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);

@@ -14,7 +14,7 @@ declare
 		{{ template "request arguments" }}), wait);
 begin
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q)
+		perform pgqueue._notify(v_namespace, q, p_deferrable => false)
 		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif {{ template "standby is synchronous" }} then -- also after a race error, which a client may resolve with a fresh read
 		perform pgqueue._await_standby_on_commit(v_namespace);
