@@ -181,7 +181,7 @@
 //   - Correct a workflow: [Client.DeleteStep], [Client.DeleteSignal], [Client.ReplaceSignal], [Client.TimeOutSignals].
 //   - Find the tasks that halt sequences: [Client.ListHaltedSequences], [Client.CountHaltedSequences].
 //   - Tell blocked tasks from a backlog: [Client.CountBlocked].
-//   - Look into a backlog of any size: [Client.CountStates], [Client.FindUpcoming].
+//   - Look into a backlog of any size: [Client.CountStates], [Client.FindUpcoming], [Client.QueueNames].
 //   - Correct keys: [Client.ForgetWindow], [Client.AdoptPending].
 //
 // # Operators: rollouts

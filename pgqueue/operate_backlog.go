@@ -31,6 +31,14 @@ func (c *Client) CountStates(ctx context.Context, taskName, queue string) (map[s
 	return counts, nil
 }
 
+// QueueNames lists the queues that have tasks or statistics, or that a declared type, a due schedule or a worker names. Unlike
+// [Client.Stats], it does not read the backlog, so it can miss a new queue whose tasks are all running or blocked.
+func (c *Client) QueueNames(ctx context.Context) ([]string, error) {
+	return call(ctx, c, func(db gen.DB) ([]string, error) {
+		return gen.ListQueues(ctx, db, gen.ListQueuesParams{Namespace: &c.namespace})
+	})
+}
+
 // UpcomingCursor is a position in the results of [Client.FindUpcoming]. It stays valid if its task changes or is deleted.
 type UpcomingCursor struct {
 	RunAfter time.Time

@@ -163,6 +163,9 @@ func (s *survey) templatesWereShown() {
 			if strings.Contains(line, "{{if .SignOut}}") {
 				continue // the sign-out form appears only with a token; TestBrowser_LinkFromElsewhere tests it
 			}
+			if strings.Contains(line, "{{with .CountURL}}") {
+				continue // this link appears only with a large backlog; TestBrowser_CountAll tests it
+			}
 			for _, tag := range controlTag.FindAllString(line, -1) {
 				literals := expression.Split(unpredictable.ReplaceAllString(tag, ""), -1)
 				for i := range literals {

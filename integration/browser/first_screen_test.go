@@ -57,3 +57,20 @@ func TestBrowser_DueOrder(t *testing.T) {
 	s.lists("#found .what a", "select id from pgqueue.task where name = 'remind' order by run_after")
 	s.checkConsoleEmpty()
 }
+
+// Tasks, opened before any other page, suggests every queue and counts a large backlog on request.
+func TestBrowser_CountAll(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.given("retrying", "rare")
+	s.exec("select pgqueue.run_now(array_agg(id)) from pgqueue.task")
+	s.exec(`select count(*) from pgqueue.enqueue_many((select jsonb_agg('{"task_name": "send"}'::jsonb) from generate_series(1, 2100)))`)
+	s.open("/tasks?status=READY")
+	s.shows("READY 2,000+")
+	s.shows("RETRYING ?")
+	s.expect("a queue without listed tasks is suggested", "document.querySelector('#queues [value=rare]')")
+	s.clickThrough("#count-all")
+	s.shows("2,101 at the last count")
+	s.shows("READY 2,101")
+	s.shows("RETRYING 1")
+	s.checkConsoleEmpty()
+}

@@ -76,7 +76,10 @@ func (f freshness) and(other freshness) freshness {
 
 // read returns the latest value, which is nil until a refresh has succeeded. It first starts a refresh if one is due, and waits up to
 // refreshWait for a refresh in progress.
-func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
+func (c *cache[T]) read(ctx context.Context) (*T, freshness) { return c.readWithin(ctx, refreshWait) }
+
+// readWithin is like read, with another limit on the wait.
+func (c *cache[T]) readWithin(ctx context.Context, limit time.Duration) (*T, freshness) {
 	c.mu.Lock()
 	if c.running == nil && c.background.ctx.Err() == nil && (c.expired || !time.Now().Before(c.due)) {
 		c.running, c.expired = make(chan struct{}), false
@@ -85,7 +88,7 @@ func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 	running := c.running
 	c.mu.Unlock()
 	if running != nil {
-		wait := time.NewTimer(refreshWait)
+		wait := time.NewTimer(limit)
 		defer wait.Stop()
 		select {
 		case <-running:

@@ -1,6 +1,7 @@
 package pgqueueui
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -48,6 +49,9 @@ type tasksData struct {
 	Unsorted string
 	// Counts has the matches in each state, or is nil if they were not counted.
 	Counts stateCounts
+	// CountURL is this page with exact counts, if it lacks them and can have them. Counting is true if they were not ready in time.
+	CountURL string
+	Counting bool
 	// Total is the number of matches, or 0 if unknown.
 	Total        int64
 	Age          string
@@ -96,10 +100,12 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data.setContinuation(query, page)
-	data.Queues = s.knownQueues(data.Tasks)
 	var fresh freshness
 	if r.Header.Get("Hx-Request") == "" { // htmx only appends the rows
+		// The list is of use without the suggestions and counts, so the page only reports their errors.
+		data.Queues, err = s.knownQueues(r.Context(), data.Tasks)
 		fresh = s.countMatches(r.Context(), &data, search)
+		fresh.Err = cmp.Or(fresh.Err, err)
 	}
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }

@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -16,10 +17,14 @@ type stateCounts map[string]pgqueue.StateCount
 // Of returns the count of a state as text.
 func (c stateCounts) Of(state pgqueue.TaskStatus) string {
 	count := c[string(state)]
-	if count.Capped {
+	switch {
+	case !count.Capped:
+		return number(count.Tasks)
+	case count.Tasks == 0:
+		return "?"
+	default:
 		return number(count.Tasks) + "+"
 	}
-	return number(count.Tasks)
 }
 
 // Capped reports whether any count is only a lower bound.
@@ -68,8 +73,7 @@ func (c *counts) byState(queue string) stateCounts {
 	return sums
 }
 
-// countMatches sets d.Counts and d.Total, unless the search has a filter that counts cannot apply. If the total is capped, it takes the
-// one that the overview has cached. It does not refresh that, which would read every pending task.
+// countMatches sets d.Counts and d.Total, unless the search has a filter that counts cannot apply.
 func (s *Handler) countMatches(ctx context.Context, d *tasksData, search url.Values) freshness {
 	for name := range search {
 		if name != "status" && name != "queue" && name != "name" {
@@ -78,17 +82,42 @@ func (s *Handler) countMatches(ctx context.Context, d *tasksData, search url.Val
 	}
 	fresh := freshness{At: time.Now()}
 	d.Counts, fresh.Err = s.client.CountStates(ctx, d.Filter.TaskName, d.Filter.Queue)
+	canCountAll := d.Counts.Capped() && d.Filter.TaskName == "" // the overview's counts are not by task name
+	if canCountAll && d.Form.Has("count") {
+		fresh = s.countInFull(ctx, d)
+	} else if canCountAll {
+		query := maps.Clone(d.Form)
+		query.Set("count", "all")
+		d.CountURL = "tasks?" + query.Encode()
+	}
 	var known bool
 	d.Total, known = d.Counts.total(d.Filter.Statuses)
-	if cached, age := s.counts.peek(); !known && cached != nil && d.Filter.TaskName == "" {
+	if cached, age := s.counts.peek(); !known && canCountAll && cached != nil {
 		d.Total, _ = cached.byState(d.Filter.Queue).total(d.Filter.Statuses)
 		fresh.At = age.At
 	}
 	return fresh
 }
 
-// knownQueues returns the queues to suggest: those of the listed tasks, and those that the overview has cached.
-func (s *Handler) knownQueues(listed []pgqueue.TaskSummary) (names []string) {
+// countInFull replaces the capped counts with the overview's. Refreshing those reads every pending task, so the user has to ask for it.
+func (s *Handler) countInFull(ctx context.Context, d *tasksData) freshness {
+	full, fresh := s.counts.readWithin(ctx, requestTimeout/2)
+	if full == nil {
+		d.Counting = true
+		return freshness{time.Now(), fresh.Err}
+	}
+	exact := full.byState(d.Filter.Queue)
+	for state, count := range d.Counts {
+		if count.Capped && state != string(states.Halting) {
+			d.Counts[state] = exact[state]
+		}
+	}
+	return fresh
+}
+
+// knownQueues returns the queues to suggest. The listed tasks and the overview's cache may have some that QueueNames misses.
+func (s *Handler) knownQueues(ctx context.Context, listed []pgqueue.TaskSummary) ([]string, error) {
+	names, err := s.client.QueueNames(ctx)
 	for _, t := range listed {
 		names = append(names, t.Queue)
 	}
@@ -98,5 +127,5 @@ func (s *Handler) knownQueues(listed []pgqueue.TaskSummary) (names []string) {
 		}
 	}
 	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.Compact(names), err
 }
