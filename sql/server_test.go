@@ -82,12 +82,22 @@ func (l *localServer) start(ctx context.Context) error {
 	if err := l.relocate(ctx, installed); err != nil {
 		return fmt.Errorf("copy the installation of PostgreSQL: %w", err)
 	}
-	options := testserver.Options(map[string]string{
+	settings := map[string]string{
 		"max_prepared_transactions": "5",
 		// The remaining settings let tests use logical replication between databases of this server.
 		"wal_level": "logical", "max_wal_senders": "40", "max_replication_slots": "40", "max_worker_processes": "40",
 		"max_logical_replication_workers": "32", "wal_retrieve_retry_interval": "50ms", "wal_writer_delay": "10ms",
-	})
+	}
+	// conda-forge's builds use their original directories even after relocate. From PostgreSQL 18, a setting overrides that.
+	share := filepath.Dir(l.extension)
+	sample, err := os.ReadFile(filepath.Join(share, "postgresql.conf.sample"))
+	if err != nil {
+		return err
+	}
+	if strings.Contains(string(sample), "extension_control_path") {
+		settings["extension_control_path"] = share
+	}
+	options := testserver.Options(settings)
 	options.Programs = l.programs
 	l.server, err = devserver.StartTemporary(ctx, options)
 	return err
