@@ -108,12 +108,15 @@ func TestUninstallNamesCallers(t *testing.T) {
 		create function app.on_order() returns trigger language plpgsql as $$ begin perform app."Send it"(); return null; end $$;
 		create trigger invoice after insert on app.orders execute function app.on_order();
 		create function app.tally() returns bigint language sql set search_path = pgqueue as 'select count(*) from task_view';
+		create function app.total() returns bigint return (select app.tally() + count(*) from app.orders);
 		create function app.unrelated() returns text language sql as $$ select current_setting('pgqueue.notify') || 'my_pgqueue.enqueue' $$`)
 	want := []string{
 		`function app."Send it"() uses schema pgqueue and fails without it`,
 		"function app.on_order() uses schema pgqueue and fails without it; it is run by trigger invoice on table app.orders",
-		"function app.tally() uses schema pgqueue and fails without it",
+		"function app.tally() uses schema pgqueue and fails without it; it is run by function app.total()",
+		"function app.total() uses schema pgqueue and fails without it",
 	}
+	execute(t, s.connect(t), "begin; lock table app.orders") // The search must not wait for the application's tables.
 	execute(t, conn, "begin; set local search_path = app")
 	var notes []string
 	_, err := Uninstall(t.Context(), conn, func(text string) { notes = append(notes, text) })

@@ -17,13 +17,12 @@ a string, so this searches the text. A match is no reason to refuse: it may be a
 */ -}}
 {{- define "callers" }}
 		with recursive routine as materialized (
-			select p.oid, lower(p.proname) as name, lower(coalesce(pg_get_function_sqlbody(p.oid), p.prosrc)) as body, p.proconfig
+			select p.oid, lower(p.proname) as name, lower(p.prosrc) as body, p.proconfig,
+				-- A body in standard SQL has dependencies instead of text. Printing it would lock its tables.
+				array(select d.refobjid from pg_depend d where (d.classid, d.objid, d.refclassid) = (p.tableoid, p.oid, p.tableoid)) as calls
 			from pg_proc p
 			join pg_namespace n on n.oid = p.pronamespace
 			where n.nspname not in ('pgqueue', 'pg_catalog', 'information_schema')
-		), called as materialized (
-			select distinct r.oid, coalesce(m[1], m[2]) as name
-			from routine r, regexp_matches(r.body, '(?:"([^"\n]+)"|([\w$]+))\s*\(', 'g') m
 		), ours (name) as (
 			select p.proname::text from pg_proc p where p.pronamespace = to_regnamespace('pgqueue')
 			union
@@ -37,7 +36,13 @@ a string, so this searches the text. A match is no reason to refuse: it may be a
 			end, 'g') m
 			where m[1] in (select o.name from ours o)
 			union
-			select r.oid, r.name from caller c join called d on d.name = c.name join routine r on r.oid = d.oid
+			select r.oid, r.name
+			from caller c
+			join routine r on case
+				-- strpos is much faster than the pattern, in which character 1 stands for the name.
+				when strpos(r.body, c.name) > 0 then replace(r.body, c.name, chr(1)) ~ '(^|[^\w$])\x01"?\s*\('
+				else c.oid = any (r.calls)
+			end
 		)
 		select format('%s uses schema pgqueue and fails without it%s', pg_describe_object('pg_proc'::regclass, c.oid, 0), (
 			select '; it is run by ' || string_agg(distinct replace(pg_describe_object(d.classid, d.objid, 0), 'rule _RETURN on ', ''), ', ')
