@@ -92,6 +92,9 @@ func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 }
 
 func (m migrator) buildIndex(ctx context.Context, s afterStep) error {
+	if err := m.run(ctx, script{}, "announce wait"); err != nil {
+		return err
+	}
 	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error {
 		// An interrupted build leaves an invalid index, so drop any index of this name first.
 		if _, err := m.conn.Exec(ctx, "drop index concurrently if exists pgqueue."+s.Index); err != nil {

@@ -145,6 +145,14 @@ func TestU5_AbandonedBarrier(t *testing.T) {
 		execute(t, conn, "select pg_advisory_lock("+lockKey+")")
 		must(t)(migrate(s.connect(t)))
 		execute(t, conn, "select pg_advisory_unlock_all()")
+
+		// A service must start even if the barrier cannot be removed yet.
+		granting := s.connect(t)
+		execute(t, granting, "begin; set local idle_in_transaction_session_timeout = '1min'; select pgqueue.grant_reader('pg_monitor')")
+		if notes := must(t)(migrate(conn)); !strings.Contains(notes, "could not undo the preparation") {
+			t.Errorf("beside a grant, the migration said %q", notes)
+		}
+		execute(t, granting, "rollback")
 		wantResult(t, conn, severities, "upgrade WARNING")
 		if notes := must(t)(migrate(conn)); !strings.Contains(notes, "undid the preparation") {
 			t.Errorf("the migration said %q", notes)

@@ -29,8 +29,12 @@ func migrateVersions(ctx context.Context, conn *pgx.Conn, loaded []migration, no
 		return 0, 0, err
 	}
 	before = found.version
-	// While the lock is held, a barrier belongs to a newer release's upgrade, for which this release need not wait.
-	if found.needsWork(newest) || found.strayBarrier(newest) && !found.locked {
+	if found.version == newest {
+		if err := m.run(ctx, script{}, "remove abandoned barrier"); err != nil {
+			return 0, 0, err
+		}
+	}
+	if found.needsWork(newest) {
 		if m.pooled, err = isPooled(ctx, conn); err != nil {
 			return 0, 0, err
 		}
@@ -63,12 +67,6 @@ func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	newest := len(m.loaded)
 	if found, err = m.readState(ctx); err != nil {
 		return found, err
-	}
-	if found.strayBarrier(newest) {
-		if err := m.run(ctx, script{}, "remove barrier"); err != nil {
-			return found, err
-		}
-		m.notify("undid the preparation for an upgrade to a newer schema, which was never applied")
 	}
 	switch {
 	case !found.needsWork(newest):

@@ -103,8 +103,8 @@ func Version() (int, error) {
 // Migrate requires PostgreSQL 14 or newer and UTF8 encoding. The settings of conn are left unchanged. If conn goes through a connection
 // pooler, Migrate opens a second connection with the same configuration while it changes the schema.
 //
-// Timeouts of the session or its role, such as statement_timeout, do not limit Migrate: use ctx for that. Only through a pooler do they
-// apply to index builds.
+// Migrate lifts the timeouts that conn inherits from its role, database or server, except for index builds through a pooler. A
+// statement_timeout or transaction_timeout from the connection's options or from SET applies. Use ctx to limit the whole migration.
 //
 // The queue can stay in use. If a long transaction blocks the migration, Migrate backs off so that enqueues and workers are not held up. It
 // logs the blocking session with slog and retries until ctx is done.
@@ -118,7 +118,7 @@ func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)
 }
 
 // MigrateVersions is like MigrateNotify, but also returns the schema's version before and after. Unlike [InstalledVersion], it waits for
-// a concurrent upgrade regardless of the session's timeouts.
+// a concurrent upgrade regardless of the role's timeouts.
 func MigrateVersions(ctx context.Context, conn *pgx.Conn, notify func(text string)) (before, after int, err error) {
 	loaded, err := load()
 	if err != nil {

@@ -21,7 +21,7 @@ func withReadTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error)
 	return withSettings(ctx, conn, "set local idle_in_transaction_session_timeout = '30s'", work)
 }
 
-// withMigrationTx is like withReadTx, but also lifts the session's limits on the duration of statements and transactions.
+// withMigrationTx is like withReadTx, but also lifts the role's limits on the duration of statements and transactions.
 func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
 	lift, err := script{}.render("lift timeouts")
 	if err != nil {
@@ -39,7 +39,7 @@ func withSettings(ctx context.Context, conn *pgx.Conn, settings string, work fun
 	})
 }
 
-// withoutSessionTimeouts lifts the timeouts of the session while work runs, and then restores them. Through a pooler it only runs work,
+// withoutSessionTimeouts lifts the inherited timeouts while work runs, and then restores them. Through a pooler it only runs work,
 // because the settings would stay on a server connection that other clients use.
 func (m migrator) withoutSessionTimeouts(ctx context.Context, work func() error) (err error) {
 	if m.pooled {

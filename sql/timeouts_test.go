@@ -36,11 +36,39 @@ func TestU4_TimeoutsAreLiftedAndRestored(t *testing.T) {
 	}
 	execute(t, conn, `set lock_timeout = '2h'; create function pgqueue._after_001_show(jsonb) returns jsonb language plpgsql
 		as $$ begin raise exception 'the timeout is %', current_setting('statement_timeout'); end $$`)
-	before := value[string](t, conn, timeoutSettings)
-	if err := migrateTo(t.Context(), conn, loaded, func(string) {}); err == nil || !strings.Contains(err.Error(), "the timeout is 0") {
-		t.Errorf("got %v, want the step's error", err)
+	for _, c := range []struct{ set, want string }{{"default", "0"}, {"'3h'", "3h"}} {
+		execute(t, conn, "set statement_timeout = "+c.set)
+		before := value[string](t, conn, timeoutSettings)
+		if err := migrateTo(t.Context(), conn, loaded, func(string) {}); err == nil || !strings.Contains(err.Error(), "the timeout is "+c.want) {
+			t.Errorf("got %v, want the step's error with a timeout of %s", err, c.want)
+		}
+		wantResult(t, conn, timeoutSettings, before)
 	}
-	wantResult(t, conn, timeoutSettings, before)
+}
+
+// A timeout in the connection's options bounds how long a deployment waits. The operator learns what the build waited for.
+func TestU4_CallersTimeoutApplies(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	eachMigrator(t, func(t *testing.T, migrate migrateFunc) {
+		s := newMigratedDatabase(t)
+		report := s.connect(t)
+		execute(t, report, leaveStep)
+		execute(t, report, "set idle_in_transaction_session_timeout = '1min'") // ends the test if the migration waits
+		execute(t, report, oldSnapshot)
+		conn, err := pgx.Connect(t.Context(), s.url(t)+"&options=-cstatement_timeout%3D4s")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close(t.Context())
+		notes, err := migrate(conn)
+		if err == nil || !strings.Contains(notes, "finish these steps: 018_") {
+			t.Errorf("got %v and %q, want a timeout and the remaining step", err, notes)
+		}
+		if want := fmt.Sprintf("waits for older transactions: process %d ", report.PgConn().PID()); !strings.Contains(notes, want) {
+			t.Errorf("got %q, want %q", notes, want)
+		}
+	})
 }
 
 // A report that outlasts every timeout delays the upgrade twice: it waits for open transactions, and so does its first index build.

@@ -27,9 +27,6 @@ type state struct {
 	unfinished []string
 	// retired is set if objects that an upgrade has replaced have yet to be dropped.
 	retired bool
-	// barrier is set if the functions have a barrier that the current role can remove, and that no script has reserved. locked is set if
-	// there is such a barrier and a session holds the migration lock.
-	barrier, locked bool
 }
 
 // InstalledVersion returns the schema version of a database, or 0 if pgqueue is not installed. It needs no privileges.
@@ -57,14 +54,7 @@ func readState(ctx context.Context, conn *pgx.Conn, newest int, withTx txRunner)
 		if err := s.readRows(ctx, tx); err != nil {
 			return err
 		}
-		err := tx.QueryRow(ctx, query, s.recorded).Scan(&s.version, &s.unfinished, &s.retired, &s.barrier)
-		if err != nil || !s.barrier {
-			return err
-		}
-		var holder *string
-		err = scanScript(ctx, tx, "lock holder", nil, &holder)
-		s.locked = holder != nil
-		return err
+		return tx.QueryRow(ctx, query, s.recorded).Scan(&s.version, &s.unfinished, &s.retired)
 	})
 	if err != nil {
 		return s, fmt.Errorf("read the schema version: %w", err)
@@ -96,9 +86,6 @@ func (s state) consistent() bool {
 func (s state) needsWork(newest int) bool {
 	return s.version < newest || s.version == newest && (len(s.unfinished) > 0 || s.retired || !s.consistent())
 }
-
-// strayBarrier reports whether there is a barrier although this release has nothing to upgrade.
-func (s state) strayBarrier(newest int) bool { return s.barrier && s.version == newest }
 
 // pending returns the unfinished steps, in the order in which they must run.
 func (s state) pending(loaded []migration) []afterStep {

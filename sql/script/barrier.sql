@@ -82,6 +82,31 @@ $$;
 			and coalesce(substring(obj_description(p.oid, 'pg_proc') from '^[0-9]+')::numeric, 0) < extract(epoch from now())
 {{- end }}
 
+{{- /*
+Services migrate at every start, and work with a barrier. So this waits for no other migrator, tries once, and reports a failure as a note.
+*/ -}}
+{{- define "remove abandoned barrier" }}
+do $abandoned$
+declare
+	v_subject constant text := 'the preparation for an upgrade to a newer schema, which was never applied';
+begin
+	if not exists ({{ template "unreserved barrier" }}) then
+		return;
+	elsif not pg_try_advisory_xact_lock(hashtextextended('pgqueue.migrate', 0)) then
+		return;
+	end if;
+{{- template "sequential" }}
+	lock table pgqueue.role_grant in share row exclusive mode; -- see "add barrier"
+	if exists ({{ template "unreserved barrier" }}) then
+{{- template "remove barrier" }}
+		perform set_config('pgqueue.upgrade_notes', 'undid ' || v_subject, true);
+	end if;
+exception when others then
+	perform set_config('pgqueue.upgrade_notes', format('could not undo %s: %s', v_subject, sqlerrm), true);
+end
+$abandoned$;
+{{ end }}
+
 {{- define "remove barrier" }}
 do $$
 declare

@@ -1,16 +1,23 @@
-{{- /* How an upgrade treats the timeouts of its role, database or session. */ -}}
+{{- /*
+How an upgrade treats timeouts. It lifts those that a session inherits from its role, database or server. One that the caller has set, in
+the connection's options or with SET, may be meant for this migration, and stays.
+*/ -}}
+{{- define "inherited" }}s.source not in ('client', 'session'){{ end }}
 
 {{- /*
-Lets the current transaction run for as long as it needs. If the client freezes or loses its network, the idle timeout ends the session and
-so releases its locks. A shorter transaction_timeout (PostgreSQL 17) still serves that purpose, down to 5 seconds.
+Lifts the limits on the current transaction. If the client freezes or loses its network, the idle timeout ends the session and so releases
+its locks. A shorter transaction_timeout (PostgreSQL 17) still serves that purpose, down to 5 seconds.
 */ -}}
 {{- define "lift timeouts" }}
-set local statement_timeout = 0;
 set local idle_in_transaction_session_timeout = '30s';
 do $$
 begin
+	if current_setting('statement_timeout') <> '0' or current_setting('transaction_timeout', true) <> '0' then
+		perform set_config(s.name, '0', true)
+		from pg_settings s
+		where s.name in ('statement_timeout', 'transaction_timeout') and {{ template "inherited" }};
+	end if;
 	if current_setting('transaction_timeout', true) is not null then
-		set local transaction_timeout = 0;
 		perform set_config('idle_in_transaction_session_timeout', greatest(s.reset_val::integer, 5000)::text, true)
 		from pg_settings s
 		where case when s.name = 'transaction_timeout' then s.reset_val::integer between 1 and 30000 end;
@@ -33,16 +40,16 @@ where s.name operator(pg_catalog.=) any (
 
 {{- /*
 An index build cannot run in a transaction, so only the session's settings apply to it. It blocks no call, however long it waits.
-Never run this through a pooler, whose other clients would get the settings.
+Never run this through a pooler, whose other clients would get the settings. It follows "lift timeouts" in one transaction, and keeps what
+that has lifted. No lock_timeout is kept, since it would only restart the build.
 */ -}}
 {{- define "lift session timeouts" }}
 do $$
 begin
-	set statement_timeout = 0;
+	perform set_config(name, '0', false)
+	from unnest(array['statement_timeout', 'transaction_timeout']) name
+	where current_setting(name, true) = '0';
 	set lock_timeout = 0;
-	if current_setting('transaction_timeout', true) is not null then
-		set transaction_timeout = 0;
-	end if;
 	-- This timeout stays on, because it releases the migration lock of a client that has frozen.
 	if current_setting('idle_session_timeout')::interval between '1 ms' and '30 s' then
 		set idle_session_timeout = '30s';
@@ -64,8 +71,8 @@ The advice is a detail, since tern prints no hints.
 {{- define "explain cancel" }}
 when query_canceled then
 	raise exception using errcode = 'query_canceled', message = sqlerrm,
-		detail = 'No migration was applied. Run "pgqueue migrate", which lifts timeouts and builds indexes while the queue runs, '
-			'or run this again with statement_timeout = 0.';
+		detail = 'No migration was applied. Run "pgqueue migrate", which lifts a role''s timeouts and builds indexes while the queue '
+			'runs, or run this again with statement_timeout = 0.';
 {{- end }}
 
 {{- /* A transaction_timeout ends the session, so no handler can explain it afterwards. */ -}}

@@ -24,13 +24,11 @@ def migrate(connect: Connect, notify: Notify) -> int:
         migrator = Migrator(session, notify)
         migrator.commit(block(render("check server")))
         found = State.read(session)
-        # While the lock is held, a barrier belongs to a newer release's upgrade, for which this one need not wait.
-        if found.needs_work() or (found.stray_barrier and not found.locked):
+        if found.version == newest_version():
+            migrator.commit(render("remove abandoned barrier"))
+        if found.needs_work():
             with without_session_timeouts(session), migration_lock(session, connect, notify):
                 found = State.read(session)
-                if found.stray_barrier:
-                    migrator.commit(render("remove barrier"))
-                    notify("undid the preparation for an upgrade to a newer schema, which was never applied")
                 if found.needs_work():
                     migrator.run(found)
         if found.version > newest_version():
@@ -117,6 +115,7 @@ class Migrator:
         """A step is unfinished while its function exists."""
         function = "pgqueue." + step["Function"]
         if step["Index"]:
+            self.commit(render("announce wait"))
             retry_when_blocked(self._session, self._notify, lambda: self._build_index(step))
         else:
             self._repair(function)

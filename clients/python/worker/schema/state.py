@@ -14,8 +14,6 @@ class State:
     recorded: list[int]  # the rows of tern's version table, if this role may read them
     consistent: bool  # both version tables have the one row that they should
     steps: tuple[str, ...] = ()  # the functions of the unfinished steps
-    stray_barrier: bool = False  # of an upgrade to a newer release; this role can remove it, and no script reserved it
-    locked: bool = False  # there is a barrier, and a session holds the migration lock
 
     @classmethod
     def read(cls, session: Session) -> "State":
@@ -28,11 +26,9 @@ class State:
             if "schema_compatibility" in readable:
                 rows = session.value("select count(*) from pgqueue.schema_compatibility")
             query = render("state", version=newest_version()).replace("$1", f"array{recorded}")
-            version, unfinished, retired, barrier = session.query(query)
-            locked = barrier and session.value(render("lock holder")) is not None
+            version, unfinished, retired = session.query(query)
         consistent = "schema_migration" not in readable or (recorded == [version] and rows == 1)
-        stray = barrier and version == newest_version()
-        return cls(version, bool(unfinished), retired, recorded, consistent, tuple(unfinished), stray, locked)
+        return cls(version, bool(unfinished), retired, recorded, consistent, tuple(unfinished))
 
     def pending(self) -> list[Step]:
         """The unfinished steps, in the order in which they must run."""

@@ -14,7 +14,7 @@ POOLER_ADVICE = (
 
 
 def migration_session(raw: object) -> Session:
-    """A session whose transactions may run for as long as they need."""
+    """A session whose transactions are free of the role's timeouts."""
     return Session(raw, render("lift timeouts"))
 
 
