@@ -6104,7 +6104,8 @@ type PruneStepParams struct {
 // thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait.
 //
 // time_limit: archiving and pruning each stop after about this long, or a fifth of statement_timeout if that is less, but not
-// before they have made progress; default 10 seconds. namespace: default 'default'.
+// before they have made progress; default none. Pass it if large tasks could make every call time out. namespace: default
+// 'default'.
 func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -7405,8 +7406,8 @@ type WakeStepParams struct {
 // namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 //
 // max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due.
-// time_limit: start no further step after this long, or a fifth of statement_timeout if that is less; default none. namespace:
-// default 'default'. Errors: 22023 bad argument.
+// time_limit: start no further step after this long, or a fifth of statement_timeout if that is less; default none. With it,
+// each part of a step also stops after about a second, or that fifth. namespace: default 'default'. Errors: 22023 bad argument.
 func WakeStep(ctx context.Context, db DB, p WakeStepParams) (time.Duration, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)

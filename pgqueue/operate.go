@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/shrink"
@@ -106,13 +107,17 @@ func (c *Client) AdoptPending(ctx context.Context, taskName string) ([]Adoption,
 
 // Reap reclaims tasks from expired leases; see pgqueue.reap_lost. Workers do this automatically.
 func (c *Client) Reap(ctx context.Context) (reaped Reaped, err error) {
-	err = shrink.Run(new(shrink.DefaultSize), func(size int) (err error) {
+	err = shrink.Run(ctx, new(shrink.DefaultSize), c.statementTimeout, func(size int) (err error) {
 		reaped, err = call(ctx, c, func(db gen.DB) (Reaped, error) {
 			return gen.ReapLost(ctx, db, gen.ReapLostParams{MaxTasks: &size, Namespace: &c.namespace})
 		})
 		return err
 	})
 	return reaped, err
+}
+
+func (c *Client) statementTimeout(ctx context.Context) (time.Duration, error) {
+	return call(ctx, c, func(db gen.DB) (time.Duration, error) { return shrink.Timeout(ctx, db) })
 }
 
 // SetRetention sets how long finished tasks are kept, for a type, a queue or the namespace; see
@@ -141,7 +146,7 @@ func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned,
 	size := *cmp.Or(options.MaxTasks, new(shrink.DefaultSize))
 	for more := true; more; {
 		var part Pruned
-		err = shrink.Run(&size, func(size int) (err error) {
+		err = shrink.Run(ctx, &size, c.statementTimeout, func(size int) (err error) {
 			options.MaxTasks = &size
 			part, more, err = c.PruneBatch(ctx, options)
 			return err

@@ -71,9 +71,10 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 	bar := a.newProgress(0)
 	defer bar.end()
 	size := shrink.DefaultSize
+	timeout := func(ctx context.Context) (time.Duration, error) { return shrink.Timeout(ctx, a.pool) }
 	for more := true; more; {
 		var part pgqueue.Pruned
-		err := shrink.Run(&size, func(size int) (err error) {
+		err := shrink.Run(ctx, &size, timeout, func(size int) (err error) {
 			options := p.options
 			options.MaxTasks = &size
 			options.Retention = adjustRetention(start, options.Retention)

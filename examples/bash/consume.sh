@@ -16,7 +16,8 @@ heartbeat() {
 	while sleep 1 &>/dev/null && kill -0 $$ &&
 		[ "$(sql -v lease="$lease" <<<"select renewed from pgqueue.renew_lease(:'lease')")" = t ]; do
 		# Gives tasks of dead workers back to the queue, lets those go on whose resource key has room again, and enqueues what schedules have due.
-		sql <<<'select pgqueue.reap_lost(), pgqueue.prune_step(), pgqueue.wake_step(), pgqueue.run_schedules()' >/dev/null || break
+		sql <<<"select pgqueue.reap_lost(time_limit => '1s'), pgqueue.prune_step(time_limit => '1s'),
+			pgqueue.wake_step(time_limit => '1s'), pgqueue.run_schedules()" >/dev/null || break
 	done
 	echo "the lease is lost" >&2
 	kill -KILL $$ # also in the midst of a task: others may run it now. Let a supervisor start us again

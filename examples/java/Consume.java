@@ -30,7 +30,8 @@ class Consume {
     static void heartbeat(Object lease) {
         try (var connection = connect()) {
             while (sql(connection, "select renewed from pgqueue.renew_lease(?)", lease).getBoolean(1)) {
-                sql(connection, "select pgqueue.reap_lost(), pgqueue.prune_step(), pgqueue.wake_step(), pgqueue.run_schedules()"); // what workers do for all
+                sql(connection, "select pgqueue.reap_lost(time_limit => '1s'), pgqueue.prune_step(time_limit => '1s'), "
+                    + "pgqueue.wake_step(time_limit => '1s'), pgqueue.run_schedules()"); // what workers do for all
                 Thread.sleep(1000);
             }
         } catch (Exception e) { e.printStackTrace(); }

@@ -1,6 +1,6 @@
 -- Applies one maintenance operation to a batch of items, for _run_batch. The items are ctids, unless the comment on a branch below
 -- specifies otherwise.
--- p_numbers: a number for each item, used only by 'advance groups'.
+-- p_numbers: a number for each item. Only 'advance groups' uses it and p_time_limit.
 -- p_substitute: true if another session may be running the same maintenance job concurrently (see _lock_job). In that case, 'archive'
 -- appends its counts to count_log instead of updating the totals, and 'advance groups' runs as a SUBSTITUTE (see _advance_groups).
 --
@@ -9,6 +9,7 @@
 -- openings: when each item needs its next visit, as a JSON object.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
+	p_time_limit interval,
 	out woken text[], out more boolean, out deleted uuid[], out openings jsonb, out changed bigint)
 returns record
 language plpgsql
@@ -39,7 +40,7 @@ begin
 			from unnest(p_items, p_numbers) i (id, number)
 		) k (members, groups), pgqueue._advance_groups(p_namespace, k.members, k.groups,
 			case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000,
-			pgqueue._now() + pgqueue._time_allowed({{ template "step time" }})) a;
+			pgqueue._now() + pgqueue._time_allowed(p_time_limit)) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		woken := pgqueue._resume_checked(p_namespace, p_items::uuid[], p_now);
 	elsif p_operation = 'apply pauses' then -- items: IDs of tasks, which _apply_pauses locks

@@ -33,7 +33,9 @@ func TestM10_CostlyTasks(t *testing.T) {
 	Exec(t, e.Pool, costlyRow+`;
 		create trigger costly after delete on pgqueue.task_history for each row when (old.payload = '1') execute function public.costly();
 		create trigger costly after insert on pgqueue.failure_record for each row execute function public.costly();
-		create trigger costly after delete on pgqueue.signal for each row execute function public.costly()`)
+		create trigger costly after delete on pgqueue.signal for each row execute function public.costly();
+		create trigger costly after update on pgqueue.task_live for each row
+			when (old.name = 'follows' and old.waits_for is not null and new.waits_for is null) execute function public.costly()`)
 	const (
 		each     = " from generate_series(1, 45);"
 		finished = "select pgqueue.discard((pgqueue.enqueue('t', '1')).task_id)" + each
@@ -42,9 +44,11 @@ func TestM10_CostlyTasks(t *testing.T) {
 		undone   = "select pgqueue.declare_task('undo'), pgqueue.declare_task('t', on_failure => 'undo', on_failure_discarded => true);"
 		running  = undone + "select pgqueue.enqueue('t', max_attempts => 1)" + each +
 			"select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 100);"
-		tasks   = "pgqueue.task"
-		pending = "pgqueue.task where name = 't' and finished_at is null"
-		all     = "call pgqueue.maintain_all()"
+		latest   = "select pgqueue.enqueue('follows', active_key => generate_series::text, on_duplicate => 'LATEST')" + each
+		expiring = undone + "select pgqueue.enqueue('t', expires_after => '1 hour')" + each
+		tasks    = "pgqueue.task"
+		pending  = "pgqueue.task where name = 't' and finished_at is null"
+		all      = "call pgqueue.maintain_all()"
 	)
 	job := func(name string) string { return "select pgqueue.run_job(md5('')::uuid, '" + name + "')" }
 	for name, c := range map[string]struct {
@@ -52,7 +56,7 @@ func TestM10_CostlyTasks(t *testing.T) {
 		timeouts          int
 	}{
 		"prune":        {setup: finished, call: job("prune"), left: tasks},
-		"prune_step":   {setup: finished, call: "select pgqueue.prune_step()", left: tasks},
+		"prune_step":   {setup: finished, call: "select pgqueue.prune_step(time_limit => '10 s')", left: tasks},
 		"drain":        {setup: finished, call: "select pgqueue.drain_step(pgqueue.open_lease('w'))", left: tasks},
 		"maintain_all": {setup: finished, call: all, left: tasks},
 		"after cheap tasks": {
@@ -61,12 +65,17 @@ func TestM10_CostlyTasks(t *testing.T) {
 		},
 		"reap":              {setup: running, call: job("reap"), left: pending},
 		"maintain_all reap": {setup: running, call: "call pgqueue.maintain_all('1 year', '1 year')", left: pending},
-		"expiry":            {setup: undone + "select pgqueue.enqueue('t', expires_after => '1 hour')" + each, call: job("wake"), left: pending},
+		"expiry":            {setup: expiring, call: job("wake"), left: pending},
 		"cascade": {
 			setup: "set transaction isolation level repeatable read;" + undone + // leaves the cascade to maintenance
 				`select pgqueue.enqueue_many('[{"task_name": "first"}]' || jsonb_agg('{"task_name": "t", "after": [1]}'::jsonb))` + each +
 				"select pgqueue.discard(id) from pgqueue.task where name = 'first'",
 			call: job("wake"), left: pending,
+		},
+		"followers": {
+			setup: latest + "select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 100);" + latest +
+				"delete from pgqueue.task where status = 'RUNNING'",
+			call: job("wake"), left: "pgqueue.task where waits_for is not null",
 		},
 		"signals of deleted tasks": {
 			setup: "select pgqueue.send_signal('s', task_id => (pgqueue.enqueue('t')).task_id)" + each + "delete from pgqueue.task",
@@ -107,6 +116,19 @@ func TestM10_CostlyTasks(t *testing.T) {
 		}
 	}
 
+	for _, c := range [][3]string{
+		{finished, "prune_step()", tasks},
+		{expiring, "wake_step()", pending},
+		{expiring, "maintain(max_tasks => 100)", pending},
+	} {
+		Exec(t, e.Pool, "set local test.rows = -1000; select pgqueue.delete_namespace(true, 'default');"+c[0])
+		clock.Forward(t, 40*24*time.Hour)
+		Exec(t, e.Pool, "set local test.rows = -1000; select pgqueue."+c[1])
+		if n := Value[int](t, e.Pool, "select count(*) from "+c[2]); n != 0 {
+			t.Errorf("%s has left %d tasks of its batch", c[1], n)
+		}
+	}
+
 	Exec(t, e.Pool, "select pgqueue.delete_namespace(true, 'default');"+finished+running)
 	clock.Forward(t, 40*24*time.Hour)
 	client, err := pgqueue.NewClient(t.Context(), e.Pool, pgqueue.Config{})
@@ -119,4 +141,56 @@ func TestM10_CostlyTasks(t *testing.T) {
 	if reaped, err := client.Reap(t.Context()); err != nil || reaped.Lost == 0 {
 		t.Errorf("Reap has reclaimed %d tasks: %v", reaped.Lost, err)
 	}
+}
+
+func TestM10_SlicesShareASubtransaction(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, "select pgqueue.enqueue('t', expires_after => '1 hour') from generate_series(1, 50)")
+	clock.Forward(t, 2*time.Hour)
+	Exec(t, e.Pool, "select pgqueue.wake_step(max_steps => 1, time_limit => '1 minute')")
+	if n := Value[int](t, e.Pool, "select count(distinct xmin::text) from pgqueue.task_live where namespace = 'default' and expired"); n != 1 {
+		t.Errorf("%d subtransactions have discarded the tasks, want 1", n)
+	}
+}
+
+func TestM10_CrashIsAttributedAcrossCalls(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	for _, tasks := range []int{1, 40} {
+		Exec(t, e.Pool, "select pgqueue.enqueue('t', max_attempts => 5) from generate_series(1, $1::integer)", tasks)
+		clock.Forward(t, time.Hour)
+		Exec(t, e.Pool, "select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 100)")
+		clock.Forward(t, time.Hour)
+		for range 2 {
+			Exec(t, e.Pool, "select pgqueue.reap_lost(time_limit => '0')")
+		}
+	}
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.diagnose() d where d::text like '%probably crashes its worker%'"); n != 1 {
+		t.Errorf("%d tasks are blamed, want the one that was in both crashes", n)
+	}
+	CheckInvariants(t, e.Pool)
+}
+
+func TestM10_HugeGroupIsDeletedInParts(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, `select pgqueue.enqueue_many('[{"task_name": "member"}, {"task_name": "t", "after": [1]}]')`)
+	Exec(t, e.Pool, "select pgqueue.discard($1)", Value[string](t, e.Pool, "select id::text from pgqueue.task where name = 'member'"))
+	Exec(t, e.Pool, `insert into pgqueue.group_member (namespace, group_id, task_id, joined_at, state)
+		select namespace, group_id, lpad(n::text, 32, '0')::uuid, joined_at, state from pgqueue.group_member, generate_series(1, 100005) n`)
+	clock.Forward(t, 40*24*time.Hour)
+	const members = "select count(*) from pgqueue.group_member"
+	Exec(t, e.Pool, "select pgqueue.prune()")
+	if n := Value[int](t, e.Pool, members); n != 6 {
+		t.Errorf("prune has left %d members, want 6", n)
+	}
+	Exec(t, e.Pool, "select pgqueue.maintain()")
+	if n := Value[int](t, e.Pool, members); n != 0 {
+		t.Errorf("maintain has left %d members", n)
+	}
+	CheckInvariants(t, e.Pool)
 }

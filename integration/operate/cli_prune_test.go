@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // cliPrune checks that prune (L10) previews how many tasks it would delete, and deletes them only after confirmation. It also checks that
@@ -53,5 +54,34 @@ kept after finishing: SUCCESSFUL tasks 7d, others 30d
 `
 	if out := s.Run(t, "", "stats"); !strings.HasSuffix(out, kept) {
 		t.Errorf("stats prints\n%s", out)
+	}
+}
+
+// The trigger stands for large tasks on a server that translates its messages. A batch of over ten tasks is cancelled after test.seconds.
+func TestM10_PruneShrinksItsBatch(t *testing.T) {
+	slow.Long(t)
+	NotOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	e := NewEnv(t, RealClock)
+	e.AddFinishedTasks(t, 15, gen.TaskStatusSuccessful, time.Hour)
+	Exec(t, e.Pool, `create function public.costly() returns trigger language plpgsql as $$
+		begin
+			if (select count(*) from deleted) > 10 then
+				perform pg_sleep(current_setting('test.seconds')::integer);
+				raise query_canceled;
+			end if;
+			return null;
+		exception when query_canceled then
+			raise query_canceled using message = 'storniere Anfrage';
+		end $$;
+		create trigger costly after delete on pgqueue.task_history referencing old table as deleted execute function public.costly()`)
+	cli := func(timeout, seconds string) CLIEnv {
+		return CLIWithURL(CLIBinary(t), e.DB.URL("statement_timeout", timeout, "test.seconds", seconds))
+	}
+	prune := []string{"prune", "--retention", "0s", "--yes", "--namespace", e.NS}
+	cli("0", "0").Fails(t, 1, "", "storniere", prune...) // as after pg_cancel_backend
+	cli("1h", "0").Fails(t, 1, "", "storniere", prune...)
+	if out := cli("3s", "60").Run(t, "", prune...); !strings.HasPrefix(out, "deleted 15 tasks") {
+		t.Errorf("prune has printed %q", out)
 	}
 }

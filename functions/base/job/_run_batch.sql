@@ -1,6 +1,6 @@
 -- Calls _run_operation to apply p_operation to all of p_items together. If an item's data causes an error, this function bisects the batch
 -- to find that item and skips it with a warning, so that one bad row does not stop maintenance. Other errors reach the caller. The output
--- "failed" lists the skipped items. See _run_operation for p_numbers, p_substitute and the other outputs.
+-- "failed" lists the skipped items. See _run_operation for p_numbers, p_substitute, p_time_limit and the other outputs.
 --
 -- If p_isolate is false, the operation runs once, and every error reaches the caller. This avoids the subtransaction that catching errors
 -- requires, which can slow down later scans: if a row is locked outside a subtransaction and deleted inside it, its xmax becomes a
@@ -9,7 +9,7 @@
 -- block too, so that the lock and the delete belong to the same subtransaction.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
-	p_numbers integer[] default null, p_isolate boolean default true,
+	p_numbers integer[] default null, p_isolate boolean default true, p_time_limit interval default null,
 	out woken text[], out more boolean, out deleted uuid[], out openings jsonb, out changed bigint, out failed text[])
 returns record
 language plpgsql
@@ -28,14 +28,14 @@ begin
 	failed := array[]::text[];
 	if v_count > 0 and not p_isolate then
 		select j.woken, j.more is true, j.deleted, j.openings, coalesce(j.changed, 0) into woken, more, deleted, openings, changed
-		from pgqueue._run_operation(p_namespace, p_operation, p_items, p_numbers, p_now, p_substitute) j;
+		from pgqueue._run_operation(p_namespace, p_operation, p_items, p_numbers, p_now, p_substitute, p_time_limit) j;
 		return;
 	end if;
 	while v_first <= v_count loop
 		v_size := v_last - v_first + 1;
 		begin
 			v_part := pgqueue._run_operation(p_namespace, p_operation, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now,
-				p_substitute);
+				p_substitute, p_time_limit);
 			woken := woken || v_part.woken;
 			more := more or v_part.more is true;
 			deleted := deleted || v_part.deleted;

@@ -4,6 +4,9 @@
 --
 -- Each slice is sized by the speed of the previous one, so cheap items need only a few. A large slice can still meet costly items, and
 -- get the call cancelled. So that this does not repeat, slices stay small unless the operation has committed lately.
+--
+-- A transaction with over 64 subtransactions slows down every other session. So the slices share one, unless an item causes an error.
+-- Then each has its own, and their number is limited.
 create or replace function pgqueue._run_slices(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_time_limit interval, p_substitute boolean default false,
 	p_isolate boolean default true, out done integer, out unfinished boolean, out woken text[], out deleted uuid[], out failed text[])
@@ -19,10 +22,21 @@ declare
 	v_began timestamptz;
 	v_took interval;
 	v_slice record;
+	v_slices integer := 0;
 begin
 	done := 0;
 	failed := array[]::text[];
 	if v_count > 1 and p_time_limit is not null then
+		if p_isolate then
+			begin
+				select r.done, r.unfinished, r.woken, r.deleted into done, unfinished, woken, deleted
+				from pgqueue._run_slices(p_namespace, p_operation, p_items, p_now, p_time_limit, p_substitute, p_isolate => false) r;
+				return;
+			exception
+				when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
+					null; -- _run_batch finds the item below, and reports the error
+			end;
+		end if;
 		v_left := pgqueue._time_allowed(p_time_limit);
 		if pgqueue._committed_lately(p_namespace, p_operation) then
 			v_size := 16;
@@ -44,7 +58,8 @@ begin
 		v_took := greatest(pgqueue._now() - v_began, interval '1 microsecond');
 		if done > cardinality(failed) then
 			v_left := v_left - v_took;
-			exit when v_left <= interval '0';
+			v_slices := v_slices + 1;
+			exit when v_left <= interval '0' or p_isolate and v_slices = 32;
 		end if;
 		v_size := greatest(least(8 * v_size, v_max_size, ceil(v_size * date_part('epoch', v_left) / date_part('epoch', v_took))),
 			1)::integer;

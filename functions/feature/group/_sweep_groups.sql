@@ -2,7 +2,7 @@
 -- - The tasks and groups that other calls have queued in the table group_check. Their rows are deleted from that table.
 -- - Members in the state UNTRACKED (see _insert_members).
 -- - In a searching step, PENDING members whose task was deleted manually. Each step searches the next 1000 PENDING members for these.
-create or replace function pgqueue._sweep_groups(p_sweep pgqueue._sweep)
+create or replace function pgqueue._sweep_groups(p_sweep pgqueue._sweep, p_time_limit interval)
 returns pgqueue._sweep
 language plpgsql
 volatile
@@ -64,7 +64,7 @@ begin
 	select array_agg(m.id order by random()) into v_members
 	from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(v_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, s.substitute,
-		array(select 1 from unnest(v_members)) || array(select 0 from unnest(v_checks.groups)));
+		array(select 1 from unnest(v_members)) || array(select 0 from unnest(v_checks.groups)), p_time_limit => p_time_limit);
 	s.woken := s.woken || v_batch.woken;
 	v_unfinished := v_batch.more;
 	if v_batch.failed <> '{}' then

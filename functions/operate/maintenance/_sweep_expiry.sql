@@ -2,7 +2,7 @@
 --
 -- If tasks are left, the next step resumes where this one stopped, which avoids rereading rows that were locked or caused errors. A step
 -- that does not search resumes at the time of the previous one, which skips the dead index entries that an old snapshot keeps.
-create or replace function pgqueue._sweep_expiry(p_sweep pgqueue._sweep)
+create or replace function pgqueue._sweep_expiry(p_sweep pgqueue._sweep, p_time_limit interval)
 returns pgqueue._sweep
 language plpgsql
 volatile
@@ -38,7 +38,7 @@ begin
 	select array_agg(d.id order by d.expires_at, d.id), array_agg(d.expires_at order by d.expires_at) into v_ids, v_times from due d;
 	s.cursors := s.cursors || jsonb_build_object('expiry', jsonb_build_object('time', v_now));
 	if v_ids is not null then
-		v_run := pgqueue._run_slices(v_namespace, 'expire', v_ids::text[], v_now, {{ template "step time" }});
+		v_run := pgqueue._run_slices(v_namespace, 'expire', v_ids::text[], v_now, p_time_limit);
 		s.woken := s.woken || v_run.woken;
 		if v_run.unfinished or v_run.done = v_batch then
 			s.cursors := s.cursors || jsonb_build_object('expiry',

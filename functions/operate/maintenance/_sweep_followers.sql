@@ -5,7 +5,7 @@
 -- handles the cases in which that transaction could not see or lock the follower:
 -- - If the predecessor is settled or deleted, the follower is unblocked.
 -- - If the predecessor is READY again, it is discarded as superseded, provided that the follower holds the active key and has not expired.
-create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep)
+create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep, p_time_limit interval)
 returns pgqueue._sweep
 language plpgsql
 volatile
@@ -43,8 +43,8 @@ begin
 		for no key update skip locked
 	) r on true;
 	if coalesce(v_settled, v_ready) is not null then
-		v_released := pgqueue._run_slices(v_namespace, 'release followers', v_settled::text[], v_now, {{ template "step time" }});
-		v_superseded := pgqueue._run_slices(v_namespace, 'supersede', v_ready::text[], v_now, {{ template "step time" }});
+		v_released := pgqueue._run_slices(v_namespace, 'release followers', v_settled::text[], v_now, p_time_limit);
+		v_superseded := pgqueue._run_slices(v_namespace, 'supersede', v_ready::text[], v_now, p_time_limit);
 		s.woken := s.woken || v_released.woken || v_superseded.woken;
 		s.unfinished := s.unfinished or v_released.unfinished or v_superseded.unfinished;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});

@@ -1,11 +1,11 @@
 -- Runs one bounded step of each job for waiting tasks, and returns the step's state (see "Maintenance" in README.md). The cursors are saved
 -- in the table chore, in the row 'wake'. If that row is not due by p_due_by or cannot be locked (see _lock_job), the function does nothing
--- and returns null.
+-- and returns null. p_time_limit applies to each job whose cost depends on what the tasks have stored; see _run_slices.
 --
 -- Searching the indexes for waiting tasks is slow while an old snapshot prevents vacuuming, because the search reads every dead index
 -- entry. So when _defer_cleanup has detected such a snapshot, a step searches only if a second row, 'search', is due. That row is scheduled
 -- so that searching steps take 1% of the elapsed time. The steps in between do only work that needs no search.
-create or replace function pgqueue._wake_step(p_namespace text, p_due_by timestamptz)
+create or replace function pgqueue._wake_step(p_namespace text, p_due_by timestamptz, p_time_limit interval)
 returns pgqueue._sweep
 language plpgsql
 volatile
@@ -25,10 +25,10 @@ begin
 		s.searching := v_search.name is not null;
 	end if;
 
-	s := pgqueue._sweep_expiry(s);
-	s := pgqueue._sweep_followers(s);
-	s := pgqueue._sweep_groups(s);
-	s := pgqueue._sweep_steps(s);
+	s := pgqueue._sweep_expiry(s, p_time_limit);
+	s := pgqueue._sweep_followers(s, p_time_limit);
+	s := pgqueue._sweep_groups(s, p_time_limit);
+	s := pgqueue._sweep_steps(s, p_time_limit);
 	s := pgqueue._sweep_sequences(s); -- after the jobs above, which can end a task that has a successor
 	s := pgqueue._sweep_pauses(s);
 	s := pgqueue._sweep_oversized(s);

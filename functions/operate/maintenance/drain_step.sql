@@ -28,7 +28,7 @@ begin
 	if not found then
 		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', drain_step.lease_id);
 	end if;
-	v_wake := pgqueue._wake_step(v_namespace, 'infinity');
+	v_wake := pgqueue._wake_step(v_namespace, 'infinity', {{ template "step time" }});
 	perform pgqueue._notify(v_namespace, q) from unnest(v_wake.woken) q;
 	if v_wake.unfinished then
 		return true;

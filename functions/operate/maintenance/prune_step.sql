@@ -18,7 +18,6 @@ declare
 	v_namespace text := pgqueue._authorized('prune_step', prune_step.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_chore pgqueue.chore := pgqueue._lock_job(v_namespace, 'prune', v_now, '30 seconds');
-	v_time_limit interval := coalesce(prune_step.time_limit, interval '10 seconds');
 	v_part record;
 	v_more_audit boolean;
 	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
@@ -31,14 +30,14 @@ begin
 	-- and never call archive_step.
 	for v_batch in 1 .. 10 loop
 		exit when not pgqueue._archive_step(v_namespace, v_now + interval '0.5 seconds', 5000);
-		if pgqueue._now() - v_now >= pgqueue._time_allowed(v_time_limit) then
+		if pgqueue._now() - v_now >= pgqueue._time_allowed(prune_step.time_limit) then
 			v_chore.due_at := v_now;
 			perform set_config('pgqueue.maintenance_unfinished', 'true', true); -- for run_job, since the result counts only deletions
 			exit;
 		end if;
 	end loop;
 	if not pgqueue._defer_cleanup(v_namespace) then
-		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false, v_time_limit);
+		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false, prune_step.time_limit);
 		v_pruned := (v_part.tasks, v_part.windows, pgqueue.release_stale(1000, v_namespace), v_part.last_id);
 		v_more_audit := pgqueue._prune_audit(v_namespace, v_now, 10000);
 		if v_part.unfinished or v_more_audit then
@@ -53,4 +52,4 @@ end
 $$;
 comment on function pgqueue.prune_step is
 'Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Workers call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. While an old snapshot keeps thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait.
-time_limit: archiving and pruning each stop after about this long, or a fifth of statement_timeout if that is less, but not before they have made progress; default 10 seconds. namespace: default ''default''.';
+time_limit: archiving and pruning each stop after about this long, or a fifth of statement_timeout if that is less, but not before they have made progress; default none. Pass it if large tasks could make every call time out. namespace: default ''default''.';

@@ -35,7 +35,8 @@ begin
 		return interval '1 second';
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
-		v_step := pgqueue._wake_step(v_namespace, case when wake_step.max_steps is null then v_now else 'infinity' end);
+		v_step := pgqueue._wake_step(v_namespace, case when wake_step.max_steps is null then v_now else 'infinity' end,
+			case when wake_step.time_limit is not null then {{ template "step time" }} end);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_step.woken) q;
 		exit when (v_step.unfinished or v_step.more) is not true;
 		exit when pgqueue._now() - v_now >= pgqueue._time_allowed(wake_step.time_limit);
@@ -57,4 +58,4 @@ $$;
 comment on function pgqueue.wake_step is
 'Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, holds and releases the backlog of a paused type or fairness key, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 Workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
-max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. time_limit: start no further step after this long, or a fifth of statement_timeout if that is less; default none. namespace: default ''default''. Errors: 22023 bad argument.';
+max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. time_limit: start no further step after this long, or a fifth of statement_timeout if that is less; default none. With it, each part of a step also stops after about a second, or that fifth. namespace: default ''default''. Errors: 22023 bad argument.';
