@@ -320,3 +320,9 @@ func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total in
 	}
 	return nil
 }
+
+func examples(command string, status pgqueue.TaskStatus) string {
+	return fmt.Sprintf(`  pgqueue %[1]s 1b2c3d4e
+  pgqueue %[1]s --status %[2]s --name send_invoice --since 24h
+  pgqueue %[1]s --queue billing --yes`, command, status)
+}
