@@ -96,7 +96,7 @@ func TestI9_EndsOfTransactions(t *testing.T) {
 	}
 }
 
-// An enqueue that wakes a worker leaves no trigger pending, which would keep its transaction from dropping the schema.
+// An enqueue or delete_namespace that wakes a worker leaves no trigger pending, which would keep its transaction from dropping the schema.
 func TestEnqueueThenDropSchema(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -104,6 +104,7 @@ func TestEnqueueThenDropSchema(t *testing.T) {
 	Exec(t, conn, "select from pgqueue.poll(pgqueue.open_lease('idle', '1 hour'), wait_for => '1 hour')")
 	Exec(t, conn, `select pgqueue.enqueue('t'), pgqueue.enqueue_unique('t', active_key => 'a'),
 			pgqueue.try_enqueue('t'), pgqueue.try_enqueue_unique('t', active_key => 'b'), pgqueue.enqueue_many('[{"task_name": "t"}]');
+		select pgqueue.delete_namespace(force => true, namespace => 'default');
 		drop schema pgqueue cascade`)
 }
 

@@ -3,8 +3,8 @@
 --
 -- p_target is either a queue's name, which wakes all of its workers through the namespace's channel, or a list of leases (see
 -- _waiters_to_wake), each of which has a channel of its own. Callers pass both on as "queues to notify".
--- p_deferrable is false for an enqueue's new tasks. A deferred trigger would slow every producer down, and keep its transaction from
--- truncating or dropping the queue's tables.
+-- p_deferrable is false for an enqueue's new tasks, and in delete_namespace. A deferred trigger would slow every producer down, and keep
+-- a test's teardown from truncating or dropping the queue's tables.
 create or replace function pgqueue._notify(p_namespace text, p_target text, p_deferrable boolean default true)
 returns void
 language plpgsql

@@ -32,7 +32,7 @@ begin
 	-- Idle workers are registered for notifications in the table "queue", and deleting its rows below removes those registrations. Notify
 	-- the workers, so that each one claims again and thereby registers again.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
-	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
+	perform pgqueue._notify(v_namespace, q, p_deferrable => false) from unnest(v_queues) q;
 	-- Delete the namespace's rows from every table, except for grants, the audit log and unexpired leases. To avoid deadlocks, the order of
 	-- the first statements follows "Lock order" in README.md.
 	delete from pgqueue.chore c where c.namespace = v_namespace;

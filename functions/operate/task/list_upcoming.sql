@@ -53,7 +53,7 @@ begin
 	if cardinality(v_lanes) > v_max_lanes then
 		raise exception using errcode = '54000',
 			message = format('cannot sort over %s combinations of queue, priority and fairness key', v_max_lanes),
-			hint = 'Pass queue, fairness_key or future_only.';
+			hint = 'List one queue, one fairness key, or only future tasks.';
 	end if;
 	-- Merges the lanes. Each step ranks their first tasks, replaces the earliest by the next of its lane, and drops the lanes that can no
 	-- longer reach the page. So it reads one entry per lane and one per result.
