@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,7 +46,7 @@ const completionTimeout = time.Second
 
 // queueNames lists the queues for shell completion. It never starts the development server, which would be too slow for a key press.
 func (a *app) queueNames(cmd *cobra.Command) (names []string) {
-	if a.databaseURL == "" && os.Getenv(databaseEnv) == "" {
+	if a.givenURL() == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,15 +24,14 @@ const (
 	requireDatabaseEnv = "PGQUEUE_REQUIRE_DATABASE"
 )
 
+// givenURL returns the database URL from the flag or else the environment, or "" if neither has one.
+func (a *app) givenURL() string { return cmp.Or(a.databaseURL, os.Getenv(databaseEnv)) }
+
 // withURL runs f with the database's URL. If none is configured, it uses the CLI's local development server (see package devserver) and
 // keeps it running until f returns. If migrateServer is true, it first installs or upgrades the schema on that server. It never migrates a
 // configured database.
 func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string) error) (err error) {
-	url := a.databaseURL
-	if url == "" {
-		url = os.Getenv(databaseEnv)
-	}
-	if url != "" {
+	if url := a.givenURL(); url != "" {
 		return f(url)
 	}
 	if os.Getenv(withheldEnv) != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/demo"
 )
 
-func newDemoCommand() *cobra.Command {
+func newDemoCommand(a *app) *cobra.Command {
 	o := demo.Options{Out: os.Stdout, Log: os.Stderr}
 	cmd := &cobra.Command{
 		Use:   "demo",
@@ -37,16 +37,7 @@ everything else to stderr.`,
 			if cmd.Flags().Changed("namespace") {
 				return usagef("the demo creates its own namespace")
 			}
-			var err error
-			if o.DatabaseURL, err = cmd.Flags().GetString("database-url"); err != nil {
-				return err
-			}
-			if o.DatabaseURL == "" {
-				o.DatabaseURL = os.Getenv(databaseEnv)
-			}
-			if o.JSON, err = cmd.Flags().GetBool("json"); err != nil {
-				return err
-			}
+			o.DatabaseURL, o.JSON = a.givenURL(), a.json
 			// Also clean up on SIGHUP, so that closing the terminal leaves no server running.
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP)
 			defer stop()

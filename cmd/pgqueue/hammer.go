@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/hammer"
 )
 
-func newHammerCommand() *cobra.Command {
+func newHammerCommand(a *app) *cobra.Command {
 	o := hammer.Options{Out: os.Stdout, Log: os.Stderr}
 	length := duration(30 * time.Second)
 	cmd := &cobra.Command{
@@ -48,16 +48,7 @@ This command is not listed in pgqueue --help.`,
 			if o.Batches && cmd.Flags().Changed("duration") || !o.Batches && cmd.Flags().Changed("rounds") {
 				return usagef("use --rounds with --batches, and --duration otherwise")
 			}
-			var err error
-			if o.DatabaseURL, err = cmd.Flags().GetString("database-url"); err != nil {
-				return err
-			}
-			if o.DatabaseURL == "" {
-				o.DatabaseURL = os.Getenv(databaseEnv)
-			}
-			if o.JSON, err = cmd.Flags().GetBool("json"); err != nil {
-				return err
-			}
+			o.DatabaseURL, o.JSON = a.givenURL(), a.json
 			o.Duration = time.Duration(length)
 			return hammer.Run(cmd.Context(), o)
 		},

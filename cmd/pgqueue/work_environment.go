@@ -19,7 +19,7 @@ func (a *app) commandEnvironment(wanted []string) []string {
 		name, _, _ := strings.Cut(entry, "=")
 		return confidential(name) && !slices.Contains(wanted, name)
 	})
-	if (a.databaseURL != "" || os.Getenv(databaseEnv) != "") && !slices.Contains(wanted, databaseEnv) {
+	if a.givenURL() != "" && !slices.Contains(wanted, databaseEnv) {
 		environment = append(environment, withheldEnv+"=1")
 	}
 	return environment
