@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -62,7 +63,7 @@ func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err err
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: callSlots})
 	var calls atomic.Int64
-	call := func() error { return pause(ctx, taskTime(callTime, int(calls.Add(1)))) }
+	call := func() error { return pause(ctx, tasktime.Draw(callTime, int(calls.Add(1)))) }
 	if batched {
 		config := pgqueue.BatchConfig{Size: callSize, Wait: time.Second}
 		pgqueue.HandleBatch(w, plainOrder, config, func(context.Context, *pgqueue.Batch[order]) error { return call() })

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
 )
 
 // The load must not saturate two cores. A saturated server only shows the speed of its cores, and its figures do not repeat.
@@ -53,7 +55,7 @@ func busyFleetWorkload() workload {
 }
 
 func (e *env) backlogGroup(fleets []busyFleet) group {
-	g := group{Name: fmt.Sprintf("%d slots, tasks of %s ± %.0f%%", busySlots, busyTaskTime, 100*taskTimeSpread), rounds: e.slowRounds}
+	g := group{Name: fmt.Sprintf("%d slots, tasks of %s ± %.0f%%", busySlots, busyTaskTime, 100*tasktime.Spread), rounds: e.slowRounds}
 	for _, f := range fleets {
 		if !e.cells.matches(g.Name) || !e.systems.matches(f.name()) || !e.canRun(f.language) {
 			continue

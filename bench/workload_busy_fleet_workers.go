@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -143,7 +144,7 @@ func checkLimits(ctx context.Context, pool *pgxpool.Pool) error {
 				(t.finished_at, -1)) e (at, change)
 			where t.status = 'SUCCESSFUL') u
 		group by u.key) p, pgqueue.explain_scope(p.key) s
-		where p.running > s.capacity or p.used > s.rate`, time.Duration((1-taskTimeSpread)*float64(busyTaskTime))).Scan(&exceeded)
+		where p.running > s.capacity or p.used > s.rate`, time.Duration((1-tasktime.Spread)*float64(busyTaskTime))).Scan(&exceeded)
 	if err == nil && exceeded != nil {
 		err = fmt.Errorf("the limits of %v were exceeded", exceeded)
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
 )
 
 const (
@@ -108,7 +110,7 @@ func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 		if !ended.IsZero() {
 			latencies = append(latencies, start.Sub(ended).Seconds()*1000)
 		}
-		time.Sleep(taskTime(keyHold, len(latencies)))
+		time.Sleep(tasktime.Draw(keyHold, len(latencies)))
 		ended = time.Now()
 	}, func(context.Context, *pgxpool.Pool) (map[string]float64, error) {
 		slices.Sort(latencies)

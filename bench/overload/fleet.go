@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -41,6 +41,7 @@ type fleet struct {
 	started                  sync.Map     // by task ID
 	tasks, connections, jobs atomic.Int64 // since the last sample
 	again, interrupted       atomic.Int64
+	draws                    atomic.Int64
 }
 
 // start starts the workers one after another, because a simultaneous start is an overload of its own.
@@ -108,7 +109,7 @@ func (f *fleet) handle(w *pgqueue.Worker, client *pgqueue.Client, kind *pgqueue.
 		}
 		_, err := kind.Enqueue(ctx, client, task.Args)
 		if err == nil {
-			err = sleep(ctx, f.task*2/5+rand.N(f.task*6/5))
+			err = sleep(ctx, tasktime.Draw(f.task, int(f.draws.Add(1))))
 		}
 		if errors.Is(context.Cause(ctx), pgqueue.ErrLeaseLost) {
 			f.interrupted.Add(1) // A LATEST task that has a follower would not run again.

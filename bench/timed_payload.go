@@ -1,0 +1,24 @@
+package main
+
+import (
+	"time"
+
+	"github.com/pgqueue/pgqueue/bench/internal/tasktime"
+)
+
+// timedPayload carries a task's time, so that workers in any language can sleep for it, and queries can read it.
+type timedPayload struct {
+	Number int   `json:"number"`
+	Millis int64 `json:"ms"`
+}
+
+func (p timedPayload) duration() time.Duration { return time.Duration(p.Millis) * time.Millisecond }
+
+// timedPayloads returns the payloads of count tasks for a busy fleet, whose numbers start at first.
+func timedPayloads(first, count int) []timedPayload {
+	payloads := make([]timedPayload, count)
+	for i := range payloads {
+		payloads[i] = timedPayload{first + i, tasktime.Draw(busyTaskTime, first+i).Milliseconds()}
+	}
+	return payloads
+}
