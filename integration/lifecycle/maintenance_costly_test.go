@@ -174,6 +174,30 @@ func TestM10_CrashIsAttributedAcrossCalls(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
+// Only a failed heartbeat makes a worker stop the handlers of its reclaimed tasks.
+func TestM10_PartlyReclaimedLeaseEnds(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, "select pgqueue.enqueue('t') from generate_series(1, 40)")
+	lease := Value[string](t, e.Pool, "select pgqueue.open_lease('w')::text")
+	Exec(t, e.Pool, "select pgqueue.claim($1, max_tasks => 100)", lease)
+	clock.Forward(t, time.Hour)
+	const reap = "select requeued from pgqueue.reap_lost(time_limit => '0')"
+	if n := Value[int](t, e.Pool, reap); n == 0 || n == 40 {
+		t.Fatalf("the first call has reclaimed %d tasks, want some of the 40", n)
+	}
+	if Value[bool](t, e.Pool, "select renewed from pgqueue.heartbeat($1)", lease) {
+		t.Fatal("the lease was renewed after some of its tasks were reclaimed")
+	}
+	CheckInvariants(t, e.Pool)
+	Exec(t, e.Pool, reap)
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.attempt where outcome = 'LOST'"); n != 40 {
+		t.Errorf("%d attempts are lost, want 40", n)
+	}
+	CheckInvariants(t, e.Pool)
+}
+
 func TestM10_HugeGroupIsDeletedInParts(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

@@ -38,10 +38,10 @@ begin
 			end;
 		end loop;
 	end if;
-	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
-		-- The lease has no running task left, so try to end it. If this call reclaimed any tasks, the lease must end, so that the worker's
-		-- next heartbeat fails. The last argument, p_force, is true in that case, which ends the lease even if a stalled claim is still in
-		-- progress under it.
+	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) <@ coalesce(v_ids, '{}') then
+		-- The lease has no running task left, except those for which _reap_slices had no time, so try to end it. If this call reclaimed any
+		-- tasks, the lease must end, so that the worker's next heartbeat fails. The last argument, p_force, is true in that case, which
+		-- ends the lease even if a task or a stalled claim is still running under it.
 		begin
 			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
