@@ -29,6 +29,12 @@ begin
 	elsif p_operation in ('supersede', 'expire') then
 		-- The items are IDs of locked tasks that have expired or that a newer task supersedes (see _sweep_followers). Although this call
 		-- passes the status READY, it discards the tasks: _end_tasks changes READY to DISCARDED in both cases.
+		-- A task that an earlier slice has discarded as a dependent must not end twice.
+		p_items := array(
+			select i.id::text
+			from unnest(p_items::uuid[]) i (id)
+			cross join lateral (select o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) t
+			where t.status = 'READY');
 		woken := array(
 			select q
 			from pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),

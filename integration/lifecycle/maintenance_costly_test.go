@@ -198,6 +198,42 @@ func TestM10_PartlyReclaimedLeaseEnds(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
+// X2: a task that expires together with the one that it depends on does not halt its sequence, even if it is in a later slice.
+func TestM10_DependentExpiresInAnySlice(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	for _, c := range []struct{ name, setup, isolation string }{
+		{"in time", "", "read committed"},
+		{"out of time", costlyRow + `;
+			create trigger costly after insert on pgqueue.failure_record for each row execute function public.costly()`, "read committed"},
+		{"deferred cascade", "", "repeatable read"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			Exec(t, e.Pool, `select pgqueue.delete_namespace(true, 'default');
+				select pgqueue.declare_task('undo');
+				select pgqueue.declare_task('t', on_failure => 'undo', on_failure_discarded => true, expires_after => '1 hour');
+				select pgqueue.enqueue_many('[{"task_name": "t"}, {"task_name": "t", "after": [1], "sequence_key": "s"},
+					{"task_name": "next", "sequence_key": "s"}]');`+c.setup)
+			clock.Forward(t, 2*time.Hour)
+			for range 2 {
+				Exec(t, e.Pool, "set transaction isolation level "+c.isolation+"; select pgqueue.maintain(time_limit => '1 minute')")
+			}
+			for query, want := range map[string]int{
+				"select count(*) from pgqueue.task where name = 'next' and claimable": 1,
+				"select count(*) from pgqueue.failure_record where error = 'expired'": 2,
+				"select c.n from pgqueue.count_expired() c (queue, name, n)":          2,
+			} {
+				if n := Value[int](t, e.Pool, query); n != want {
+					t.Errorf("%s: %d, want %d", query, n, want)
+				}
+			}
+			CheckInvariants(t, e.Pool)
+		})
+	}
+}
+
 func TestM10_HugeGroupIsDeletedInParts(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

@@ -38,7 +38,10 @@ begin
 	select array_agg(d.id order by d.expires_at, d.id), array_agg(d.expires_at order by d.expires_at) into v_ids, v_times from due d;
 	s.cursors := s.cursors || jsonb_build_object('expiry', jsonb_build_object('time', v_now));
 	if v_ids is not null then
+		-- A task in a later slice may depend on one in an earlier slice. While any are left, this setting makes _decide_group expire it.
+		perform set_config('pgqueue.expiring_in_slices', (p_time_limit is not null)::text, true);
 		v_run := pgqueue._run_slices(v_namespace, 'expire', v_ids::text[], v_now, p_time_limit);
+		perform set_config('pgqueue.expiring_in_slices', v_run.unfinished::text, true);
 		s.woken := s.woken || v_run.woken;
 		if v_run.unfinished or v_run.done = v_batch then
 			s.cursors := s.cursors || jsonb_build_object('expiry',
