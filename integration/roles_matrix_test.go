@@ -131,8 +131,8 @@ func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) 
 	return failed == nil || failed.Code != "42501"
 }
 
-// checkRelations checks that conn's role can neither read nor write any table, and that it can read the public views only if it is a reader
-// or an admin.
+// checkRelations checks that conn's role can write no table and read none but schema_compatibility, and that it can read the public views
+// only if it is a reader or an admin.
 func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	t.Helper()
 	relations := Value[[]string](t, conn, `select pg_catalog.array_agg(c.relkind::text || c.relname::text order by c.relname)
@@ -143,7 +143,8 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	for _, r := range relations {
 		view, name := r[0] == 'v', r[1:]
 		_, err := conn.Exec(t.Context(), fmt.Sprintf("select from pgqueue.%s limit 1", name))
-		if want := view && name[0] != '_' && (kind == gen.RoleKindReader || kind == gen.RoleKindAdmin); (err == nil) != want {
+		readsViews := kind == gen.RoleKindReader || kind == gen.RoleKindAdmin
+		if want := view && name[0] != '_' && readsViews || name == "schema_compatibility" && kind != ""; (err == nil) != want {
 			t.Errorf("a role of kind %q reads %s: %v", kind, name, err)
 		}
 		for _, sql := range []string{"delete from pgqueue.%s", "insert into pgqueue.%s default values", "truncate pgqueue.%s"} {

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -97,6 +98,32 @@ func TestUpgradeMethodsGiveTheSameSchema(t *testing.T) {
 		wantRestored(t, s)
 		wantSameDump(t, "upgraded extension", s.dump(t, "--schema-only"), want)
 	})
+}
+
+// A service may call Migrate at startup under its own role. It must still start once the owner has installed the next release.
+func TestMigrateByGrantedRoleAfterUpgrade(t *testing.T) {
+	slow.Long(t)
+	s := newMigratedDatabase(t)
+	owner := s.connect(t)
+	execute(t, owner, "select pgqueue.grant_producer('pg_monitor', namespace => 'shop')")
+	service := s.as("postgres").connect(t)
+	execute(t, service, "set role pg_monitor")
+	if err := Migrate(t.Context(), service); err != nil {
+		t.Errorf("before the upgrade: %v", err)
+	}
+	execute(t, owner, "revoke all on pgqueue.schema_compatibility from pg_monitor") // as with the grants of schema 38
+	if err := migrateTo(t.Context(), owner, nextRelease(t, mustLoad(t)), nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := Migrate(t.Context(), service); err != nil {
+		t.Errorf("after the upgrade: %v", err)
+	}
+	wantResult(t, owner, "select count(*) from pgqueue._diagnose_privileges()", "0")
+
+	execute(t, owner, "update pgqueue.schema_compatibility set breaking_version = pgqueue.schema_version()")
+	if err := Migrate(t.Context(), service); !errors.Is(err, ErrSchemaTooNew) {
+		t.Errorf("after an incompatible upgrade: %v, want ErrSchemaTooNew", err)
+	}
 }
 
 // Migrate installs or upgrades the schema only as the role that owns it, and rejects even a superuser. Otherwise new functions would belong

@@ -5,7 +5,8 @@
 -- namespace, it then grants PUBLIC the USAGE privilege on the type _namespaced_grants. That privilege is a flag that enables the namespace
 -- check in _authorized.
 --
--- The views show all namespaces, so SELECT on them is granted only to roles that are READER or ADMIN for all namespaces.
+-- The views show all namespaces, so SELECT on them is granted only to roles that are READER or ADMIN for all namespaces. Every role may
+-- read schema_compatibility, because an older program that migrates at startup checks there whether it can use this schema.
 --
 -- An upgrade calls this while the queue is paused, and every GRANT rewrites its object's whole list of privileges. So each object gets at
 -- most one, and a function none if no role lacks it. Views always get one, because Citus does not copy their privileges to a new node.
@@ -38,6 +39,7 @@ begin
 	where r.rolname = coalesce(p_role_name, r.rolname);
 	if v_roles > 0 then
 		execute format('grant usage on schema pgqueue to %s', v_all);
+		execute format('grant select on pgqueue.schema_compatibility to %s', v_all);
 	end if;
 	for v_statement in
 		with kind as materialized (
