@@ -198,6 +198,36 @@ func TestM10_PartlyReclaimedLeaseEnds(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
+// After an error, tasks are reclaimed one at a time, which can run out of time too.
+func TestM10_PartlyReclaimedLeaseEndsAfterError(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, `create sequence public.calls;
+		create function public.fail_once() returns trigger language plpgsql as $$
+		begin
+			if nextval('public.calls') = 1 then
+				raise lock_not_available;
+			end if;
+			return null;
+		end $$;
+		create trigger fail_once after insert on pgqueue.attempt execute function public.fail_once();
+		select pgqueue.enqueue('t') from generate_series(1, 3)`)
+	lease := Value[string](t, e.Pool, "select pgqueue.open_lease('w')::text")
+	Exec(t, e.Pool, "select pgqueue.claim($1, max_tasks => 3)", lease)
+	clock.Forward(t, time.Hour)
+	for _, want := range []int{1, 2} {
+		if n := Value[int](t, e.Pool, "select requeued from pgqueue.reap_lost(time_limit => '0')"); n != want {
+			t.Fatalf("%d tasks were reclaimed, want %d", n, want)
+		}
+		if Value[bool](t, e.Pool, "select renewed from pgqueue.heartbeat($1)", lease) {
+			t.Fatal("the lease was renewed after some of its tasks were reclaimed")
+		}
+	}
+	CheckInvariants(t, e.Pool)
+}
+
 // X2: a task that expires together with the one that it depends on does not halt its sequence, even if it is in a later slice.
 func TestM10_DependentExpiresInAnySlice(t *testing.T) {
 	slow.Test(t)
@@ -232,6 +262,25 @@ func TestM10_DependentExpiresInAnySlice(t *testing.T) {
 			CheckInvariants(t, e.Pool)
 		})
 	}
+}
+
+// G12: a task that expires together with its member still waits for it after a retry, even if it does not need its success.
+func TestM10_ExpiredDependentIsNotReleased(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	Exec(t, e.Pool, `select pgqueue.enqueue_many('[{"task_name": "work", "expires_after": "1 hour"},
+		{"task_name": "cleanup", "expires_after": "1 hour", "after": [1], "needs_success": false}]')`)
+	clock.Forward(t, 2*time.Hour)
+	Exec(t, e.Pool, "select pgqueue.maintain(time_limit => '1 minute')")
+	for _, name := range []string{"work", "cleanup"} {
+		id := Value[string](t, e.Pool, "select id::text from pgqueue.task where name = $1", name)
+		Exec(t, e.Pool, "select pgqueue.retry($1, ignore_expiry => true)", id)
+	}
+	if n := Value[int](t, e.Pool, "select count(*) from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 2)"); n != 1 {
+		t.Errorf("%d tasks were claimed, want only the member", n)
+	}
+	CheckInvariants(t, e.Pool)
 }
 
 func TestM10_HugeGroupIsDeletedInParts(t *testing.T) {

@@ -15,6 +15,7 @@ declare
 	v_began constant timestamptz := pgqueue._now();
 	v_batch bigint := p_limit;
 	v_ids uuid[];
+	v_reclaimable uuid[];
 	v_failed uuid[];
 	v_statuses pgqueue.task_status[] := array[]::pgqueue.task_status[];
 begin
@@ -26,6 +27,7 @@ begin
 				v_ids := null;
 				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_heartbeat_age, v_batch, v_failed);
 				exit when v_ids is null;
+				v_reclaimable := coalesce(v_reclaimable, v_ids);
 				v_statuses := v_statuses || case when v_lost then pgqueue._reap_slices(p_lease, v_ids, p_now, p_time_limit)
 					else pgqueue._hand_back(p_lease.namespace, v_ids, p_now) end;
 				exit when v_batch > 1 or pgqueue._now() - v_began >= p_time_limit;
@@ -33,13 +35,16 @@ begin
 				raise warning 'pgqueue.reap_lost: worker %, lease %, task %: % (%)', p_lease.worker, p_lease.id,
 					case when cardinality(v_ids) = 1 then v_ids[1]::text else 'any' end, sqlerrm, sqlstate;
 				exit when v_ids is null;
-				v_failed := v_failed || case when cardinality(v_ids) = 1 then v_ids end;
+				if cardinality(v_ids) = 1 then
+					v_failed := v_failed || v_ids;
+					v_reclaimable := array_remove(v_reclaimable, v_ids[1]);
+				end if;
 				v_batch := 1;
 			end;
 		end loop;
 	end if;
-	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) <@ coalesce(v_ids, '{}') then
-		-- The lease has no running task left, except those for which _reap_slices had no time, so try to end it. If this call reclaimed any
+	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) <@ coalesce(v_reclaimable, '{}') then
+		-- The lease has no running task left, except those for which there was no time, so try to end it. If this call reclaimed any
 		-- tasks, the lease must end, so that the worker's next heartbeat fails. The last argument, p_force, is true in that case, which
 		-- ends the lease even if a task or a stalled claim is still running under it.
 		begin

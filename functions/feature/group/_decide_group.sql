@@ -26,7 +26,7 @@ declare
 	v_task record;
 	v_member text;
 	v_progress record;
-	v_now timestamptz;
+	v_discarded boolean;
 	v_end record;
 	v_ended pgqueue._ended_task;
 	-- If at most this many members are pending, the function locks the task that waits for the group, and then checks the members again.
@@ -78,18 +78,20 @@ begin
 			woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member));
 		end if;
 		return;
+	elsif current_setting('pgqueue.expiring_in_slices', true) = 'true' and pgqueue._past_expiry(v_task.expires_at, pgqueue._now()) then
+		-- _sweep_expiry has yet to reach this task. Proposing READY discards it as expired, so it does not halt its sequence, and keeps its
+		-- dependencies for a retry.
+		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{READY}', pgqueue._now());
+		v_discarded := true;
 	elsif v_progress.failed_id is null or pgqueue._group_wait(v_id, 'success') <> all (v_task.waits) then
 		woken := pgqueue._set_waits(p_namespace, v_id, pgqueue._without_members(v_id, v_task.waits));
 	elsif p_retried or v_member is not null then
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
-		v_now := pgqueue._now();
-		if current_setting('pgqueue.expiring_in_slices', true) = 'true' and pgqueue._past_expiry(v_task.expires_at, v_now) then
-			-- _sweep_expiry has yet to reach this task. Proposing READY discards it as expired, which does not halt its sequence.
-			v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{READY}', v_now);
-		else
-			v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', v_now, p_failed_member => v_progress.failed_id);
-		end if;
+		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
+		v_discarded := true;
+	end if;
+	if v_discarded then
 		-- The discarded task may be a member of other groups. Clear its field grouped, so that _on_ended does not call _advance_groups for
 		-- those groups. The loop in the calling _advance_groups updates them instead, so a long chain of dependencies causes no deep
 		-- recursion.
