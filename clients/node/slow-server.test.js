@@ -124,7 +124,9 @@ test('a heartbeat passes a claim on the listening connection, and lists no tasks
   assert.deepEqual(logged, []);
 });
 
-for (const [state, fault, intervals] of [['hung', never, 2], ['down', () => Promise.reject(new Error('reset')), 1]]) {
+for (const [state, fault, intervals] of [
+  ['hung', never, 2], ['down', () => Promise.reject(new Error('reset')), 1], ['denied', () => Promise.reject(serverError('42501')), 1],
+]) {
   test(`a heartbeat takes another connection if the listening one is ${state}`, async (t) => {
     const advance = clocks(t, { stopped: true }); // no retry becomes due
     let failed;
@@ -141,6 +143,15 @@ for (const [state, fault, intervals] of [['hung', never, 2], ['down', () => Prom
     });
   });
 }
+
+test('a call that is denied replaces the idle connections, which may have the same revoked role', async (t) => {
+  const db = new Database(configure({ url, queues: ['default'] }));
+  t.after(() => db.close());
+  const old = [await db.own.acquire({}), await db.own.acquire({})];
+  for (const client of old) db.own.release(client);
+  await assert.rejects(db.queryOwn('do $$ begin raise insufficient_privilege; end $$'), { code: '42501' });
+  assert.ok(!old.includes(await db.own.acquire({})));
+});
 
 test('a poll that the server cancels costs neither the lease nor a connection', async (t) => {
   intercept(t, 'pgqueue.poll', 1, () => Promise.reject(serverError('57014')));

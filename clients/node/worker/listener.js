@@ -1,6 +1,6 @@
 // The connection that receives notifications. It also carries the heartbeats, which reveal when it has gone silent.
 import pg from 'pg';
-import { isInterrupted, isTransient } from './errors.js';
+import { isInterrupted } from './errors.js';
 import { jitter, pause } from './time.js';
 
 /** @import { Database, Options } from './database.js' */
@@ -56,7 +56,7 @@ export class Listener {
     try {
       return await this.#inTurn(session, () => this.#db.queryOn(session.client, sql, options));
     } catch (error) {
-      if (isInterrupted(error) || !isTransient(error)) throw error;
+      if (isInterrupted(error)) throw error;
       this.#fail(session, error);
       return undefined;
     }

@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from unittest.mock import patch
 
 import asyncpg
@@ -12,6 +12,7 @@ import sqlalchemy
 
 import worker as pgqueue
 from fixtures import PATIENCE, URL, Queue
+from worker.database import Database
 from worker.testing import TestTask
 
 
@@ -43,6 +44,16 @@ class Outages(Queue):
             self.eventually(lambda: sum(task_id in line for line in logs.output) >= 2)
             self.down = False
             self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
+
+    def test_a_denied_call_replaces_the_idle_connections(self):
+        """They may have the same revoked role, and would each fail a task."""
+        db = self.enterContext(closing(Database(self.config())))
+        with db.pool.connection() as first, db.pool.connection() as second:
+            pass
+        with self.assertRaisesRegex(Exception, "insufficient_privilege"):
+            db.query("do $$ begin raise insufficient_privilege; end $$", [])
+        with db.pool.connection() as connection:
+            self.assertNotIn(connection, (first, second))
 
     def test_a_stop_waits_for_the_server(self):
         self.settings["grace"] = PATIENCE

@@ -11,7 +11,7 @@ from typing import Any
 from .config import Config
 from .connection import Connection
 from .connector import Connector
-from .errors import is_transient
+from .errors import is_transient, sqlstate
 from .lag import MAX_GROWTH, TICK, Lag, patience
 
 
@@ -117,8 +117,8 @@ class Pool:
         connection.close()
         if connection.interrupted:
             self.distrust()
-        elif is_transient(error):
-            self._close_idle()  # after a restart or failover they are all stale
+        elif is_transient(error) or sqlstate(error) == "42501":
+            self._close_idle()  # all are stale after a restart or failover, or once their role has lost its privileges
 
     def distrust(self) -> None:
         """Reacts to a call that has had no reply. Unless the server is just slow, other connections may be dead too."""
