@@ -201,7 +201,7 @@ func (b *lineEnqueuer) sendExported(ctx context.Context, r pgqueue.Request, from
 	if !from.RequestedAt.IsZero() {
 		from.RequestedAt = from.RequestedAt.Add(time.Duration(b.repeats[from.ID]) * time.Microsecond)
 		b.repeats[from.ID]++
-	} else if !r.Unique {
+	} else if !r.Unique && !from.Window {
 		// An ordinary enqueue costs a third as much, and the origin matters only if that meets a window or has an outdated key.
 		receipt, err := enqueue(ctx, b.client, r, nil)
 		windowed := receipt.Disposition == pgqueue.Reused && receipt.DuplicateMatch != pgqueue.MatchActive

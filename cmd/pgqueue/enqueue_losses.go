@@ -62,6 +62,9 @@ func (l *losses) add(number int, r pgqueue.Request, from origin, receipt pgqueue
 		cause = failedWindow
 	case from.Latest && receipt.DuplicateMatch == pgqueue.MatchActive:
 		cause = newerPayload
+		if !r.ExpiresAt.IsZero() && r.ExpiresAt.Before(time.Now()) { // this receipt does not have the server's time
+			cause = expiredLine
+		}
 	case !l.began.IsZero() && !receipt.CreatedAt.Before(l.began):
 		cause = earlierLine
 	default:

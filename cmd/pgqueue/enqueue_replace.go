@@ -16,6 +16,8 @@ type origin struct {
 	Latest      bool           `json:"latest,omitzero"`
 	RequestedAt time.Time      `json:"requested_at,omitzero"`
 	OnDuplicate string         `json:"on_duplicate,omitzero"`
+	// Window means that the type takes a window key from the payload. Only the origin finds the window of an earlier import.
+	Window bool `json:"window,omitzero"`
 }
 
 // parsedLine is a valid line of a file.

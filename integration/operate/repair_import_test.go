@@ -203,6 +203,14 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 			q.says(0, "will not run", lines, importLines)
 			q.wantRuns("2euro")
 		},
+		"again after the original's window": func(q importEnv) {
+			q.failVersions(1, "")
+			lines := corrected(q.run("", "export"))
+			q.run(lines, importLines)
+			Exec(q.t, q.Pool, "select pgqueue.forget_window('send', 'a:1', $1::text)", q.NS)
+			q.run(lines, importLines)
+			q.wantRuns("1EUR")
+		},
 		"a file of schema 38": func(q importEnv) {
 			q.failVersions(1, "")
 			q.says(0, "belongs to a task that was not successful", fromSchema38(q.run("", "export")), importLines)
@@ -340,6 +348,28 @@ func TestQ52_NewestPayloadWins(t *testing.T) {
 			q.send(2, key.members)
 			q.run(strings.Replace(line, `"task_name"`, `"on_duplicate":"LATEST","task_name"`, 1), importLines)
 			q.wantRuns("1euro")
+		})
+		t.Run(source+"/expired line", func(t *testing.T) {
+			q := newImportEnv(t, cli, e, key.declaration)
+			q.failVersions(2, key.members)
+			lines := strings.SplitAfter(q.run("", "export"), "\n")
+			q.run(lines[0], importLines)
+			expired := strings.Replace(lines[1], "{", `{"expires_at":"2001-01-01T00:00:00Z",`, 1)
+			WantInOutput(t, q.says(0, "the expiry has passed", expired, importLines), "REUSED")
+			q.wantRuns("1euro")
+		})
+		t.Run(source+"/second copy while the first runs", func(t *testing.T) {
+			q := newImportEnv(t, cli, e, key.declaration)
+			original := q.send(1, key.members).ID.String()
+			q.failAll()
+			q.run("", `copy --merge {"unit":"EUR"} `+original)
+			running := q.ClaimAllDue(t)
+			q.run("", `copy --merge {"unit":"GBP"} `+original)
+			q.wantRuns("")
+			for _, task := range running {
+				q.Complete(t, q.Pool, task)
+			}
+			q.wantRuns("1GBP")
 		})
 		t.Run(source+"/replaced since the export", func(t *testing.T) {
 			q := newImportEnv(t, cli, e, key.declaration)

@@ -1,6 +1,6 @@
 -- Handles a request whose active key is held by a pending task, for _enqueue. p_holder: that task, as a receipt. p_id: the ID to use if a
 -- new task is needed. p_fixed_snapshot: see _enqueue. The result is one of these:
--- - A REUSED receipt for the holder, which is unchanged. With LATEST, its payload is at least as new.
+-- - A REUSED receipt for the holder, which is unchanged. For LATEST, see _supersede.
 -- - A REPLACED receipt for the holder. The request has on_duplicate = 'LATEST', and _supersede has given the holder the request's payload.
 -- - A CREATED receipt. _supersede has transferred the active key to p_id. The caller must insert that task, and make it wait for the old
 --   holder to end.

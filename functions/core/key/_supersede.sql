@@ -2,7 +2,7 @@
 --   - A REPLACED receipt: the holder was READY, and now has the request's payload and options.
 --   - A CREATED receipt: the holder has started, and the key now belongs to the new task ID p_id. The caller must insert that task as the
 --     holder's follower, which starts only after the holder has settled.
---   - A REUSED receipt: the request is a copy or an import (it has requested_at), and the holder's payload is no older.
+--   - A REUSED receipt: the request is a copy or an import (it has requested_at), and has expired or is no newer than the holder's payload.
 --   - Null: the holder may have changed, and the caller must read the key again.
 --
 -- If the holder's row is locked, the function treats the holder as started, so that producers and workers do not wait for each other.
@@ -16,6 +16,7 @@ as $$
 declare
 	v_dependent boolean;
 	v_expires_at timestamptz;
+	v_request_expired boolean;
 	v_receipt pgqueue.receipt;
 begin
 	perform from pgqueue.unique_lock l
@@ -24,9 +25,11 @@ begin
 	if not found then
 		return null;
 	elsif p_request.requested_at is not null then
+		v_request_expired := pgqueue._past_expiry(p_request.expires_at, pgqueue._now());
 		-- The holder's payload cannot change while the key is locked.
 		perform from pgqueue.task_live t
-		where t.namespace = p_namespace and t.id = p_holder_id and {{ template "payload time" "t" }} >= p_request.requested_at;
+		where t.namespace = p_namespace and t.id = p_holder_id
+			and (v_request_expired or {{ template "payload time" "t" }} >= p_request.requested_at);
 		if found then
 			select (h.receipt).* into v_receipt from pgqueue._holder(p_namespace, p_request.lock_key) h where h.pending;
 			return case when found then v_receipt end;

@@ -1,7 +1,8 @@
 -- Tells how copies would meet the other pending tasks that have their active keys. It takes no locks: _supersede decides later, under the
 -- key's lock. The arrays have an element for each original, and the result a row.
 -- p_latest: whether its copy is LATEST. p_times: the copy's requested_at, or null if it is to displace any payload.
--- p_correct: whether a copy displaces the payload of its READY original or of an earlier copy of that.
+-- p_correct: whether a copy displaces the payload of its READY original or of an earlier copy of that. In either case, it follows an
+-- earlier copy that is running.
 -- requested_at: the time to give the copy. It is just after that of such a payload, or of an original that is a follower.
 -- holder_ids: the tasks that must end before the copy can replace its original, which are those ranked before any older payload.
 -- target_id: the READY task whose payload the copy would replace.
@@ -37,7 +38,7 @@ begin
 	left join lateral (
 		select {{ template "payload time" "o" }} as requested_at
 		from pgqueue.task_live o
-		where o.namespace = p_namespace and o.id = l.task_id and p_correct and r.requested_at is not null and (
+		where o.namespace = p_namespace and o.id = l.task_id and (p_correct or o.status = 'RUNNING') and r.requested_at is not null and (
 			select true from pgqueue.task_copy c
 			where c.namespace = p_namespace and c.original_id = r.id and (c.copy_id = o.id) is true
 				and coalesce(c.generation, c.copy_id) = coalesce(o.generation, o.id)

@@ -48,6 +48,9 @@ begin
 				or num_nonnulls(y.window_selector, y.window_key_template, nullif(y.active_selector::text, '$'), y.active_key_template) > 0)
 		then
 			v_task.request := v_task.request #- '{origin,latest}' #- '{origin,requested_at}';
+			if num_nonnulls(y.window_selector, y.window_key_template) > 0 then -- an importer must then always pass the origin
+				v_task.request := jsonb_set(v_task.request, '{origin,window}', 'true');
+			end if;
 		else
 			v_task.request := v_task.request - 'origin';
 		end if;
