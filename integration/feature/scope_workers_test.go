@@ -200,3 +200,45 @@ func taskBehindAnotherKey(t *testing.T, priority string) {
 		t.Errorf("the mailer got %v, want %v", got, want)
 	}
 }
+
+// S8, L1: new tasks do not pass the blocked tasks of their worker, although the wait list begins with tasks that nobody claims.
+func TestS8_OrderBehindABusyWorker(t *testing.T) {
+	t.Parallel()
+	for _, priority := range []string{"0", "-1"} {
+		t.Run(priority, func(t *testing.T) {
+			q := newLimitEnv(t)
+			q.load(5, onKey+", 'task_name', 'other'")
+			blocked := q.load(2, onKey)
+			q.blockAll()
+			q.pollFor(q.workerFor("{other}"), 0)
+			q.after(0)
+			q.clock.Forward(t, 2*time.Second)
+			q.lease = q.workerFor("{work}")
+			q.load(1, onKey+", 'priority', "+priority)
+			q.starts()
+			q.after(0)
+			q.starts(blocked[0])
+		})
+	}
+}
+
+// S5: once the sweep has let an idle worker pass a busy one's tasks, outcomes hand the slot to its next task without another sweep.
+func TestS5_BacklogBehindABusyWorker(t *testing.T) {
+	t.Parallel()
+	for _, priority := range []string{"0", "1"} {
+		t.Run(priority, func(t *testing.T) {
+			q := newLimitEnv(t)
+			q.load(60, onKey+", 'task_name', 'other', 'priority', "+priority)
+			blocked := q.load(5, onKey)
+			q.blockAll()
+			q.pollFor(q.workerFor("{other}"), 0)
+			q.lease = q.workerFor("{work}")
+			q.after(0)
+			q.after(time.Second)
+			for _, id := range blocked {
+				q.complete(q.starts(id))
+			}
+			q.CheckNamespace(t)
+		})
+	}
+}

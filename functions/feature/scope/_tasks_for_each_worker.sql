@@ -3,6 +3,13 @@
 ((t.name = any (f.names)) is not false and pgqueue._is_capable(f.names, t.policy)
 				and coalesce(t.name = f.batch, (t.name = any (f.batch_names)) is not true) and not (f.suspects and t.suspect))
 {{- end -}}
+{{- /* The tasks o that follow the task a in its wait list. */ -}}
+{{- define "tasks behind" -}}
+from pgqueue.task_live o
+				where o.namespace = p_namespace and o.waits_for = a.waits_for and o.queue = a.queue and o.priority = a.priority
+					and (o.run_after, o.id) > (a.run_after, a.id)
+				order by o.run_after, o.id
+{{- end -}}
 -- Offers the free capacity of p_capacities to each kind of worker from which the front of a wait list may be hiding tasks. That is:
 --   - Every kind, if the key is below its limit.
 --   - Otherwise a kind that skips a woken task, because of its type, a capability, a batch or a crash. It gets the offer unless an idle
@@ -13,7 +20,8 @@
 -- to_wake: the blocked tasks among those that each kind would take first (see _first_tasks_for). They stay in their lists, so repeating the
 -- call wakes no further task. more: whether one of them is for an idle worker that skips another task.
 -- to_requeue: skipped tasks that should leave their lists, so that outcomes reach the tasks behind them. These are the ones that keep a
--- backlog from an idle worker, and those whose workers seem to be gone. The latter leave with up to 1000 of their type.
+-- backlog from an idle worker, and those whose workers seem to be gone. The former leave with the tasks that the worker skips next, if
+-- those are fewer than 100, and the latter with up to 1000 of their type.
 create or replace function pgqueue._tasks_for_each_worker(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_search boolean, p_now timestamptz,
 	out to_wake tid[], out more boolean, out to_requeue tid[])
@@ -26,6 +34,7 @@ declare
 	v_below_limit text[];
 	v_kind record;
 	v_first record;
+	v_obstacles tid[];
 	v_abandoned tid[];
 begin
 	if v_heads is null then
@@ -92,9 +101,24 @@ begin
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;
 		if v_first.backlogs is not null then
-			select to_requeue || array_agg(o.row_id) into to_requeue
+			select array_agg(o.row_id) into v_obstacles
 			from unnest(v_kind.obstacles, v_kind.keys) o (row_id, key)
 			where o.row_id is not null and o.key in (select unnest(v_first.backlogs));
+			continue when v_obstacles is null;
+			select to_requeue || v_obstacles || array_agg(n.row_id) into to_requeue
+			from pgqueue.task_live a
+			cross join lateral (
+				select array_agg(t.row_id order by t.number) as row_ids,
+					coalesce(min(t.number) filter (where {{ template "takes" }}) - 1, count(*))::integer as skipped
+				from (
+					select o.ctid as row_id, o.name, o.policy, o.crash_limit is not null as suspect,
+						row_number() over (order by o.run_after, o.id rows unbounded preceding) as number
+					{{ template "tasks behind" }} limit 100
+				) t
+				cross join (select v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects) f (names, batch_names, batch, suspects)
+			) b
+			cross join lateral unnest(b.row_ids[:b.skipped]) n (row_id)
+			where a.namespace = p_namespace and a.ctid = any (v_obstacles) and b.skipped < 100;
 		end if;
 	end loop;
 	if v_abandoned is not null then
@@ -103,10 +127,7 @@ begin
 			select t.row_id, (t.name, t.policy -> 'requires') is not distinct from (a.name, a.policy -> 'requires') as alike
 			from pgqueue.task_live a
 			cross join lateral (
-				select o.ctid as row_id, o.name, o.policy from pgqueue.task_live o
-				where o.namespace = p_namespace and o.waits_for = a.waits_for and o.queue = a.queue and o.priority = a.priority
-					and (o.run_after, o.id) > (a.run_after, a.id)
-				order by o.run_after, o.id limit 1000
+				select o.ctid as row_id, o.name, o.policy {{ template "tasks behind" }} limit 1000
 			) t
 			where a.namespace = p_namespace and a.ctid = any (v_abandoned) and a.crash_limit is null
 			limit 1000

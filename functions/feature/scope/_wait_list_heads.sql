@@ -21,11 +21,14 @@ select array_agg({{ template "candidate" "false" }} order by t.queue, t.priority
 (l.key = any (v_unused)) is not true and ((l.key = any (p_wait_keys)) is not true
 			or (t.name = any (p_task_names)) is not false and pgqueue._is_capable(p_task_names, t.policy))
 {{- end -}}
+{{- define "precedes the last task" -}}
+(t.run_after, t.id) < (case when l.priority = v_priority then v_due else 'infinity' end, v_id)
+{{- end -}}
 {{- define "scan wait list" -}}
 from pgqueue.task_live t
 			where {{ template "in wait list" "l.key" }}
 				and (t.run_after, t.id) >= (l.due, l.id)
-				and (t.run_after, t.id) < (case when l.priority = v_priority then v_due else 'infinity' end, v_id)
+				and {{ template "precedes the last task" }}
 				and case when t.id = any (p_picked) or t.status <> 'READY' then false
 					when not t.claimable then not pgqueue._just_expired(t.expires_at, p_now)
 					when pgqueue._past_expiry(t.expires_at, p_now) then false
@@ -42,7 +45,9 @@ from pgqueue.task_live t
 --
 -- A claim asks only for the tasks that take precedence over its own. p_last is the last of those in claim order, p_picked has their IDs,
 -- p_wait_keys the keys for which they were woken, and p_task_names is its filter. Other callers pass nulls. For a claim:
---   - No task counts while its key is below its limit (see _track_limits), or its first task was woken over a second ago.
+--   - No task counts while its key is below its limit (see _track_limits).
+--   - Nor does one if the key's first task was woken over a second ago, and so was the first that the claim can take, if there is one.
+--     Otherwise new tasks would starve those that wait behind the task of a busy worker.
 --   - A woken task counts only if a claim like it is about to take the task.
 --   - A blocked task that the claim cannot take does not count against a task that was woken past it (see _tasks_for_each_worker).
 create or replace function pgqueue._wait_list_heads(
@@ -94,6 +99,29 @@ begin
 			order by t.run_after, t.id limit 1
 		) t
 		where t.claimable and t.requeued_at <= v_recent;
+		if v_unused is not null then
+			select array_agg(u.key) into v_unused
+			from (
+				select l.key
+				from rows from (unnest(v_keys), unnest(v_lists)) l (key)
+				left join lateral (
+					select s.claimable and s.requeued_at <= v_recent as unclaimed
+					from (
+						select {{ template "candidate columns" }}
+						from pgqueue.task_live t
+						where {{ template "in wait list" "l.key" }} and (t.run_after, t.id) >= (l.due, l.id)
+							and {{ template "precedes the last task" }}
+						order by t.run_after, t.id limit {{ template "max skipped" }}
+					) s
+					where s.id <> all (p_picked) and (s.name = any (p_task_names)) is not false
+						and pgqueue._is_capable(p_task_names, s.policy) and not pgqueue._past_expiry(s.expires_at, p_now)
+						and (l.proxy is null or s.claimable or l.other_key <> all (s.resource_keys))
+					order by s.run_after, s.id limit 1
+				) own on true
+				where l.key = any (v_unused)
+				group by l.key having bool_or(own.unclaimed) is not false
+			) u;
+		end if;
 	end if;
 	if v_proxies then
 		{{ template "collect heads" }}
