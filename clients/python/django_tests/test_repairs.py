@@ -86,6 +86,15 @@ class Previews(AdminCase):
         self.assertIn("Read the warnings about 5 tasks", text(page))
         self.assertIn("6 tasks retried", text(self.confirm(page)))
 
+    def test_an_ambiguous_key_stops_no_retry(self) -> None:
+        sql("select pgqueue.declare_task('job', active_key_template => '{$.a}-{$.b}')")
+        payload = {"a": "x", "b": "y-z"}
+        ids = [end(enqueue(payload=payload)), end(enqueue("other", active_key="k"))]
+        enqueue(payload={"a": "x-y", "b": "z"})
+        holders = enqueue(payload=payload), enqueue("other", active_key="k")
+        self.assert_announced("retry", ids, *(f"The pending task {holder} has the same" for holder in holders))
+        self.assertEqual(manage("pgqueue_retry", *ids).count("retried."), 2)
+
     def test_the_command_warns_first_and_keeps_its_output(self) -> None:
         old, _ = replaced()
         statuses = []

@@ -30,9 +30,10 @@ MEMBERS = """select * from pgqueue.list_waits(%s::text[]::uuid[], max_neighbors 
 SUCCESSORS = f"""{GIVEN} select t.id,
     (select e.superseded_by from pgqueue.explain_task(t.id, t.namespace) e limit 1) as superseded_by,
     array(select c.copy_id from pgqueue.list_copies(t.id, t.namespace) c where c.copy_id <> t.id) as copies,
-    (select h.task_id from pgqueue.pending_holder(t.name, t.active_key, t.namespace) h
-        where t.active_key is not null) as key_holder
+    (select h.task_id from {{holder}} h where t.active_key is not null) as key_holder
     from g, unnest(g.ids) i, lateral (select * from pgqueue.get_task(i, g.namespace) limit 1) t"""
+PENDING_HOLDER = "pgqueue.pending_holder(t.name, t.active_key, t.namespace)"
+EXPLAINED_HOLDER = "(select * from pgqueue.explain_key(t.name, t.active_key, namespace => t.namespace) where held)"
 OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
     where newer_id is not null"""
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
@@ -175,7 +176,16 @@ class Retry(Action):
 
     @cached_property
     def _successors(self) -> dict[str, Row]:
-        return {row["id"]: row for row in self._read(SUCCESSORS, self.accepted)}
+        return {row["id"]: row for row in self._read_successors(self.accepted)}
+
+    def _read_successors(self, task_ids: list[str]) -> list[Row]:
+        """pending_holder rejects a key that could name two tasks. explain_key accepts it, but is slow for free keys."""
+        try:
+            return self._read(SUCCESSORS.format(holder=PENDING_HOLDER), task_ids)
+        except Refused:
+            if half := len(task_ids) // 2:
+                return self._read_successors(task_ids[:half]) + self._read_successors(task_ids[half:])
+            return self._read(SUCCESSORS.format(holder=EXPLAINED_HOLDER), task_ids)
 
     @cached_property
     def _newer(self) -> dict[str, str]:
