@@ -133,6 +133,14 @@ class Previews(AdminCase):
         end(first, SUCCEED)
         self.assertIn("1 task made due", text(self.confirm(page)))
 
+    def test_retry_keeps_the_order_with_a_task_that_is_left_out(self) -> None:
+        ids = batch(*[item(sequence_key="a")] * 3)
+        manage("pgqueue_cancel", *ids[1:])
+        manage("pgqueue_retry", ids[2])
+        done = self.confirm(self.act("retry", *ids[1:]))
+        self.assertEqual([str(m) for m in done.context["messages"]], ["1 task retried."])
+        self.assertEqual(line("a"), ids)
+
     def test_expired(self) -> None:
         late, fine = expire(end(enqueue())), end(enqueue())
         self.assert_not_offered("retry", late, "Its expiry has passed")

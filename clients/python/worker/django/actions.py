@@ -61,10 +61,11 @@ class Action:
     done: str  # the past participle, for messages
     has_risks = True  # so that a warning must have been seen
 
-    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
+    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str], left_out: Iterable[str] = ()) -> None:
+        """left_out has the selected tasks that a preview has refused. A retry still keeps the order with them."""
         self._backend = backend
         self.ids = sorted(set(task_ids))
-        self._tasks = self._states(self.ids)
+        self._tasks = self._states({*self.ids, *left_out})
 
     @cached_property
     def refusals(self) -> dict[str, str]:
@@ -156,8 +157,8 @@ class Action:
 class Retry(Action):
     done = "retried"
 
-    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str]) -> None:
-        super().__init__(backend, task_ids)
+    def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str], left_out: Iterable[str] = ()) -> None:
+        super().__init__(backend, task_ids, left_out)
         self._revived: set[str] = set()  # by the retries so far, directly or with a member
         self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # by sequence, the tasks to pass
 

@@ -74,10 +74,14 @@ def search(
     )
 
 
-def selection(request: HttpRequest) -> list[str]:
+def posted_ids(request: HttpRequest, field: str) -> list[str]:
     """The confirmation has all IDs in one field, because Django limits the number of fields."""
+    return list(filter(None, map(parse_id, " ".join(request.POST.getlist(field)).split())))
+
+
+def selection(request: HttpRequest) -> list[str]:
     if request.POST.get("select_across") != "1":
-        return list(filter(None, map(parse_id, " ".join(request.POST.getlist(ACTION_CHECKBOX_NAME)).split())))
+        return posted_ids(request, ACTION_CHECKBOX_NAME)
     ids, rest = search(request, MAX_MATCHES, SEARCH_SECONDS)
     if rest:
         raise Refused("Too many tasks match by now to select them all. Narrow the filter, or use a command.")

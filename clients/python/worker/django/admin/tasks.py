@@ -22,7 +22,7 @@ from ..graph import UNSUCCESSFUL
 from ..inspection import Inspector
 from ..models import Entry
 from .base import BackendFilter, EntryAdmin, Page, backend_of, distinct_backends, moment
-from .search import NameFilter, QueueFilter, StatusFilter, find_page, selection
+from .search import NameFilter, QueueFilter, StatusFilter, find_page, posted_ids, selection
 
 SHOWN_CHARACTERS = 100  # of arguments and errors in a list
 VALUES = {"payload": "Arguments", "result": "Result", "progress": "Progress"}
@@ -155,7 +155,7 @@ class TaskAdmin(EntryAdmin):
         }
 
     def act(self, request: HttpRequest, offer: Offer) -> HttpResponse:
-        action = offer.action(backend_of(request), ids := selection(request))
+        action = offer.action(backend_of(request), ids := selection(request), posted_ids(request, "left_out"))
         back = self.task_url("change", ids[0]) if ids and "from_task" in request.POST else request.get_full_path()
         if "confirmed" not in request.POST:
             return self._confirm(request, offer, action, back)
