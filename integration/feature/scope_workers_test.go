@@ -242,3 +242,25 @@ func TestS5_BacklogBehindABusyWorker(t *testing.T) {
 		})
 	}
 }
+
+// S5: while outcomes wake a busy worker's tasks instead of an idle one's, the sweep returns soon even if it finds the key full.
+func TestS5_SweepFollowsABacklogBetweenAnotherType(t *testing.T) {
+	t.Parallel()
+	const soon = 100 * time.Millisecond
+	q := newLimitEnv(t)
+	ids := q.load(20, onKey+", 'task_name', case when i % 2 = 0 then 'other' else 'work' end")
+	q.blockAll()
+	q.pollFor(q.workerFor("{other}"), 0)
+	q.lease = q.workerFor("{work}")
+	q.after(0)
+	q.after(soon)
+	q.starts(ids[1])
+	q.clock.Forward(t, soon)
+	if next := q.Sweep(t); next > soon {
+		t.Errorf("the sweep pauses for %v, want at most %v", next, soon)
+	}
+	q.clock.Forward(t, time.Second)
+	if next := q.Sweep(t); next != time.Second {
+		t.Errorf("once the key has been full for a second, the sweep pauses for %v, want 1s", next)
+	}
+}

@@ -23,6 +23,7 @@ declare
 	v_listed text[];
 	v_batch record;
 	v_next timestamptz;
+	v_frequent_until timestamptz;
 begin
 	if v_visiting and s.searching then
 		v_listed := array(select k from pgqueue._waiting_keys(v_namespace, s.cursors ->> 'resource keys', 1000) k);
@@ -40,15 +41,16 @@ begin
 	v_batch := pgqueue._run_batch(v_namespace,
 		case when v_searching then 'search wait lists' when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
+	v_frequent_until := coalesce(v_batch.openings ->> '', s.cursors ->> 'frequent visits until')::timestamptz;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
 		select e.key, e.value::timestamptz as at
-		from jsonb_each_text(coalesce(v_openings - v_keys, '{}') || coalesce(v_batch.openings, '{}')) e
+		from jsonb_each_text(coalesce(v_openings - v_keys, '{}') || coalesce(v_batch.openings - '', '{}')) e
 		order by 2, 1
 		limit 1000
 	) o;
 	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
-		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
+		'openings', v_openings, 'keys visited', case when v_visiting then s.now end, 'frequent visits until', v_frequent_until,
 		'next list search', case when v_searching
 			then s.now + least(greatest(20 * (pgqueue._now() - v_began), interval '0.45 seconds'), interval '30 seconds') end,
 		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
@@ -57,7 +59,7 @@ begin
 	if not v_visiting or s.cursors ->> 'resource keys' is not null then
 		s.more := true;
 		s.next_due := least(s.next_due, interval '0.5 seconds');
-	elsif v_batch.more then
+	elsif v_batch.more or v_frequent_until - s.now between interval '0' and interval '1 second' then
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
 	return s;
