@@ -7,10 +7,10 @@
 --   search wait lists  it also serves busy ones, and the keys that are below their limit, which takes more reads
 --
 -- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
--- If skipped tasks had to leave a list, it also maps '', which is not a valid key, to the time until which the sweep should keep returning
--- soon. The key may be full at the next step, but its outcomes are likely to wake further skipped tasks, and so leave their slots unused.
+-- skipped: how many tasks are to leave their lists because a worker skips them, or null.
 create or replace function pgqueue._check_wait_lists(
-	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb)
+	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb,
+	out skipped bigint)
 returns record
 language plpgsql
 volatile
@@ -24,7 +24,6 @@ declare
 	v_free_keys text[];
 	v_limit integer;
 	v_hidden record;
-	v_obstructed boolean;
 	v_woken text[];
 begin
 	if v_stalled <> '{}' then
@@ -43,7 +42,7 @@ begin
 	more := woken is not null or v_stalled <> '{}';
 	if v_check and v_free is not null then
 		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, p_now);
-		v_obstructed := v_hidden.to_requeue is not null;
+		skipped := cardinality(v_hidden.to_requeue)::bigint;
 		more := more or v_hidden.more;
 		woken := woken || pgqueue._wake_tasks(p_namespace,
 			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);
@@ -61,8 +60,5 @@ begin
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r
 	where cardinality(r.wait_lists) > 0 and (r.per is not null or r.opens_at is not null);
-	if v_obstructed then
-		openings := coalesce(openings, '{}') || jsonb_build_object('', p_now + interval '1 second');
-	end if;
 end
 $$;

@@ -41,11 +41,14 @@ begin
 	v_batch := pgqueue._run_batch(v_namespace,
 		case when v_searching then 'search wait lists' when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
-	v_frequent_until := coalesce(v_batch.openings ->> '', s.cursors ->> 'frequent visits until')::timestamptz;
+	-- After skipped tasks have left a list, the key may be full at the next step. But its outcomes are likely to wake further skipped
+	-- tasks, and so leave their slots unused.
+	v_frequent_until := case when v_batch.changed > 0 then s.now + interval '1 second'
+		else (s.cursors ->> 'frequent visits until')::timestamptz end;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
 		select e.key, e.value::timestamptz as at
-		from jsonb_each_text(coalesce(v_openings - v_keys, '{}') || coalesce(v_batch.openings - '', '{}')) e
+		from jsonb_each_text(coalesce(v_openings - v_keys, '{}') || coalesce(v_batch.openings, '{}')) e
 		order by 2, 1
 		limit 1000
 	) o;
