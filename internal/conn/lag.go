@@ -3,6 +3,9 @@ package conn
 // This file tells a slow server from a fast, distant or silent one. See "10. Ease off a slow server" in docs/clients/protocol.md.
 
 import (
+	"context"
+	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -48,6 +51,7 @@ type lagMeter struct {
 	recent    []lagSample
 	repliedAt time.Time // when any call last succeeded
 	lateAt    time.Time // when a reply last had a lag
+	brokenAt  time.Time // when a connection last failed in a way that lag does not explain
 
 	inFlight     int       // timed calls
 	waitingSince time.Time // since when there have been such calls and none has ended
@@ -110,6 +114,18 @@ func (m *lagMeter) replied() {
 	m.repliedAt = time.Now()
 }
 
+// connectionFailed records that a connection was lost or could not be opened. Timeouts and the connection limit do not count, because they
+// are to be expected of a slow server.
+func (m *lagMeter) connectionFailed(err error) {
+	var network net.Error
+	if errors.As(err, &network) && network.Timeout() || errors.Is(err, context.Canceled) || sqlState(err) == codeTooManyConnections {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.brokenAt = time.Now()
+}
+
 // reset forgets what was measured on the previous primary.
 func (m *lagMeter) reset() {
 	m.mu.Lock()
@@ -154,8 +170,13 @@ func (m *lagMeter) sinceLateReply() time.Duration {
 	return time.Since(m.lateAt)
 }
 
-// slowButAlive reports whether the server is slow, and has replied as recently as can be expected.
-func (m *lagMeter) slowButAlive() bool { return m.silence() < m.lag().Patience() }
+// slowButAlive reports whether the server is slow, has replied as recently as can be expected, and has broken no connection since.
+func (m *lagMeter) slowButAlive() bool {
+	patience := m.lag().Patience()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.repliedAt) < patience && m.repliedAt.After(m.brokenAt)
+}
 
 // Lag returns the lag of the recent replies to workers. d may be nil.
 func (d *DB) Lag() Lag {

@@ -1,10 +1,17 @@
 package conn
 
 import (
+	"context"
+	"errors"
+	"net"
+	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 func timeCall(m *lagMeter, roundTrip time.Duration) {
@@ -103,4 +110,37 @@ func TestPingKeepsLag(t *testing.T) {
 			}
 		}
 	})
+}
+
+// L16, L44: a slow server explains a timeout, but not a refused connection, which is an outage until the next reply.
+func TestOutageOfASlowServer(t *testing.T) {
+	for failure, want := range map[error]bool{os.ErrDeadlineExceeded: true, errors.New("connection refused"): false} {
+		synctest.Test(t, func(t *testing.T) {
+			config, err := pgxpool.ParseConfig("host=127.0.0.1 sslmode=disable")
+			if err != nil {
+				t.Fatal(err)
+			}
+			config.ConnConfig.DialFunc = func(context.Context, string, string) (net.Conn, error) { return nil, failure }
+			pool, err := pgxpool.NewWithConfig(t.Context(), config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer pool.Close()
+			w, err := newWorkerPools(t.Context(), pool, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer w.close()
+			timeCall(w.route.meter(), 5*time.Second)
+			if err := w.use(t.Context(), Worker, func(*pgx.Conn) error { return nil }); !errors.Is(err, failure) {
+				t.Fatalf("the call returned %v, want %v", err, failure)
+			}
+			if got := w.reachable(t.Context()); got != want {
+				t.Errorf("after %q, the server is reachable: %t", failure, got)
+			}
+			if timeCall(w.route.meter(), time.Second); !w.reachable(t.Context()) {
+				t.Errorf("after %q and a reply, the server is not reachable", failure)
+			}
+		})
+	}
 }

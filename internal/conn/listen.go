@@ -166,6 +166,7 @@ func (l *listener) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		l.pools.route.meter().connectionFailed(err)
 		l.outage.Log.Debug("the connection for notifications or heartbeats failed", "error", err)
 		if !connected.IsZero() && time.Since(connected) > listenCheckInterval && !errors.Is(err, errReadOnly) {
 			failures, listenerFailures = 1, 0
