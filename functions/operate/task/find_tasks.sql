@@ -79,24 +79,14 @@ declare
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
-	elsif cardinality(find_tasks.among) > 10000 then
-		raise exception using errcode = '22023', message = 'among must have at most 10000 IDs';
-	elsif find_tasks.discard_reason is not null then
-		v_statuses := array(select s from unnest(v_statuses) s where s in ('DISCARDED', 'HALTING'));
 	end if;
-	if find_tasks.awaited_signal is not null then
-		v_statuses := array(select s from unnest(v_statuses) s where s in ('READY', 'RETRYING', 'SCHEDULED', 'BLOCKED'));
-	end if;
+	v_statuses := pgqueue._search_statuses(v_statuses, find_tasks.discard_reason, find_tasks.awaited_signal);
+	v_among := pgqueue._search_among(v_namespace, find_tasks.among, find_tasks.workflow, find_tasks.failure_tasks);
 	if find_tasks.active_key is not null then
 		v_key := pgqueue._search_spellings(v_namespace, find_tasks.task_name, find_tasks.active_key);
 		v_lock_keys := v_key.hashes;
 	end if;
-	if find_tasks.workflow is not null then
-		v_among := coalesce(pgqueue._workflow_tasks(v_namespace, find_tasks.workflow, find_tasks.failure_tasks is not false), '{}');
-	end if;
-	if find_tasks.among is not null then
-		v_among := array(select unnest(find_tasks.among) intersect select unnest(coalesce(v_among, find_tasks.among)));
-	elsif v_among is null and v_statuses <> '{HALTING}' then
+	if v_among is null and v_statuses <> '{HALTING}' then
 		v_candidates := pgqueue._history_candidates(v_namespace,
 			v_statuses || case when 'HALTING' = any (v_statuses) then array['FAILED', 'LOST', 'DISCARDED'] end,
 			find_tasks.task_name, find_tasks.queue, find_tasks.active_key, v_lock_keys);
