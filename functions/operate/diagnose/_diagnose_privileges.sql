@@ -43,7 +43,7 @@ with privilege as (
 		when p.object ~ '^view' then p.privilege_type = 'SELECT' and exists (
 			select from pgqueue._grants() g
 			where g.role_name = r.rolname and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
-		when p.object = 'table schema_compatibility' then p.privilege_type = 'SELECT'
+		when p.object ~ '^table schema_compatibility(_[0-9]+)?$' then p.privilege_type = 'SELECT' -- on Citus, its shard too
 		when p.object = 'table task_live' then p.privilege_type = 'MAINTAIN' -- granted so that workers can vacuum task_live
 		else false
 	end)
