@@ -84,7 +84,7 @@ func TestL44_HeartbeatsKeepAConnection(t *testing.T) {
 			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 			StartWorker(t, w)
 			tracer.awaitHeartbeat(t)
-			h.Exec(t, "select pg_terminate_backend($1)", int(tracer.pid.Load()))
+			h.Exec(t, "select pg_terminate_backend($1::integer)", int(tracer.pid.Load()))
 			tracer.awaitHeartbeat(t)
 			refusing.Store(true)
 			tracer.awaitHeartbeat(t)
