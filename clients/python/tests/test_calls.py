@@ -104,7 +104,7 @@ class Direct(Calls):
             for _ in range(5):
                 self.enqueue("drop")
                 self.succeed()
-        self.assertEqual(self.leases(), 1)
+            self.assertEqual(self.leases(), 1)
 
 
 class DirectWithPsycopg2(Direct):
@@ -144,7 +144,7 @@ class Pooled(Calls):
                 self.enqueue("listening", sequence_key="a")
             with self.working(self.listening):
                 self.succeed(10)
-            self.assertEqual(self.leases(), 1)
+                self.assertEqual(self.leases(), 1)
         self.check_statements()
 
     def listening(self, _):
