@@ -63,8 +63,8 @@ class Heartbeats(Relayed):
         self.relay.on_request = lambda session, _: session is hung and self.relay.closed.wait()
         self.worker.stop()
         self.eventually(lambda: self.relay.listener() is not hung and HEARTBEAT in str(self.relay.listener()))
-        self.finish()
         self.assertEqual(self.leases(), 1)
+        self.finish()
 
     def test_all_connections_die_after_a_slow_call(self):
         self.start()
