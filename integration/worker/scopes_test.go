@@ -396,9 +396,12 @@ func TestS5_LongTasksFollowEachOther(t *testing.T) {
 			t.Parallel()
 			h := NewClientEnv(t, pgtest.WithSetup("alter function pgqueue._notify set pgqueue.notify = "+notify))
 			var last pgqueue.TaskID
-			for n := range 8 {
+			for n := range 9 {
 				last = h.EnqueueJob(t, n, pgqueue.WithResourceKeys("k"))
 			}
+			// Form the wait list first. An outcome during the claim that forms it leaves the wake-up to the sweep, and without
+			// notifications only a periodic poll finds that task.
+			h.Exec(t, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('first'), max_tasks => 9)")
 			for _, slots := range []int{1, 3} {
 				w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval, c.Concurrency = time.Hour, slots })
 				pgqueue.Handle(w, PlainJob, func(ctx context.Context, _ *pgqueue.Task[Job]) error {
