@@ -5957,7 +5957,8 @@ type PendingHolderParams struct {
 //
 // active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
 //
-// Errors: PQ009 the key could name two tasks (see declare_task).
+// Errors: PQ009 the key could name two tasks (see declare_task). A read-only transaction gets a warning instead, and the task
+// whose key is stored in exactly this spelling.
 func PendingHolder(ctx context.Context, db DB, p PendingHolderParams) ([]Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)

@@ -1,6 +1,7 @@
 package enqueue_test
 
 import (
+	"encoding/json"
 	"errors"
 	"testing"
 	"time"
@@ -48,6 +49,33 @@ func TestFreshRead(t *testing.T) {
 					t.Errorf("the transaction is not usable: %v", err)
 				}
 			})
+		}
+	}
+}
+
+// I4, D16: the fresh read finds the holder, although its key is also the plain spelling of another task's.
+func TestFreshReadOfAmbiguousKey(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := NewClientEnv(t)
+	h.Exec(t, "select pgqueue.declare_task('ship', active_key_template => $1::text)", orderTemplate)
+	held := map[string]pgqueue.TaskID{}
+	ship := func(payload string) pgqueue.Request {
+		return pgqueue.Request{TaskName: "ship", Payload: json.RawMessage(payload), ActiveKey: plainKey}
+	}
+	for _, payload := range []string{plainOrder, escapedOrder} {
+		receipt, err := h.Enqueue(t.Context(), ship(payload))
+		if err != nil || !receipt.Created() {
+			t.Fatalf("receipt %+v, %v", receipt, err)
+		}
+		held[payload] = receipt.TaskID
+	}
+	_, tx := snapshot(t, h, pgx.RepeatableRead)
+	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 3)")
+	for payload, id := range held {
+		receipt, err := UntilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, ship(payload)) })
+		if err != nil || receipt.TaskID != id {
+			t.Errorf("%s: receipt %+v, %v; want task %s", payload, receipt, err, id)
 		}
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
@@ -149,6 +152,17 @@ func TestD16_AmbiguousKey(t *testing.T) {
 			}
 		}
 	}
+	var warning string
+	reader, err := e.DB.Pool(t, pgtest.Configure(func(c *pgxpool.Config) {
+		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warning += n.Message }
+	})).BeginTx(t.Context(), pgx.TxOptions{AccessMode: pgx.ReadOnly})
+	NoError(t, err)
+	holders, err := gen.PendingHolder(t.Context(), reader, gen.PendingHolderParams{TaskName: "ship", ActiveKey: plainKey, Namespace: &e.NS})
+	NoError(t, reader.Rollback(t.Context()))
+	if err != nil || len(holders) != 1 || *holders[0].TaskID != plain {
+		t.Errorf("a read-only transaction finds %s, %v; want %s", Show(holders), err, plain)
+	}
+	wantBoth("the warning of pending_holder", warning)
 	if !Value[bool](t, e.Pool, "select pgqueue.forget_window('ship', $1, $2, task_id => $3::text::uuid)", plainKey, e.NS, plain.String()) {
 		t.Error("the window is not forgotten by its task's ID")
 	}

@@ -183,7 +183,11 @@ func TestFreshReadOverDblink(t *testing.T) {
 	Exec(t, e.Pool, "select public.dblink_connect('probe', 'pgqueue_loopback'), public.dblink_disconnect('probe')")
 	for _, level := range []string{RepeatableRead, Serializable} {
 		e := e.NewNamespace()
-		id := e.Create(t, e.Active("k"))
+		// The holder's key is also the plain spelling of another task's (D16).
+		e.Declare(t, gen.DeclareTaskParams{TaskName: "ship", ActiveKeyTemplate: Ptr("{$.a}-{$.b}")})
+		e.Create(t, e.Typed("ship", `{"a": "x-y", "b": "z"}`))
+		request := e.Typed("ship", `{"a": "x", "b": "y-z"}`)
+		id := e.Create(t, request)
 		conn := e.Session(t, level)
 		Exec(t, conn, "begin")
 		Exec(t, conn, "select count(*) from pgqueue.task")
@@ -191,7 +195,7 @@ func TestFreshReadOverDblink(t *testing.T) {
 		Exec(t, conn, "savepoint s")
 		receipt, err := UntilFresh(func() (gen.Receipt, error) {
 			Exec(t, conn, "rollback to savepoint s")
-			return gen.EnqueueUnique(t.Context(), conn, e.Active("k"))
+			return gen.EnqueueUnique(t.Context(), conn, request)
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -201,7 +205,7 @@ func TestFreshReadOverDblink(t *testing.T) {
 			t.Errorf("%s is not the fresh row", Show(receipt))
 		}
 		e.Discard(t, e.Pool, id)
-		WantRejection(t, TryEnqueue(t, conn, e.Active("k")), "40001")
+		WantRejection(t, TryEnqueue(t, conn, request), "40001")
 		Exec(t, conn, "commit")
 		if open := Value[bool](t, conn, "select public.dblink_get_connections() is null"); !open {
 			t.Error("a dblink connection is left open")

@@ -140,13 +140,13 @@ class RepeatableRead(TransactionTestCase):
     level = "repeatable read"
 
     @contextmanager
-    def snapshot(self) -> Iterator[None]:
+    def snapshot(self, tasks: int = 1) -> Iterator[None]:
         """Also checks that the transaction can still commit."""
         with transaction.atomic():
             sql(f"set transaction isolation level {self.level}")
             Order.objects.create()
             yield
-        self.assertEqual((Order.objects.count(), count()), (1, 1))
+        self.assertEqual((Order.objects.count(), count()), (1, tasks))
 
     def test_key_taken(self) -> None:
         with self.snapshot():
@@ -167,6 +167,14 @@ class RepeatableRead(TransactionTestCase):
                 self.assertRaisesMessage(UniqueEnqueueRace, "the project's", once.enqueue)
             self.assertEqual(enqueue_many(once, [([], {})] * 2), [second] * 2)
         self.assertEqual((second, second.status, sent), (once.get_result(first.id), "RUNNING", []))
+
+    def test_holder_of_an_ambiguous_key(self) -> None:
+        sql("select pgqueue.declare_task('shop.tasks.echo', active_key_template => '{$.kwargs.a}-{$.kwargs.b}')")
+        first = echo.enqueue(a="x", b="y-z")
+        echo.enqueue(a="x-y", b="z")
+        with self.snapshot(tasks=2):
+            in_another_session(claim)
+            self.assertEqual(echo.enqueue(a="x", b="y-z").id, first.id)
 
     def test_holder_finished(self) -> None:
         once.enqueue()

@@ -17,8 +17,14 @@ declare
 	v_id uuid;
 begin
 	v_key := pgqueue._find_key(v_namespace, pending_holder.task_name, 'active_key', pending_holder.active_key, v_now);
+	-- The error keeps a statement from changing the wrong task. A read-only transaction cannot, and the fresh reads (I4) of every release
+	-- use one to look up a key in its stored spelling.
 	if (v_key.ambiguity).error_code is not null then
-		perform pgqueue._raise(v_key.ambiguity);
+		if not current_setting('transaction_read_only')::boolean then
+			perform pgqueue._raise(v_key.ambiguity);
+		end if;
+		raise warning using message = (v_key.ambiguity).error_message;
+		v_key.hashes := array[pgqueue._lock_key(v_key.key_name, pending_holder.active_key)];
 	end if;
 	v_id := pgqueue._key_holder(v_namespace, v_key.hashes[1], v_now);
 	if v_id is not null then
@@ -31,4 +37,4 @@ $$;
 comment on function pgqueue.pending_holder is
 'Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.
-Errors: PQ009 the key could name two tasks (see declare_task).';
+Errors: PQ009 the key could name two tasks (see declare_task). A read-only transaction gets a warning instead, and the task whose key is stored in exactly this spelling.';
