@@ -141,6 +141,15 @@ class Previews(AdminCase):
         self.assertEqual([str(m) for m in done.context["messages"]], ["1 task retried."])
         self.assertEqual(line("a"), ids)
 
+    def test_retry_orders_the_selected_tasks_that_returned_earlier(self) -> None:
+        sequences = {key: batch(*[item(sequence_key=key)] * 5) for key in "ab"}
+        for ids in sequences.values():
+            manage("pgqueue_cancel", *ids[1:])
+            manage("pgqueue_retry", ids[4])
+            manage("pgqueue_retry", ids[1])
+        self.confirm(self.act("retry", *sequences["a"][1:], *sequences["b"][1:]))
+        self.assertEqual({key: line(key) for key in sequences}, sequences)
+
     def test_expired(self) -> None:
         late, fine = expire(end(enqueue())), end(enqueue())
         self.assert_not_offered("retry", late, "Its expiry has passed")
