@@ -99,7 +99,7 @@ func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f fun
 		}
 		return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error { return f(tx) })
 	}
-	return conn.TransactSQL(ctx, db, sql.LevelDefault, func(tx gen.DB) error {
+	return conn.TransactSQL(ctx, db, sql.TxOptions{}, func(tx gen.DB) error {
 		if first != "" {
 			if _, err := tx.Exec(ctx, first); err != nil {
 				return err

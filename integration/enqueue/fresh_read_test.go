@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/internal/sqldb"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -72,10 +73,14 @@ func TestFreshReadOfAmbiguousKey(t *testing.T) {
 	}
 	_, tx := snapshot(t, h, pgx.RepeatableRead)
 	h.Exec(t, "select pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 3)")
-	for payload, id := range held {
-		receipt, err := UntilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, ship(payload)) })
-		if err != nil || receipt.TaskID != id {
-			t.Errorf("%s: receipt %+v, %v; want task %s", payload, receipt, err, id)
+	sqlClient, err := pgqueue.NewSQLClient(t.Context(), sqldb.Open(t, h.DB, "pq"), pgqueue.Config{})
+	NoError(t, err)
+	for driver, client := range map[string]*pgqueue.Client{"pgx": h.Client, "database/sql": sqlClient} {
+		for payload, id := range held {
+			receipt, err := UntilFresh(func() (pgqueue.Receipt, error) { return client.EnqueueTx(t.Context(), tx, ship(payload)) })
+			if err != nil || receipt.TaskID != id {
+				t.Errorf("%s, %s: receipt %+v, %v; want task %s", driver, payload, receipt, err, id)
+			}
 		}
 	}
 }

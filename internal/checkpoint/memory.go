@@ -128,7 +128,7 @@ func (m *Memory) SaveTx(ctx context.Context, name string, db *sql.DB, f func(gen
 	}
 	switch {
 	case db != nil:
-		err = conn.TransactSQL(ctx, db, sql.LevelDefault, run)
+		err = conn.TransactSQL(ctx, db, sql.TxOptions{}, run)
 	case m.Pool != nil:
 		err = pgx.BeginFunc(ctx, m.Pool, func(tx pgx.Tx) error { return run(tx) })
 	default:

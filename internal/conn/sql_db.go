@@ -20,7 +20,7 @@ func OpenSQL(ctx context.Context, pool *sql.DB) (*DB, error) {
 // doSQL is [DB.Do] for a DB from OpenSQL.
 func (d *DB) doSQL(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
 	if purpose != Statement || !d.readCommitted {
-		return withContextError(ctx, TransactSQL(ctx, d.sql, sql.LevelReadCommitted, f))
+		return withContextError(ctx, TransactSQL(ctx, d.sql, sql.TxOptions{Isolation: sql.LevelReadCommitted}, f))
 	}
 	// The pool's own methods would repeat a statement after lib/pq has lost its connection, although the statement may have committed.
 	conn, err := d.sql.Conn(ctx)
@@ -40,8 +40,8 @@ func withContextError(ctx context.Context, err error) error {
 }
 
 // TransactSQL runs f in a transaction, and commits it if f returns nil. f gets an [SQL] whose Conn is the *sql.Tx.
-func TransactSQL(ctx context.Context, pool *sql.DB, level sql.IsolationLevel, f func(gen.DB) error) error {
-	tx, err := pool.BeginTx(ctx, &sql.TxOptions{Isolation: level})
+func TransactSQL(ctx context.Context, pool *sql.DB, options sql.TxOptions, f func(gen.DB) error) error {
+	tx, err := pool.BeginTx(ctx, &options)
 	if err != nil {
 		return err
 	}

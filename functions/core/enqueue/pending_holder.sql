@@ -17,8 +17,8 @@ declare
 	v_id uuid;
 begin
 	v_key := pgqueue._find_key(v_namespace, pending_holder.task_name, 'active_key', pending_holder.active_key, v_now);
-	-- The error keeps a statement from changing the wrong task. A read-only transaction cannot, and the fresh reads (I4) of every release
-	-- use one to look up a key in its stored spelling.
+	-- The error keeps a statement from changing the wrong task. A read-only transaction cannot, and fresh reads (I4) use one to look up
+	-- a key in its stored spelling.
 	if (v_key.ambiguity).error_code is not null then
 		if not current_setting('transaction_read_only')::boolean then
 			perform pgqueue._raise(v_key.ambiguity);
