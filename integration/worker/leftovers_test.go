@@ -276,10 +276,15 @@ func TestL43_RolledBackStepIsNotSaved(t *testing.T) {
 }
 
 // failBeforeCommit is a tracer that makes a statement fail between the saving of a step and the commit, as a handler's goroutine could.
-type failBeforeCommit struct{ armed *atomic.Bool }
+// It does so on the connection that has run armingStatement.
+type failBeforeCommit struct{ armed *atomic.Pointer[pgx.Conn] }
+
+const armingStatement = "select 'arm'"
 
 func (f failBeforeCommit) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if data.SQL == "commit" && f.armed.Swap(false) {
+	if data.SQL == armingStatement {
+		f.armed.Store(conn)
+	} else if data.SQL == "commit" && f.armed.CompareAndSwap(conn, nil) {
 		_ = conn.PgConn().Exec(ctx, failingStatement).Close() // it must fail
 	}
 	return ctx
@@ -291,11 +296,13 @@ func (failBeforeCommit) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQuery
 func TestL43_CommitThatRollsBack(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, tracer := NewClientEnv(t), failBeforeCommit{new(atomic.Bool)}
+	h, tracer := NewClientEnv(t), failBeforeCommit{new(atomic.Pointer[pgx.Conn])}
 	traced := pgtest.Configure(func(c *pgxpool.Config) { c.ConnConfig.Tracer = tracer })
 	r := newStepRunner(t, h, 1, traced)
 	db := stdlib.OpenDBFromPool(h.DB.Pool(t, traced))
 	t.Cleanup(func() { NoError(t, db.Close()) })
-	r.run(t, pgqueue.Failed, inStepTx(func(context.Context, pgx.Tx) error { tracer.armed.Store(true); return nil }))
-	r.run(t, pgqueue.Failed, inStepSQL(db, func(context.Context, *sql.Tx) error { tracer.armed.Store(true); return nil }))
+	r.run(t, pgqueue.Failed, inStepTx(func(ctx context.Context, tx pgx.Tx) error { return ErrorOf(tx.Exec(ctx, armingStatement)) }))
+	r.run(t, pgqueue.Failed, inStepSQL(db, func(ctx context.Context, tx *sql.Tx) error {
+		return ErrorOf(tx.ExecContext(ctx, armingStatement))
+	}))
 }
