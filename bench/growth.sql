@@ -104,6 +104,9 @@ insert into scenario.call values
 -- The scenarios of these two would delete all finished tasks, which says nothing about the cost of keeping them.
 update scenario.call set statement = format('select pgqueue.%s(max_tasks => 1000, namespace => %L)', function, 'default')
 where function in ('prune', 'maintain');
+-- A task that has a copy cannot be replaced, and one of the things is copies of {ready}.
+update scenario.call set statement = $$select pgqueue.replace_originals('[{"task_name": "t", "origin": {"id": "{failed}"}}]')$$
+where function = 'replace_originals';
 -- These work on the catalog, or exist to read every row.
 delete from scenario.call where function ~ 'grant|^distribute$|^check_invariants$|^recount_tasks$';
 
