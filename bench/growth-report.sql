@@ -40,6 +40,8 @@ insert into reason (calls, things, kind, why) values
 		'Counts the tasks that are not archived, because a counter would make enqueues wait for each other. A sequential scan also reads the pages that archiving has emptied'),
 	('count_states', '.', 'capped', 'Reads up to 2,000 tasks of each kind, and a count for each queue and type'),
 	('list_upcoming', 'queues|priorit|fairness', 'capped', 'Merges up to 10,000 combinations of queue, priority and fairness key'),
+	('list_upcoming', :'pending', 'needed', 'Reads little but index pages, so one more index level nearly doubles them'),
+	('wake_step', 'open leases', 'needed', 'Reads the leases to find the kinds of workers from which a wait list may hide tasks'),
 	('count_halted_sequences', 'halted', 'capped', 'Counts up to 10,000 sequences'),
 	('list_pauses', 'pause', 'needed', 'Returns each pause, and counts its tasks'),
 	('explain_scope|list_scopes|explain_sequence', 'blocked by|full resource|in one sequence', 'capped',

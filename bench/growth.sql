@@ -68,7 +68,7 @@ insert into thing (name, usual, fill) values
 	('idle resource keys', 1000, $$perform complete(start(i, '{"resource_keys": ["k#"]}')); perform archive()$$),
 	('full resource keys', 1000, $$perform start(i, '{"resource_keys": ["k#"]}'); perform start(i, '{"resource_keys": ["k#"]}')$$),
 	('declared limits', 1000, $$perform pgqueue.declare_scope('k' || k, 2) from unnest(i) k$$),
-	('fairness keys', 1000, $$perform add(i, '{"queue": "fair", "fairness_key": "k#"}')$$),
+	('fairness keys', 990, $$perform add(i, '{"queue": "fair", "fairness_key": "k#"}')$$),
 	('fairness weights', 1000, $$perform pgqueue.set_fairness_weight('k' || k, 2) from unnest(i) k$$),
 	('pauses', 99, $$perform pgqueue.pause_tasks(fairness_key => 'k' || k) from unnest(i) k$$),
 	('queues', 100, $$perform pgqueue.claim('{healthy}', array(select 'q' || k from unnest(i) k), 1, '1 hour');
