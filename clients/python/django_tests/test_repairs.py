@@ -150,6 +150,15 @@ class Previews(AdminCase):
         self.confirm(self.act("retry", *sequences["a"][1:], *sequences["b"][1:]))
         self.assertEqual({key: line(key) for key in sequences}, sequences)
 
+    def test_retry_orders_a_sequence_whose_selected_tasks_have_all_returned(self) -> None:
+        failed = end(enqueue())
+        ids = batch(*[item(sequence_key="a")] * 3)
+        manage("pgqueue_cancel", *ids[1:])
+        manage("pgqueue_retry", ids[2])
+        manage("pgqueue_retry", ids[1])
+        self.confirm(self.act("retry", *ids[1:], failed))
+        self.assertEqual(line("a"), ids)
+
     def test_expired(self) -> None:
         late, fine = expire(end(enqueue())), end(enqueue())
         self.assert_not_offered("retry", late, "Its expiry has passed")

@@ -161,8 +161,8 @@ class Retry(Action):
         super().__init__(backend, task_ids, left_out)
         self._revived: set[str] = set()  # by the retries so far, directly or with a member
         self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # by sequence, the tasks to pass
-        # Tasks that returned one by one may be out of order. The first retry in each sequence orders them.
-        self._unordered: dict[str, list[str]] = {}
+        # Tasks that returned one by one may be out of order. The first retry orders them.
+        self._unordered: list[str] = []
 
     def _refusal(self, task: Row) -> str | None:
         if task["status"] not in UNSUCCESSFUL:
@@ -223,9 +223,8 @@ class Retry(Action):
 
     def _order(self) -> list[str]:
         """A task that has left its sequence is appended, so in this order hardly any has to be moved."""
-        present = [task_id for task_id, task in self._tasks.items() if task["in_sequence"]]
-        self._place(present)
-        self._unordered = self._graph.sequences(present)
+        self._unordered = [task_id for task_id, task in self._tasks.items() if task["in_sequence"]]
+        self._place(self._unordered)
         # The database moves a task ahead of one that waits for it, so the selected tasks before it must go there too.
         for key, task_id, waiter in self._graph.overtaken_by(self.accepted):
             insort(self._placed[key], (self._graph.position(task_id)[0] - 0.5, waiter))  # not for task_id itself
@@ -240,11 +239,9 @@ class Retry(Action):
         if task_id not in self.refusals:
             returning |= self._graph.revived_with([task_id], self._revived)
         selected = returning & self._tasks.keys()
-        keys = [key for key in self._graph.sequences(selected) if key in self._unordered]
-        peers = selected.union(*map(self._later_peers, selected), *(self._unordered[key] for key in keys)) - {task_id}
+        peers = selected.union(*map(self._later_peers, selected), self._unordered) - {task_id}
         [row] = select(self._backend, RETRY, task_id, sorted(peers))
-        for key in keys:
-            del self._unordered[key]
+        self._unordered = []
         self._revived |= returning
         self._place(i for i in selected if not self._tasks[i]["in_sequence"])
         return same_key(row["key_holder_id"]) if not row["holds_key"] and row["key_holder_id"] else ""
