@@ -43,7 +43,7 @@ func fillBacklog(t *testing.T, e *Env, n, keys int) {
 		select $1, pgqueue._new_id(now), case when i % 301 = 0 then 'rare' else 'send' end, 'q' || i % 2, i % 3, 1, 'READY', true, 'null',
 			now, due, key, pgqueue._lane(key, due <= now)
 		from pgqueue._now() now, generate_series(1, $2::integer) i,
-			lateral (select now + hashint4(i) % 20 * interval '1.000001 second', 't:' || nullif(i % $3, 0)) v (due, key)`, e.NS, n, keys)
+			lateral (select now + hashint4(i) % 20 * interval '1:00:00.000001', 't:' || nullif(i % $3, 0)) v (due, key)`, e.NS, n, keys)
 }
 
 func TestQ54_DueOrder(t *testing.T) {
@@ -51,7 +51,7 @@ func TestQ54_DueOrder(t *testing.T) {
 	t.Parallel()
 	e, clock := NewClockEnv(t)
 	fillBacklog(t, e, 610, 5)
-	clock.Forward(t, 10*time.Second)
+	clock.Forward(t, 10*time.Hour)
 	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	want := func(condition string) []string {
 		return Value[[]string](t, e.Pool, `select array_agg(id::text order by run_after, id) from pgqueue.task
@@ -102,7 +102,8 @@ func TestQ55_CountsPerState(t *testing.T) {
 	lease := e.Lease(t, time.Hour)
 	Exec(t, e.Pool, "select pgqueue.enqueue('event', queue => 'q1', priority => 9, sequence_key => 's', namespace => $1) from generate_series(1, 3)", e.NS)
 	for i, outcome := range []string{
-		"fail(id, 1, 'x', discard => true", "complete(id, 1", "fail(id, 1, 'x'", "complete(id, 1", "set_progress(id, 1, '1'",
+		"fail(id, 1, 'x', discard => true", "complete(id, 1", "fail(id, 1, 'x', retry_after => '1 hour'", "complete(id, 1",
+		"set_progress(id, 1, '1'",
 	} {
 		Exec(t, e.Pool, "select pgqueue."+outcome+", namespace => $1) from pgqueue.claim($2, '{q1}', 2, namespace => $1)", e.NS, lease)
 		if i == 1 {
