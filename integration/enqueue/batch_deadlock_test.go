@@ -2,6 +2,7 @@ package enqueue_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -280,5 +281,58 @@ func TestB4_SkippingBatchKeepsTheOrder(t *testing.T) {
 	WantRejection(t, got[1], "40001")
 	if !Value[bool](t, e.Pool, "select count(*) = 3 and array_agg(key order by n) = array_agg(key order by key) from public.taken") {
 		t.Error("the three free keys were not taken in byte order")
+	}
+}
+
+// B4: a batch that has skipped a busy key does not return to it after a timeout on another lock. By then, the key's owner may be waiting
+// for a key that the batch has taken.
+func TestB4_SkippingBatchNeverGoesBack(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it reads the waits from the coordinator's pg_locks")
+	t.Parallel()
+	e := NewEnv(t)
+	owner, gate := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted)
+	skipper := e.Session(t, ReadCommitted, pgtest.RuntimeParam("deadlock_timeout", "1ms"))
+	busy, free := e.Window("busy", time.Hour), e.Window("free", time.Hour)
+	batch := e.Batch([]BatchItem{{Request: busy}, {Request: free}, {Request: e.Active("k")}}, NoWait, ContinueOnConflict)
+	Exec(t, owner, "begin")
+	WantCreated(t, Enqueue(t, owner, busy))
+	Exec(t, gate, "begin; lock table pgqueue.unique_lock in share mode")
+
+	_, err := gen.EnqueueMany(t.Context(), e.Session(t, ReadCommitted, pgtest.RuntimeParam("lock_timeout", "50ms")), batch)
+	WantError(t, err, "55P03")
+
+	ownerPID, skipperPID := owner.PgConn().PID(), skipper.PgConn().PID()
+	ended := make(chan error, 2)
+	await := func(what, query string, args ...any) {
+		t.Helper()
+		Eventually(t, func() bool { return len(ended) > 0 || Value[bool](t, e.Pool, "select exists ("+query+")", args...) },
+			func() string { return what })
+	}
+	var receipts []gen.Receipt
+	go func() {
+		var err error
+		receipts, err = gen.EnqueueMany(t.Context(), skipper, batch)
+		ended <- err
+	}()
+	const waitsForTable = "select from pg_locks where pid = $1 and locktype = 'relation' and not granted"
+	await("the batch does not wait for the table", waitsForTable, skipperPID)
+	var duplicate gen.Receipt
+	go func() {
+		var err error
+		duplicate, err = gen.Enqueue(t.Context(), owner, gen.EnqueueParams(free))
+		ended <- err
+	}()
+	await("the batch does not try again while the owner waits for it",
+		waitsForTable+" and waitstart > (select max(waitstart) from pg_locks where pid = $2)", skipperPID, ownerPID)
+	Exec(t, gate, "rollback")
+	if err := errors.Join(Receive(t, ended, "the end of a call"), Receive(t, ended, "the end of both calls")); err != nil {
+		t.Fatal(err)
+	}
+	WantRejection(t, receipts[0], "40001")
+	WantCreated(t, receipts[1])
+	WantCreated(t, receipts[2])
+	if duplicate.Disposition != gen.DispositionReused {
+		t.Errorf("the owner's request for the batch's key: %s", Show(duplicate))
 	}
 }

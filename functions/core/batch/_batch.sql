@@ -30,6 +30,7 @@ declare
 	-- enough to wait for a transaction that is already committing. If p_wait is false and the batch times out on a lock that is not a
 	-- key's, such as a table lock, it tries again with a longer timeout.
 	v_timeout_ms integer := 10;
+	v_short_timeout boolean; -- whether v_timeout_ms is in effect
 	v_resolved record;
 	v_ids uuid[];
 	v_lock_keys uuid[];
@@ -108,7 +109,8 @@ begin
 		-- lock the keys in a nested subtransaction. After a nested subtransaction ends, PostgreSQL makes sessions that need its rows wait
 		-- for the top-level transaction, and rolling back this block would not unblock them.
 		begin
-			if v_all_new or not p_wait then
+			v_short_timeout := v_all_new or not (p_wait or v_skip_busy); -- _take_free_keys sets its own
+			if v_short_timeout then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
 			end if;
 			if v_all_new then
@@ -131,6 +133,10 @@ begin
 				if v_fixed_snapshot then
 					v_receipts := v_error_receipts;
 				elsif v_grouped then -- existing tasks that join a group must not be deleted before this transaction ends
+					if v_skip_busy then
+						v_short_timeout := true;
+						perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
+					end if;
 					if not pgqueue._pin_tasks(p_namespace, array(
 							select (i.receipt).task_id from (select unnest(p_requests), unnest(v_receipts)) i (r, receipt)
 							where (i.r).grouped and (i.receipt).status is not null)) then
@@ -138,7 +144,7 @@ begin
 					end if;
 				end if;
 			end if;
-			if v_all_new or not p_wait then
+			if v_short_timeout then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
 			-- Read the clock only after locking the keys. While the batch waited for a key, another transaction may have created a task
@@ -162,8 +168,8 @@ begin
 			if v_all_new then
 				v_all_new := false;
 			elsif sqlstate = '55P03' and not pgqueue._waited_for_row(v_context,
-					(case when p_wait then v_lock_timeout else v_timeout_ms || 'ms' end)::interval) then
-				if p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
+					(case when v_short_timeout then v_timeout_ms || 'ms' else v_lock_timeout end)::interval) then
+				if not v_short_timeout or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
 					raise;
 				end if;
 				v_timeout_ms := least(4 * v_timeout_ms, 1000);

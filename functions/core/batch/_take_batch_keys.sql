@@ -4,7 +4,7 @@
 -- p_linkable: see _batch_duplicates. If it is true, the holders are read again once the window keys are acquired. The requests that then
 -- match a holder get their receipts, and do not lock their active keys.
 -- p_create: if false, the keys are only locked. No window is linked, and no element of "creates" is true.
--- p_skip_busy: whether to skip the keys that cannot be locked within lock_timeout.
+-- p_skip_busy: whether to skip the keys that another transaction has locked.
 -- p_sequenced: whether any request has a sequence key.
 -- OUT receipts: p_receipts with the new receipts filled in.
 -- OUT creates: for each request, whether the caller must insert its task now. It is true only if the request acquired all its keys. The

@@ -4,7 +4,7 @@
 -- for a request that has no sequence key or is not wanted. For any other request, the value is false if the sequence could not be locked,
 -- or if this request or an earlier one of the same sequence failed to acquire its window key or active key. _batch_sequential enqueues such
 -- requests later, so that each sequence's tasks are created in the order of the batch.
--- OUT busy: if p_skip_busy is set, the hashes of the sequence keys that could not be locked within lock_timeout.
+-- OUT busy: if p_skip_busy is set, the hashes of the sequence keys that another transaction has locked.
 create or replace function pgqueue._take_batch_sequences(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[], p_with_window uuid[], p_with_key uuid[],
 	p_skip_busy boolean, out in_order boolean[], out busy uuid[])
