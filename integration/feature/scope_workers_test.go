@@ -157,17 +157,18 @@ func TestS25_BatchesAndSingleTasks(t *testing.T) {
 	}
 }
 
-// S25: tasks whose type has no worker leave their wait list together, so that outcomes reach the tasks behind them.
+// S25: tasks whose type has no worker leave their wait list together, so that outcomes reach the tasks behind them. There are over
+// 100, because fewer would also leave if their worker were only busy.
 func TestS25_BacklogWithoutWorkersLeaves(t *testing.T) {
 	t.Parallel()
 	q := newLimitEnv(t)
-	ids := q.load(53, onKey+", 'task_name', case when i < 50 then 'retired' else 'work' end")
+	ids := q.load(303, onKey+", 'task_name', case when i < 300 then 'retired' else 'work' end")
 	q.blockAll()
 	q.Expire(t, q.lease)
 	q.lease = q.workerFor("{work}")
 	q.after(0)
 	q.after(100 * time.Millisecond)
-	for _, id := range ids[50:] {
+	for _, id := range ids[300:] {
 		q.complete(q.starts(id))
 	}
 }
