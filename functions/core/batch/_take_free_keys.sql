@@ -6,8 +6,9 @@
 --
 -- Although each wait for a key is short, the keys must be locked in sorted order (see "Lock order" in README.md). Otherwise this
 -- transaction and another could briefly wait for each other. If the other transaction ran its deadlock check at that moment, PostgreSQL
--- would abort it. For the same reason, a timeout on another lock repeats only the attempt for the current key, until the caller's
--- lock_timeout is reached. Starting the batch over would not unblock the sessions that wait for the keys taken so far (see _batch).
+-- would abort it. For the same reason, a timeout on another lock repeats only the attempt for the current key. Starting the batch over
+-- would not unblock the sessions that wait for the keys taken so far (see _batch). Each repeat waits longer, up to one second, and the call
+-- fails if one has waited as long as the caller's lock_timeout.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	p_now timestamptz default null, out taken uuid[], out busy uuid[])
