@@ -120,6 +120,34 @@ func TestG3_OpenGroup(t *testing.T) {
 	CheckInvariants(t, e.Pool)
 }
 
+// G5: an existing task cannot join a group while another transaction has locked it for deletion. With wait => false, the batch gets the
+// race error instead of waiting, and adds no member.
+func TestG5_LockedMemberWithoutWaiting(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	older := e.Create(t, e.Active("older"))
+	group := e.OpenGroup(t, `{"task_name": "last"}`)
+	batch := e.Batch(e.Actives("new", "older"), NoWait)
+	batch.GroupID = &group
+	deleter, producer := e.Session(t, ReadCommitted), e.Session(t, ReadCommitted, pgtest.RuntimeParam("statement_timeout", "30s"))
+	Exec(t, deleter, "begin")
+	Exec(t, deleter, "select from pgqueue.task_live where namespace = $1 and id = $2 for update", e.NS, older)
+
+	_, err := gen.EnqueueMany(t.Context(), producer, batch)
+	WantError(t, err, "40001")
+	if got := members(t, e, group); len(got) != 0 {
+		t.Errorf("the failed batch added members: %s", Show(got))
+	}
+
+	Exec(t, deleter, "rollback")
+	if _, err := gen.EnqueueMany(t.Context(), producer, batch); err != nil {
+		t.Fatal(err)
+	}
+	if got := members(t, e, group); len(got) != 2 || got[1].TaskID != older {
+		t.Errorf("the members are %s, want a new task and %s", Show(got), older)
+	}
+}
+
 // G5: if an enqueue that joins a group is deduplicated, the group waits for the existing task. The test calls wake_step because the group
 // learns of that task's outcome only after maintenance has processed the new member (see UNTRACKED in _insert_members).
 func TestG5_OlderMember(t *testing.T) {
