@@ -253,6 +253,19 @@ func TestL35_ReclaimedTaskWakesAWorker(t *testing.T) {
 	f.wantWoken("the task is reclaimed", "a")
 }
 
+func TestL35_FailedAttemptWakesAWorker(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b")
+	f.add("max_attempts => 2", "backoff => '1 s'")
+	f.poll("b", 1, 1)
+	f.wantWoken("a task that fills the worker", "b")
+	id := Value[uuid.UUID](t, f.Pool, "select id from pgqueue.task where namespace = $1", f.NS)
+	Exec(t, f.Pool, "select pgqueue.fail($1, 1, 'boom', namespace => $2)", id, f.NS)
+	f.wantWoken("the attempt has failed", "a")
+	f.clock.Forward(t, 2*time.Second)
+	f.poll("a", 10, 1)
+}
+
 // L19: a poll that claims a task also reports the first delayed one that its worker can run.
 func TestL19_NextPollBesideOtherTasks(t *testing.T) {
 	t.Parallel()

@@ -45,7 +45,7 @@ var polling = []Mutation{
 	{
 		Name:  "retry that wakes nobody",
 		Edits: []Edit{{"_end_tasks", "if v_queues is not null then", "if false then"}},
-		Tests: "TestL35_WakeModel",
+		Tests: "TestL35_FailedAttemptWakesAWorker",
 	},
 	{
 		Name:  "reclaimed task that wakes nobody",
