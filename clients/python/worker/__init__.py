@@ -54,7 +54,7 @@ from .steps import Steps
 from .task import Handler, Hook, Task
 from .worker import Worker
 
-__version__ = "0.41.0"
+__version__ = "0.42.0"
 
 __all__ = [
     "AsyncChildren",
