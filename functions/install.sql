@@ -375,6 +375,12 @@ $$;
 {{ template "core/poll/_wake_waiter.sql" . }}
 {{ template "core/poll/_changed_waiter.sql" . }}
 {{ template "core/poll/_watch_of.sql" . }}
+{{ template "core/poll/_notifying_commits.sql" . }}
+{{ template "core/poll/_update_pace.sql" . }}
+{{ template "core/poll/_set_pace.sql" . }}
+{{ template "core/poll/_pass_paced_turn.sql" . }}
+{{ template "core/poll/_relieve_paced_waiter.sql" . }}
+{{ template "core/poll/_replace_waiters.sql" . }}
 
 -- core/lease
 {{ template "core/lease/_unused_leases.sql" . }}

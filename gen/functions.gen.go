@@ -5999,9 +5999,10 @@ type PollParams struct {
 //
 // lease_id: from open_lease, which names the queues. max_tasks: the worker's free slots, 0 to 10000; default 1.
 //
-// wait_for: the worker is woken for tasks that are due within this time; pass three times your usual interval. Pass 0 if you
-// will poll again within milliseconds, which suppresses the notifications. Omit it if the worker does not listen, so that
-// next_poll also covers tasks that wait for a rate or a closure, and, with max_tasks 0, when it begins to shut down.
+// wait_for: the worker is woken for tasks that are due within this time; pass three times your usual interval. While
+// notifications would slow down the server's commits, they are suppressed, and next_poll asks for frequent polls instead. 0
+// suppresses them too, for a worker that will poll again within milliseconds anyway. Omit it if the worker does not listen, so
+// that next_poll also covers tasks that wait for a rate or a closure, and, with max_tasks 0, when it begins to shut down.
 //
 // routine: true if only your interval or next_poll caused this poll. A delayed task then sets next_poll only for the worker
 // whose turn it is, so keep an earlier next_poll until it has passed. Default false.

@@ -246,6 +246,17 @@ create type pgqueue._origin as (
 	on_duplicate text
 );
 
+-- Whether the workers with one peer_key poll instead of being notified; see _update_pace.
+create type pgqueue._pace as (
+	peer_key bigint,
+	-- How long after noted_at they poll. It grows while the server's notification lock is busy.
+	patience interval,
+	-- When one of them last recorded a task or a notification.
+	noted_at timestamptz,
+	-- The time between two polls of their waiter.
+	pause interval
+);
+
 -- A request to enqueue one task: the caller's arguments, and what _resolve adds to them.
 create type pgqueue._request as (
 	task_name text,
@@ -389,13 +400,13 @@ create type pgqueue._waiter as (
 	peer_key bigint,
 	-- The lease that has the turn. In a variable, null means that the turn is vacant; such a waiter is not stored.
 	lease_id uuid,
-	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
+	-- Whether it polls frequently, so that neither it nor its peers need notifications.
 	polling boolean,
-	-- When it became the waiter. Null if it has found no idle peer, and none has polled since.
+	-- When it became the waiter. Null if it has found no idle peer. If it is notified, the next poll of a peer sets it again.
 	since timestamptz,
 	-- When notifications end, unless it or a peer polls before.
 	until timestamptz,
-	-- It is woken for tasks that are due within this time. Its polls find later ones.
+	-- It is woken for tasks that are due within this time. Its polls find later ones. For a polling waiter, 0 if it chose to poll.
 	within interval
 );
 

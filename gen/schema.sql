@@ -2864,6 +2864,17 @@ create table pgqueue._lane_head ( -- type
 	id uuid
 );
 
+-- Whether the workers with one peer_key poll instead of being notified; see _update_pace.
+create table pgqueue._pace ( -- type
+	peer_key bigint,
+	-- How long after noted_at they poll. It grows while the server's notification lock is busy.
+	patience interval,
+	-- When one of them last recorded a task or a notification.
+	noted_at timestamptz,
+	-- The time between two polls of their waiter.
+	pause interval
+);
+
 -- A change to add to task_count and statistic. kept is the change in the number of archived tasks. The entry counts a task's creation if
 -- created_at is set, and its outcome if finished_at is set.
 create table pgqueue._tally ( -- type
@@ -2907,13 +2918,13 @@ create table pgqueue._waiter ( -- type
 	peer_key bigint,
 	-- The lease that has the turn. In a variable, null means that the turn is vacant; such a waiter is not stored.
 	lease_id uuid,
-	-- Whether it polls every few milliseconds, so that neither it nor its peers need notifications.
+	-- Whether it polls frequently, so that neither it nor its peers need notifications.
 	polling boolean,
-	-- When it became the waiter. Null if it has found no idle peer, and none has polled since.
+	-- When it became the waiter. Null if it has found no idle peer. If it is notified, the next poll of a peer sets it again.
 	since timestamptz,
 	-- When notifications end, unless it or a peer polls before.
 	until timestamptz,
-	-- It is woken for tasks that are due within this time. Its polls find later ones.
+	-- It is woken for tasks that are due within this time. Its polls find later ones. For a polling waiter, 0 if it chose to poll.
 	within interval
 );
 
@@ -3111,6 +3122,7 @@ create table pgqueue.declaration_change ( -- table
 -- Always empty. Its trigger notifies workers when a transaction commits; see _defer_notification.
 create table pgqueue.deferred_notification ( -- table
 	namespace text not null,
+	-- A random number.
 	transaction_id bigint not null,
 	channel text not null,
 	payload text
@@ -3206,8 +3218,7 @@ create table pgqueue.lease ( -- table
 	batch_names text[],
 	-- A hash of queues, task_names and batch_names. Leases with the same one can take each other's tasks. Null until the first poll.
 	peer_key bigint,
-	-- As of the last poll: waiting for a notification, polling every few milliseconds, busy, or away if it wants no notifications. It is
-	-- unsettled if the poll could not update queue.waiters.
+	-- After the last poll: waiting, polling, standby, busy, away or unsettled; see functions/core/poll/README.md.
 	poll_state text,
 	-- The first difference that the last call of compare_declarations found.
 	declaration_conflict text,
@@ -3244,7 +3255,9 @@ create table pgqueue.queue ( -- table
 	-- The workers that call poll and that a new task wakes; null if there are none.
 	waiters pgqueue._waiter[],
 	-- The watches of the workers whose first queue, in byte order, is this one.
-	watches pgqueue._watch[]
+	watches pgqueue._watch[],
+	-- The paces of the workers whose first queue, in byte order, is this one.
+	paces pgqueue._pace[]
 );
 
 -- What a running attempt has been charged against a key's rate, if it has a cost or has reported its usage. A writer must lock the key's

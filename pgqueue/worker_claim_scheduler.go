@@ -69,12 +69,12 @@ func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c 
 		}
 		// Skip a type with a batch handler if its last claim was empty (see emptyClaimSkipFactor). Do so only when another round of claims
 		// will follow soon, so that the type's tasks are not delayed for long.
-		if (c.more || p.streaming) && time.Now().Before(s.skipUntil) {
+		if (c.more || !c.nextPoll.IsZero() && time.Until(c.nextPoll) < streamGap) && time.Now().Before(s.skipUntil) {
 			continue
 		}
 		t.turn++
 		s.lastTurn = t.turn
-		params := gen.PollParams{WaitFor: p.waitFor(), Routine: optional(p.routine)}
+		params := gen.PollParams{WaitFor: new(wakeHorizon(p.poll)), Routine: optional(p.routine)}
 		if s.batch == nil {
 			err = t.claimPlain(claiming, params, &c)
 		} else {

@@ -20,7 +20,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 	if w.config.ExitWhenEmpty {
 		f.drainer.start(ctx)
 	}
-	f.pacer = claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen}
+	f.pacer = claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval}
 	for w.awaitSlots(ctx, &f.pacer, f.last.more) {
 		claimErr := f.claim(ctx, claiming)
 		if done, err := f.waitAfterClaim(ctx, claimErr); done || err != nil {
@@ -56,7 +56,6 @@ func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	if f.last.limited && (called || f.pacer.routine) && !f.w.config.ExitWhenEmpty {
 		f.w.handoff.found(called)
 	}
-	f.pacer.limited = f.last.limited
 	f.pacer.record(start, f.last.nextPoll)
 	held := f.w.leases.forClaims()
 	f.pacer.listening = held != nil && held.listening()
@@ -84,7 +83,6 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 		w.db.Backoff(ctx, f.failures)
 	case f.last.more:
 		f.pacer.lastTasksAt = time.Now()
-		f.pacer.countWake(f.last.tasks)
 		if f.last.prefetched { // completing the last prefetched tasks may unblock others
 			f.pacer.expectMore()
 		}

@@ -1,1 +1,24 @@
+-- Workers poll while notifications would slow down commits.
+create type pgqueue._pace as (
+	peer_key bigint,
+	patience interval,
+	noted_at timestamptz,
+	pause interval
+);
+comment on type pgqueue._pace is 'Whether the workers with one peer_key poll instead of being notified; see _update_pace.';
+comment on column pgqueue._pace.patience is 'How long after noted_at they poll. It grows while the server''s notification lock is busy.';
+comment on column pgqueue._pace.noted_at is 'When one of them last recorded a task or a notification.';
+comment on column pgqueue._pace.pause is 'The time between two polls of their waiter.';
+alter table pgqueue.queue add column paces pgqueue._pace[];
+comment on column pgqueue.queue.paces is 'The paces of the workers whose first queue, in byte order, is this one.';
+
+comment on column pgqueue._waiter.polling is 'Whether it polls frequently, so that neither it nor its peers need notifications.';
+comment on column pgqueue._waiter.since is
+'When it became the waiter. Null if it has found no idle peer. If it is notified, the next poll of a peer sets it again.';
+comment on column pgqueue._waiter.within is
+'It is woken for tasks that are due within this time. Its polls find later ones. For a polling waiter, 0 if it chose to poll.';
+comment on column pgqueue.lease.poll_state is
+'After the last poll: waiting, polling, standby, busy, away or unsettled; see functions/core/poll/README.md.';
+comment on column pgqueue.deferred_notification.transaction_id is 'A random number.';
+
 {{ .functions }}

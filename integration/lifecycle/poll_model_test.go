@@ -48,6 +48,8 @@ type wakeModel struct {
 	spare   []*pgx.Conn
 	now     time.Time
 	deaths  int // that have not yet cost a poll
+	slow    bool // commits are sometimes slow
+	paced   int  // the steps after which the database had told a worker to poll
 	events  []string
 }
 
@@ -113,7 +115,7 @@ func (m *wakeModel) react() bool {
 func (m *wakeModel) pass(d time.Duration) {
 	for end, polls := m.now.Add(d), 0; ; {
 		for ; m.react(); polls++ {
-			if polls > 200 {
+			if polls > 200 && !m.slow || polls > 400 { // four paced waiters account for 200
 				m.failf("the workers keep waking each other")
 			}
 		}
@@ -232,7 +234,25 @@ func (m *wakeModel) leave(w *wakeWorker, dies bool) {
 	Exec(m.t, m.Pool, "select pgqueue.close_lease($1, namespace => $2)", m.leases[w.name], m.NS)
 }
 
+// vary changes the load on the notification lock, or skips enough time for polling to end.
+func (m *wakeModel) vary() {
+	if m.random.IntN(3) == 0 {
+		m.advance(m.now.Add(time.Duration(1+m.random.IntN(5)) * time.Second))
+		m.logf("time passes")
+		return
+	}
+	commits := []int{0, 1, 4, 4}[m.random.IntN(4)]
+	m.clock.SlowCommits(m.t, commits)
+	m.logf("%d commits notify", commits)
+}
+
 func (m *wakeModel) step(mortal bool) {
+	if m.slow && m.random.IntN(12) == 0 {
+		m.vary()
+	}
+	if m.slow && m.isPaced() {
+		m.paced++
+	}
 	n := m.random.IntN(100)
 	if len(m.workers) == 0 || n < 6 && len(m.workers) < 4 {
 		m.start()
@@ -257,7 +277,8 @@ func (m *wakeModel) step(mortal bool) {
 	}
 }
 
-// L35: without periodic polls, no task waits beside an idle worker. Each worker that dies costs one poll.
+// L35: without periodic polls, no task waits beside an idle worker. Each worker that dies costs one poll. That also holds while
+// slow commits make the workers change between polling and being notified.
 func TestL35_WakeModel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -272,13 +293,15 @@ func TestL35_WakeModel(t *testing.T) {
 		{"different queues", []wakeWorker{{queues: two}, {queues: one}, {queues: []string{"*"}}}},
 		{"queue slots", []wakeWorker{{queues: two, limited: true}, {queues: two}}},
 	} {
-		for round := range OrOnCitus(slow.Size(2, 12), 1) {
+		for round := range OrOnCitus(slow.Size(4, 24), 3) {
 			t.Run(fmt.Sprint(c.name, " ", round), func(t *testing.T) {
 				t.Parallel()
-				m := &wakeModel{fleet: emptyFleet(t), random: slow.Rand(t, 100*i+round), kinds: c.kinds, now: Noon}
+				m := &wakeModel{fleet: emptyFleet(t), random: slow.Rand(t, 100*i+round), kinds: c.kinds, now: Noon, slow: round%4 >= 2}
 				m.spare = []*pgx.Conn{m.Session(t, ReadCommitted), m.Session(t, ReadCommitted)}
-				for range 250 {
-					m.step(round%2 == 1)
+				for steps := 0; steps < 250 || m.slow && m.paced < 50; steps++ {
+					if m.step(round%2 == 1); steps == 5000 {
+						m.failf("the workers do not poll beside slow commits")
+					}
 				}
 				for _, conn := range m.open {
 					Exec(t, conn, "commit")

@@ -104,7 +104,7 @@ begin
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false,
 		lease_number = t.lease_number + 1, active_key = v_active_key, lock_key = v_lock_key
 	where t.namespace = p_namespace and t.id = p_task_id;
-	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
+	perform pgqueue._notify(p_namespace, q) from unnest(pgqueue._set_waits(p_namespace, p_task_id, v_waits)) q;
 	perform pgqueue._on_revived(p_namespace, p_task_id, p_cause = 'RETRIED');
 	v_retried.task_id := p_task_id;
 	return v_retried;

@@ -7,7 +7,7 @@ stable
 as $$
 {{- $idle := `select l.id, l.wait_for from pgqueue.lease l
 		where l.namespace = p_namespace and l.peer_key = w.peer_key and l.closed_at is null and l.expires_at > w.since
-			and l.poll_state in ('waiting', 'polling') and (l.id = any (p_absent)) is not true` }}
+			and l.poll_state in ('waiting', 'polling', 'standby') and (l.id = any (p_absent)) is not true` }}
 declare
 	w alias for p_me;
 begin

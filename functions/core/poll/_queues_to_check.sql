@@ -22,7 +22,9 @@ begin
 		w := pgqueue._waiter_of(v_waiters, p_me.peer_key);
 		v_absent := (pgqueue._watch_of(v_watches, p_me.peer_key)).absent;
 		v_queues := v_first || c.served;
-		if p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled'))
+		if {{ template "is paced" }} then -- the other queues need no waiter
+			p_state := 'polling';
+		elsif p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled'))
 			-- The waiters of all queues run out at about the same time, so one queue shows whether to extend them.
 			or p_state = 'waiting' and pgqueue._changing_queues(
 				c, array[c.queues[1 + floor(random() * cardinality(c.queues))::integer]], p_me, p_state, v_absent) <> '{}' then

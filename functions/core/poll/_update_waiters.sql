@@ -1,3 +1,6 @@
+{{- /* The share of woken polls that test the notification lock, while none has found it busy. A test reads all locks of the server. */ -}}
+{{- $sampled := "0.25" -}}
+{{- $soon := "interval '50 ms' + interval '200 ms' * random()" -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
 -- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
 --
@@ -16,12 +19,16 @@ declare
 	v_me pgqueue._waiter := row(c.peer_key, c.lease_id, p_state = 'polling', c.now,
 		c.now + make_interval(secs => greatest(60, cardinality(c.queues), 2 * date_part('epoch', p_wait_for))),
 		p_wait_for)::pgqueue._waiter;
+	v_state text := p_state;
+	v_queues text[] := c.queues;
 	v_queue text;
 	v_waiters pgqueue._waiter[];
 	v_watches pgqueue._watch[];
+	v_paces pgqueue._pace[];
 	v_paused_at timestamptz;
 	w pgqueue._waiter;
 	v_watch pgqueue._watch;
+	v_pause interval;
 	v_change text;
 	v_new pgqueue._waiter;
 	v_first_queue text;
@@ -35,8 +42,11 @@ begin
 		c.peer_key := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
 		v_me.peer_key := c.peer_key;
 	end if;
-	foreach v_queue in array case when cardinality(c.queues) > 1 then pgqueue._queues_to_check(c, v_me, p_state) else c.queues end loop
-		select q.waiters, q.watches, q.paused_at into v_waiters, v_watches, v_paused_at
+	if cardinality(c.queues) > 1 then
+		v_queues := pgqueue._queues_to_check(c, v_me, p_state);
+	end if;
+	foreach v_queue in array v_queues loop
+		select q.waiters, q.watches, q.paces, q.paused_at into v_waiters, v_watches, v_paces, v_paused_at
 		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
 		order by q.name desc limit 1;
 		w := pgqueue._waiter_of(v_waiters, c.peer_key);
@@ -44,7 +54,26 @@ begin
 			v_watch := pgqueue._watch_of(v_watches, c.peer_key);
 		end if;
 
-		-- 1. Decide who has the turn.
+		-- 1. Decide whether the peers poll instead of being notified. If so, only their first queue has a turn.
+		if w.polling or p_routine is not true and (v_paces is not null or c.poll_state = 'waiting' and random() < {{ $sampled }}) then
+			if v_first_queue is null then
+				v_pause := pgqueue._update_pace(c, v_queue, v_paces,
+					c.poll_state = 'waiting' and p_routine is not true and p_state <> 'away' and w.polling is not true);
+				if {{ template "is paced" }} or v_pause is not null and p_state in ('waiting', 'polling') then
+					v_result := pgqueue._pass_paced_turn(c, v_queue, v_queues, w, v_watch, v_me, p_state, p_routine, v_pause);
+					v_first_queue := v_queue;
+					v_first := v_result.waiter;
+					v_gap := v_result.gap;
+					v_missing := v_result.missing;
+					v_state := v_result.state;
+					notify := notify || v_result.notify;
+					next_poll := v_result.next_poll;
+					exit;
+				end if;
+			end if;
+		end if;
+
+		-- 2. Decide who has the turn.
 		v_change := pgqueue._waiter_change(w, v_me, p_state, v_watch.absent, v_queue = any (c.served), c.poll_state is null, c.exclusive);
 		if v_change <> 'doubt' then
 			v_new := pgqueue._changed_waiter(c.namespace, v_change, w, v_me, v_watch.absent);
@@ -66,7 +95,7 @@ begin
 			v_first := w;
 		end if;
 
-		-- 2. Tell the waiter of what this worker will not attend to.
+		-- 3. Tell the waiter of what this worker will not attend to.
 		if p_state in ('busy', 'away') or v_change = 'rotate' then
 			notify := notify || pgqueue._wake_waiter(c, v_queue, w, v_change, p_state);
 		end if;
@@ -75,38 +104,40 @@ begin
 			timed := timed || v_queue;
 		end if;
 	end loop;
-	if p_state = c.poll_state and (p_state <> 'waiting' or p_wait_for = c.wait_for)
+	if v_state = c.poll_state and (p_state <> 'waiting' or p_wait_for = c.wait_for)
 		and num_nonnulls(nullif(v_gap, false), v_missing, v_unsettled, v_watch.open) = 0 then
 		return;
 	end if;
 
-	-- 3. Open transactions may notify a worker that no longer listens, and an unsettled poll may have failed to record a gap.
+	-- 4. Open transactions may notify a worker that no longer listens, and an unsettled poll may have failed to record a gap.
 	if p_state = 'away' and c.poll_state <> 'away' or c.poll_state = 'unsettled' and cardinality(c.queues) > 1 then
 		v_gap := true;
 	end if;
 	if v_first_queue is not null and (v_gap or v_watch.open or v_missing is not null or c.lease_id = any (v_watch.absent)) then
 		v_result := pgqueue._update_watch(c, v_first_queue, v_first, v_watch, v_gap, v_missing);
 		notify := notify || v_result.notify;
-		next_poll := v_result.next_poll;
+		next_poll := least(next_poll, v_result.next_poll);
 		v_unsettled := v_unsettled or not v_result.settled;
 	end if;
-	if v_missing is not null then -- give its turns to others, and ask it to poll if it is alive
+	if v_missing is not null then -- give its turns to others, and ask it to poll if it is alive and does not anyway
 		c.served := null;
 		c.poll_state := 'unsettled';
 		v_result := pgqueue._update_waiters(c, p_state, p_wait_for, false);
-		notify := notify || v_result.notify || concat({{ template "lease mark" }}, v_missing);
+		notify := notify || v_result.notify
+			|| case when ({{ template "is paced" }}) is not true then array[concat({{ template "lease mark" }}, v_missing)] end;
 		next_poll := v_result.next_poll;
 		return;
 	end if;
 
-	-- 4. Record the worker's state.
-	if v_unsettled or p_state = 'waiting' and p_state is distinct from c.poll_state then
-		-- Look again soon: either a row was locked, or a waiter that is leaving at this moment does not see this worker yet.
-		next_poll := least(next_poll, interval '50 ms' + interval '200 ms' * random());
+	-- 5. Record the worker's state.
+	if v_unsettled then -- a row was locked
+		v_state := 'unsettled';
+		next_poll := {{ $soon }};
+	elsif v_state = 'waiting' and v_state is distinct from c.poll_state then
+		next_poll := least(next_poll, {{ $soon }}); -- a waiter that is leaving at this moment does not see this worker yet
 	end if;
-	p_state := case when v_unsettled then 'unsettled' else p_state end;
-	if (p_state, p_wait_for) is distinct from (c.poll_state, c.wait_for) then
-		perform pgqueue._set_poll_state(c.namespace, c.lease_id, c.peer_key, p_state, p_wait_for);
+	if (v_state, p_wait_for) is distinct from (c.poll_state, c.wait_for) then
+		perform pgqueue._set_poll_state(c.namespace, c.lease_id, c.peer_key, v_state, p_wait_for);
 	end if;
 end
 $$;

@@ -16,13 +16,19 @@ declare
 	v_queue text;
 	v_waiters pgqueue._waiter[];
 	w pgqueue._waiter;
+	v_left record;
 begin
 	select array_agg(s.key order by s.key), v_usual_key # coalesce(bit_xor(hashtextextended(s.key, 0)), 0) into v_full, v_key
 	from jsonb_each(p_queue_slots) s
 	where s.value::integer <= (
 		select least(count(*), case when c.together then 1 end) from unnest(c.tasks) t where t.queue = s.key);
 
-	for v_queue in select q from unnest(c.queues) q where q = any (v_full) or q = '*' and v_full is not null loop
+	-- Paced peers have a turn only in the first queue that is not full for them.
+	for v_queue in
+		select o.name from (select q, row_number() over (order by q collate "C") from unnest(c.queues) q) o (name, place)
+		where o.name = any (v_full) or o.name = '*' and v_full is not null
+			or o.place <= (select count(*) + 1 from jsonb_object_keys(p_queue_slots))
+	loop
 		select q.waiters into v_waiters from pgqueue.queue q where q.namespace = v_namespace and q.name between v_queue and v_queue
 		order by q.name desc limit 1;
 		foreach w in array coalesce(v_waiters, '{}') loop
@@ -35,7 +41,9 @@ begin
 
 	foreach c.peer_key in array array_remove(v_former_keys, v_key) loop
 		c.poll_state := 'unsettled'; -- so that _update_waiters looks at every queue, and stores the peer_key
-		c.notify := c.notify || (pgqueue._update_waiters(c, 'away', null, false)).notify;
+		v_left := pgqueue._update_waiters(c, 'away', null, false);
+		c.notify := c.notify || v_left.notify;
+		c.next_poll := least(c.next_poll, v_left.next_poll); -- it keeps a turn whose row is locked
 	end loop;
 	c.peer_key := v_key;
 	foreach v_queue in array coalesce(v_full, '{}') loop

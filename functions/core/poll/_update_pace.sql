@@ -1,0 +1,70 @@
+{{- /* A test that finds the lock busy multiplies the patience by $busy for each transaction, and any other by $free. The two balance if
+the lock is busy for 7% of the time. */ -}}
+{{- $busy := 8 -}}
+{{- $free := 0.85 -}}
+{{- /* It takes three transactions to get from the least patience to polling, so that a chance collision changes nothing. */ -}}
+{{- $leastPatience := "interval '1.5 ms'" -}}
+{{- $pollingPatience := "interval '100 ms'" -}}
+{{- $mostPatience := "interval '4 seconds'" -}}
+{{- /* Polling uses up this share of its duration in patience, so that it ends if it is no longer needed. */ -}}
+{{- $wear := 0.02 -}}
+{{- /* While the peers poll, a task is recorded only this long after the last one, because enqueues read the row. */ -}}
+{{- $unrecorded := "least(p.patience / 2, interval '250 ms')" -}}
+{{- $shortestPause := "interval '5 ms'" -}}
+{{- $lifetime := "interval '1 minute'" -}}
+-- Decides whether the peers of p_claim poll instead of being notified (see "Slow commits" in README.md). Returns the pause between the
+-- polls of their waiter, or null if they are notified. p_queue is their first queue, which has p_paces. p_woken: whether a notification
+-- may have caused this poll.
+create or replace function pgqueue._update_pace(p_claim pgqueue._claiming, p_queue text, p_paces pgqueue._pace[], p_woken boolean)
+returns interval
+language plpgsql
+volatile
+as $$
+declare
+	c alias for p_claim;
+	p pgqueue._pace;
+	v_pace pgqueue._pace;
+	v_outdated boolean := false;
+	v_polling boolean;
+	v_commits integer;
+	v_gap interval; -- how long it has taken for a task to be worth recording, which is a sample of the time between tasks
+	v_new pgqueue._pace;
+begin
+	foreach v_pace in array coalesce(p_paces, '{}') loop
+		if v_pace.noted_at not between c.now - {{ $lifetime }} and c.now + {{ $lifetime }} then
+			v_outdated := true;
+		elsif v_pace.peer_key = c.peer_key then
+			p := v_pace;
+		end if;
+	end loop;
+
+	v_polling := p.patience >= {{ $pollingPatience }} and c.now < p.noted_at + p.patience;
+	if v_polling then
+		v_gap := c.now - p.noted_at - {{ $unrecorded }};
+		if c.served is null or v_gap < interval '0' then
+			return p.pause;
+		end if;
+		v_new.patience := p.patience - {{ $wear }} * (c.now - p.noted_at);
+	elsif p_woken then
+		v_commits := pgqueue._notifying_commits();
+		if v_commits = 0 and p.patience is null and not v_outdated then
+			return null;
+		end if;
+		v_gap := greatest(c.now - p.noted_at - p.patience, interval '0');
+		v_new.patience := least({{ $mostPatience }}, coalesce(p.patience, {{ $leastPatience }})
+			* case when v_commits = 0 then {{ $free }} else {{ $busy }} ^ least(v_commits, 4) end);
+	else
+		return null;
+	end if;
+
+	-- About four polls per task, averaged with the earlier samples.
+	v_new.pause := least({{ $shortestPause }} + v_gap / 4, {{ template "time to answer" }});
+	v_new.pause := (v_new.pause + coalesce(p.pause, v_new.pause)) / 2;
+	v_new.peer_key := c.peer_key;
+	v_new.noted_at := case when v_new.patience >= {{ $leastPatience }} then c.now end;
+	if not pgqueue._set_pace(c.namespace, p_queue, v_new, c.now - {{ $lifetime }}, c.now + {{ $lifetime }}) then
+		return case when v_polling then p.pause end;
+	end if;
+	return case when v_new.patience >= {{ $pollingPatience }} then v_new.pause end;
+end
+$$;

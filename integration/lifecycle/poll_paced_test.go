@@ -1,0 +1,202 @@
+package lifecycle_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// longestPause is the longest that L45 lets a worker wait between its polls while it is not notified.
+const longestPause = 100 * time.Millisecond
+
+// congest lets the worker, which has the turn, find the notification lock busy until it is told to poll.
+func (f *fleet) congest(name string) {
+	f.t.Helper()
+	f.clock.SlowCommits(f.t, 4)
+	for polls := 0; !f.isPaced(); polls++ { // not every poll tests the lock
+		if f.poll(name, 10, 0); polls == 100 {
+			f.t.Fatal("notifications stay on")
+		}
+	}
+	f.woken()
+}
+
+// wantPolling checks that the worker is told to poll again soon, and waits until then.
+func (f *fleet) wantPolling(when string, last gen.PollResult) {
+	f.t.Helper()
+	if last.NextPoll == nil || *last.NextPoll <= 0 || *last.NextPoll > longestPause {
+		f.t.Fatalf("%s: next_poll is %s, want up to %s", when, Show(last.NextPoll), longestPause)
+	}
+	f.clock.Forward(f.t, *last.NextPoll)
+}
+
+func TestL45_WorkersPollBesideSlowCommits(t *testing.T) {
+	t.Parallel()
+	for _, queues := range [][]string{{"q"}, {"a", "q"}, strings.Fields("a b c d e f g h q")} {
+		t.Run(fmt.Sprint(len(queues), " queues"), func(t *testing.T) {
+			t.Parallel()
+			f := emptyFleet(t)
+			f.join("a", gen.OpenLeaseParams{Queues: queues})
+			f.join("b", gen.OpenLeaseParams{Queues: queues})
+			f.congest("b")
+			f.add("queue => 'q'")
+			f.poll("b", 10, 1, routine) // among many queues, each stops notifying once it has had a task
+			f.woken()
+			for range 50 { // longer than any period without tasks
+				f.add("queue => 'q'")
+				f.wantPolling("while tasks arrive", f.poll("b", 10, 1, routine))
+			}
+			f.wantPolling("a peer's periodic poll takes the turn", f.poll("a", 10, 0, routine))
+			f.poll("b", 10, 0, routine)
+			f.wantNextPoll("the former waiter", f.poll("b", 10, 0, routine), nil)
+			f.wantWoken("so far", "")
+
+			f.clock.Forward(t, 4*time.Second)
+			f.wantNextPoll("no more tasks have arrived", f.poll("a", 10, 0, routine), Ptr(time.Duration(0)))
+			f.wantNextPoll("the fleet is idle", f.poll("a", 10, 0, routine), nil)
+			f.add("queue => 'q'")
+			f.wantWoken("a task on the quiet queue", "a")
+		})
+	}
+}
+
+func TestL45_NotificationsReturnWithFastCommits(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a")
+	f.congest("a")
+	f.clock.SlowCommits(t, 0)
+	for seconds := 0; f.isPaced(); seconds++ {
+		f.add()
+		f.clock.Forward(t, 900*time.Millisecond)
+		if f.poll("a", 10, 1, routine); seconds == 200 {
+			t.Fatal("the worker keeps polling")
+		}
+	}
+	f.clock.Forward(t, 2*time.Minute)
+	f.poll("a", 10, 0, routine)
+	f.woken()
+	f.takeTurns("afterwards", "a", "a")
+	f.wantNextPoll("afterwards", f.poll("a", 10, 0, routine), nil)
+	if Value[bool](t, f.Pool, "select paces is not null from pgqueue.queue where namespace = $1", f.NS) {
+		t.Error("the queue still has a pace")
+	}
+}
+
+func TestL45_ChanceCollisionChangesNothing(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a")
+	f.clock.SlowCommits(t, 1)
+	for Value[bool](t, f.Pool, "select paces is null from pgqueue.queue where namespace = $1", f.NS) {
+		f.takeTurns("until a poll finds the lock busy", "a")
+	}
+	f.clock.SlowCommits(t, 0)
+	f.takeTurns("afterwards", "a", "a", "a")
+}
+
+func TestL35_L45_FullPollingWorker(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	f.congest("c")
+	f.add()
+	f.wantNextPoll("it fills up", f.poll("c", 1, 1, routine), nil)
+	f.wantWoken("it passes its turn", "b")
+	f.add()
+	f.wantWoken("a task before its successor has polled", "")
+	f.wantPolling("its successor", f.poll("b", 2, 1))
+
+	f.wantPolling("it has a free slot again", f.poll("c", 1, 0))
+	f.add()
+	f.wantPolling("the waiter fills up beside that standby", f.poll("b", 1, 1, routine))
+	f.add()
+	f.clock.Forward(t, time.Millisecond)
+	f.wantPolling("a task has just arrived", f.poll("b", 0, 0, routine))
+	f.wantWoken("so far", "")
+	f.poll("b", 0, 0, routine)
+	f.wantWoken("the standby is frozen", "a, all of default")
+	f.poll("a", 1, 1)
+	f.poll("c", 0, 0)
+	f.woken()
+
+	f.wantPolling("the first free slot after all were full", f.poll("b", 1, 0))
+	f.poll("a", 1, 0)
+	f.poll("b", 0, 0, stopping)
+	f.wantWoken("the waiter stops", "a")
+}
+
+func TestL35_L45_FrozenPollingWorker(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	f.congest("c")
+	f.add()
+	f.clock.Forward(t, time.Second)
+	frozen := f.OpenTransaction(t, ReadCommitted)
+	Exec(t, frozen, "select count(*) from pgqueue.poll($1, 10, '6 s', true, namespace => $2)", f.leases["c"], f.NS) // it locks the queue's row
+	f.add()
+	f.clock.Forward(t, time.Second)
+	if last := f.poll("a", 10, 1, routine); last.NextPoll == nil || *last.NextPoll <= 0 || *last.NextPoll > wakeBound {
+		t.Errorf("beside the frozen poll, next_poll is %s", Show(last.NextPoll))
+	}
+	Exec(t, frozen, "commit")
+	f.clock.Forward(t, time.Second)
+	f.wantPolling("once the row is free", f.poll("a", 10, 0, routine))
+}
+
+func TestL35_L45_DeadPollingWorkerCostsOnePoll(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a", "b", "c")
+	f.congest("c")
+	f.add()
+	f.clock.Forward(t, time.Second)
+	f.wantPolling("a periodic poll finds the task", f.poll("a", 10, 1, routine))
+	f.poll("a", 0, 0)
+	f.wantWoken("the dead worker does not get the turn back", "b")
+}
+
+// S23: a poll that cannot write does not ask for the next one at once.
+func TestS23_NoSpinBesideOpenPoll(t *testing.T) {
+	t.Parallel()
+	f := emptyFleet(t)
+	f.openLease("idle", gen.OpenLeaseParams{TaskNames: []string{"a"}})
+	f.openLease("other", gen.OpenLeaseParams{TaskNames: []string{"b"}})
+	f.add("delay => '5 s'")
+	f.poll("idle", 10, 0)
+	Exec(t, f.OpenTransaction(t, ReadCommitted), "select count(*) from pgqueue.poll($1, 10, '6 s', namespace => $2)", f.leases["other"], f.NS)
+	for range 3 {
+		if last := f.poll("idle", 10, 0); last.NextPoll == nil || *last.NextPoll < 50*time.Millisecond || *last.NextPoll > wakeBound {
+			t.Fatalf("next_poll is %s", Show(last.NextPoll))
+		}
+	}
+}
+
+// I9: the cost of a deferred notification does not grow with those that its transaction already has, however many workers they wake.
+func TestI9_DeferredNotificationsAreLinear(t *testing.T) {
+	NotOnCitus(t, "it defers no notifications")
+	f := emptyFleet(t, pgtest.Alone())
+	if Value[string](t, f.Pool, "show max_prepared_transactions") == "0" {
+		t.Skip("the server defers no notifications")
+	}
+	const queues, rounds = 20, 10
+	const send = `select count(pgqueue.enqueue('a', queue => 'q' || n % $1::integer, active_key => n::text, on_duplicate => 'LATEST', delay => '5 s',
+		namespace => $3)) from generate_series(1, $2::integer) n`
+	Exec(t, f.Pool, send, queues, queues*rounds, f.NS)
+	for i := range queues {
+		f.openLease(fmt.Sprint(i), gen.OpenLeaseParams{Queues: []string{fmt.Sprint("q", i)}})
+		f.poll(fmt.Sprint(i), 10, 0)
+	}
+	conn := f.OpenTransaction(t, ReadCommitted)
+	Exec(t, conn, send, queues, queues*rounds, f.NS)
+	const stat = `select array[pg_stat_get_xact_tuples_inserted('pgqueue.deferred_notification'::regclass),
+		pg_stat_get_xact_blocks_fetched('pgqueue.deferred_notification'::regclass)]`
+	if got := Value[[]int](t, conn, stat); got[0] != queues || got[1] > 5*queues {
+		t.Errorf("%d workers took %d rows and %d pages", queues, got[0], got[1])
+	}
+	Exec(t, conn, "commit")
+	if woken := strings.Count(f.woken(), ",") + 1; woken != queues {
+		t.Errorf("woke %d workers, want %d", woken, queues)
+	}
+}
