@@ -257,6 +257,18 @@ create type pgqueue._pace as (
 	pause interval
 );
 
+-- The result of _pass_paced_turn. gap and missing are as in _update_watch, the last two as in _update_waiters.
+create type pgqueue._paced_turn as (
+	-- The waiter of the first queue after the call.
+	waiter pgqueue._waiter,
+	-- The worker's new lease.poll_state.
+	state text,
+	gap boolean,
+	missing uuid,
+	notify text[],
+	next_poll interval
+);
+
 -- A request to enqueue one task: the caller's arguments, and what _resolve adds to them.
 create type pgqueue._request as (
 	task_name text,

@@ -12,6 +12,18 @@ comment on column pgqueue._pace.pause is 'The time between two polls of their wa
 alter table pgqueue.queue add column paces pgqueue._pace[];
 comment on column pgqueue.queue.paces is 'The paces of the workers whose first queue, in byte order, is this one.';
 
+create type pgqueue._paced_turn as (
+	waiter pgqueue._waiter,
+	state text,
+	gap boolean,
+	missing uuid,
+	notify text[],
+	next_poll interval
+);
+comment on type pgqueue._paced_turn is 'The result of _pass_paced_turn. gap and missing are as in _update_watch, the last two as in _update_waiters.';
+comment on column pgqueue._paced_turn.waiter is 'The waiter of the first queue after the call.';
+comment on column pgqueue._paced_turn.state is 'The worker''s new lease.poll_state.';
+
 comment on column pgqueue._waiter.polling is 'Whether it polls frequently, so that neither it nor its peers need notifications.';
 comment on column pgqueue._waiter.since is
 'When it became the waiter. Null if it has found no idle peer. If it is notified, the next poll of a peer sets it again.';

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -156,11 +157,12 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	w.expect(t, true, enqueue)
 }
 
-// A Go worker turns notifications off while it keeps being notified of tasks that it cannot start. It still runs other tasks, and turns
-// notifications back on once the tasks that it cannot start are no longer being enqueued.
+// L45: notifications are turned off while a Go worker keeps getting them for tasks that it cannot start. It still runs other tasks, and
+// is notified again once the tasks that it cannot start are no longer being enqueued.
 func TestWorkerDisablesUselessNotifications(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
+	busyLock := pgtest.WithSetup("create or replace function pgqueue._notifying_commits() returns integer language sql as 'select 1'")
 	for name, enqueue := range map[string]string{
 		"another type": "select pgqueue.enqueue('other')",
 		"a closed key": "select pgqueue.enqueue('job', '{}', resource_keys => '{k}')",
@@ -171,7 +173,7 @@ func TestWorkerDisablesUselessNotifications(t *testing.T) {
 				slow.Long(t)
 			}
 			t.Parallel()
-			h := NewClientEnv(t)
+			h := NewClientEnv(t, busyLock)
 			h.Exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")
 			w := h.NewWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 			pgqueue.Handle(w, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })

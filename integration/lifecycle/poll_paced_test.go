@@ -26,6 +26,18 @@ func (f *fleet) congest(name string) {
 	f.woken()
 }
 
+// collide lets one poll of the worker find another transaction committing a notification.
+func (f *fleet) collide(name string) {
+	f.t.Helper()
+	f.clock.SlowCommits(f.t, 1)
+	for polls := 0; Value[bool](f.t, f.Pool, "select paces is null from pgqueue.queue where namespace = $1", f.NS); polls++ {
+		if f.poll(name, 10, 0); polls == 100 {
+			f.t.Fatal("no poll has noticed")
+		}
+	}
+	f.clock.SlowCommits(f.t, 0)
+}
+
 // wantPolling checks that the worker is told to poll again soon, and waits until then.
 func (f *fleet) wantPolling(when string, last gen.PollResult) {
 	f.t.Helper()
@@ -58,9 +70,10 @@ func TestL45_WorkersPollBesideSlowCommits(t *testing.T) {
 
 			f.clock.Forward(t, 4*time.Second)
 			f.wantNextPoll("no more tasks have arrived", f.poll("a", 10, 0, routine), Ptr(time.Duration(0)))
-			f.wantNextPoll("the fleet is idle", f.poll("a", 10, 0, routine), nil)
 			f.add("queue => 'q'")
 			f.wantWoken("a task on the quiet queue", "a")
+			f.poll("a", 10, 1, routine)
+			f.wantNextPoll("the fleet is idle", f.poll("a", 10, 0, routine), nil)
 		})
 	}
 }
@@ -90,12 +103,23 @@ func TestL45_NotificationsReturnWithFastCommits(t *testing.T) {
 func TestL45_ChanceCollisionChangesNothing(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a")
-	f.clock.SlowCommits(t, 1)
-	for Value[bool](t, f.Pool, "select paces is null from pgqueue.queue where namespace = $1", f.NS) {
-		f.takeTurns("until a poll finds the lock busy", "a")
-	}
-	f.clock.SlowCommits(t, 0)
+	f.collide("a")
 	f.takeTurns("afterwards", "a", "a", "a")
+}
+
+func TestL45_DenseNotificationsTurnIntoPolls(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "a")
+	f.collide("a")
+	for polls := 0; !f.isPaced(); polls++ {
+		f.clock.Forward(t, time.Millisecond)
+		if f.poll("a", 10, 0); polls == 10 {
+			t.Fatal("notifications stay on")
+		}
+	}
+	f.clock.Forward(t, 2*longestPause)
+	f.poll("a", 10, 0, routine)
+	f.takeTurns("after the stream", "a")
 }
 
 func TestL35_L45_FullPollingWorker(t *testing.T) {
@@ -120,7 +144,7 @@ func TestL35_L45_FullPollingWorker(t *testing.T) {
 	f.wantWoken("the standby is frozen", "a, all of default")
 	f.poll("a", 1, 1)
 	f.poll("c", 0, 0)
-	f.woken()
+	f.wantNextPoll("all are full", f.poll("a", 0, 0, routine), nil)
 
 	f.wantPolling("the first free slot after all were full", f.poll("b", 1, 0))
 	f.poll("a", 1, 0)

@@ -28,7 +28,7 @@ func wakingCalls() []wakingCall {
 	failed := []string{"enqueue('x', queue => 'q', max_attempts => 1)", "run q", "fail(<x>, 1, 'boom')"}
 	suspended := []string{plain, "run q", "await_signal(<x>, 1, 'go', '1 day')", "snooze(<x>, 1, '1 day')"}
 	scheduled := []string{`declare_schedule('s', '{"task_name": "x", "queue": "q"}', '* * * * *')`}
-	member := []string{group, "enqueue('first', group_id => <x>, max_attempts => 1)", "seal_group(<x>)"}
+	member := []string{group, "enqueue('first', group_id => <x>, max_attempts => 1)", "seal_group(<x>, needs_success => true)"}
 	limited := []string{"enqueue('first', resource_keys => '{k}')", "run default", "enqueue('x', queue => 'q', resource_keys => '{k}')", "run q"}
 	sequence := []string{"enqueue('first', sequence_key => 's')", "enqueue('x', queue => 'q', sequence_key => 's')"}
 	then := func(setup []string, more ...string) []string { return append(setup[:len(setup):len(setup)], more...) }
@@ -68,7 +68,6 @@ func wakingCalls() []wakingCall {
 		{then(member, "run default", "fail(<first>, 1, 'boom')"), "retry(<x>, ignore_members => true)"},
 		{[]string{delayed}, "run_now(array[<x>])"},
 		{[]string{delayed}, "reschedule(<x>, delay => '0')"},
-		{[]string{"enqueue('x')"}, "reschedule(<x>, queue => 'q')"},
 		{[]string{"enqueue('x')"}, "change_tasks(array[<x>], 'q')"},
 		{[]string{plain, "pause_queue('q')"}, "resume_queue('q')"},
 		{[]string{plain, "pause_tasks('x')"}, "resume_tasks('x')"},

@@ -68,6 +68,31 @@ var polling = []Mutation{
 		Tests: "TestL35_OpenTransaction",
 	},
 	{
+		Name:  "full polling worker that wakes no successor",
+		Edits: []Edit{{"_relieve_paced_waiter", "if v_next.since is not null then", "if false then"}},
+		Tests: "TestL35_WakeModel",
+	},
+	{
+		Name:  "polling that ends in the first queue only",
+		Edits: []Edit{{"_pass_paced_turn", "array_remove(c.queues, p_queue)", "'{}'"}},
+		Tests: "TestL45_WorkersPoll",
+	},
+	{
+		Name:  "full worker that trusts a frozen standby",
+		Edits: []Edit{{"_relieve_paced_waiter", "v_due <= c.now - v_turn.next_poll or ", ""}},
+		Tests: "TestL35_L45_FullPollingWorker",
+	},
+	{
+		Name:  "polling that never wears off",
+		Edits: []Edit{{"_update_pace", "p.patience - 0.02 *", "p.patience - 0 *"}},
+		Tests: "TestL45_NotificationsReturn",
+	},
+	{
+		Name:  "manual retry that wakes nobody",
+		Edits: []Edit{{"retry", "if v_queue is not null then", "if false then"}},
+		Tests: "TestL35_EveryCall",
+	},
+	{
 		Name:  "timer for another type's task",
 		Edits: []Edit{{"_rest_of_queue", "then t.run_after else '-infinity'", "then t.run_after else t.run_after"}},
 		Tests: "TestL19_NextPoll",

@@ -25,7 +25,7 @@ begin
 				c.stop_at := c.prefetch;
 				v_tasks := pgqueue._unclaim_some(c.namespace, v_tasks, v_prefetch.ids);
 				-- Other workers' claims may have skipped these tasks while this claim had them locked.
-				c.notify := c.notify || p_queue;
+				c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, p_queue, c.now, c.now) q);
 			end if;
 		end if;
 		c.unblocked := false;

@@ -1,7 +1,8 @@
 -- Makes a FAILED, LOST or DISCARDED task READY again. No other function may do that. The task rejoins its sequence and keeps its
 -- dependencies. It also reacquires its active key, unless another pending task holds that key. Its failure task, which was enqueued to
--- handle the failure, is withdrawn (see _withdraw_failure_task). The caller must then call _advance_groups. Returns null if the task cannot
--- be revived. Otherwise it returns the task's ID, whether the task holds its active key and, if not, which task does.
+-- handle the failure, is withdrawn (see _withdraw_failure_task). The caller must then call _advance_groups, and notify if the task is
+-- claimable, which a dependent task is not yet. Returns null if the task cannot be revived. Otherwise it returns the task's ID, whether the
+-- task holds its active key and, if not, which task does.
 --
 -- p_cause is one of:
 -- - 'RETRIED': an operator retries this task.
@@ -104,7 +105,7 @@ begin
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false,
 		lease_number = t.lease_number + 1, active_key = v_active_key, lock_key = v_lock_key
 	where t.namespace = p_namespace and t.id = p_task_id;
-	perform pgqueue._notify(p_namespace, q) from unnest(pgqueue._set_waits(p_namespace, p_task_id, v_waits)) q;
+	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
 	perform pgqueue._on_revived(p_namespace, p_task_id, p_cause = 'RETRIED');
 	v_retried.task_id := p_task_id;
 	return v_retried;

@@ -9,6 +9,6 @@ begin
 	if not has_function_privilege('pg_lock_status()'::regprocedure, 'execute') then
 		return 0;
 	end if;
-	return (select count(*) from pg_lock_status() l where l.objid = 0 and l.classid = 'pg_database'::regclass);
+	return (select count(*)::integer from pg_lock_status() l where l.objid = 0 and l.classid = 'pg_database'::regclass);
 end
 $$;

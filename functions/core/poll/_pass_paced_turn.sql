@@ -1,18 +1,14 @@
 {{- /* Each new turn is a write, so it lasts for at least two tasks. */ -}}
-{{- $shortestTurn := "greatest(interval '250 ms', 8 * p_pause)" -}}
+{{- $shortestTurn := "greatest(interval '250 ms', 4 * p_pause)" -}}
 {{- /* The chance that a poll is a standby worker's last. */ -}}
 {{- $lastPoll := 0.05 -}}
 -- The part of _update_waiters for peers that poll instead of being notified, or have done so until now (see "Slow commits" in README.md).
 -- p_queue is their first queue, which has p_waiter and p_watch. p_queues: the queues to check. p_pause: the result of _update_pace. The
 -- other arguments are as in _waiter_change and poll.
---
--- waiter: the waiter after the call. state: the worker's new poll_state. gap and missing: as in _update_watch. notify and next_poll: as in
--- _update_waiters.
 create or replace function pgqueue._pass_paced_turn(
 	p_claim pgqueue._claiming, p_queue text, p_queues text[], p_waiter pgqueue._waiter, p_watch pgqueue._watch, p_me pgqueue._waiter,
-	p_state text, p_routine boolean, p_pause interval,
-	out waiter pgqueue._waiter, out state text, out gap boolean, out missing uuid, out notify text[], out next_poll interval)
-returns record
+	p_state text, p_routine boolean, p_pause interval)
+returns pgqueue._paced_turn
 language plpgsql
 volatile
 as $$
@@ -25,30 +21,28 @@ declare
 	v_mine boolean := v_held and w.lease_id = c.lease_id;
 	v_paced constant pgqueue._waiter := row(c.peer_key, c.lease_id, true, c.now, p_me.until, {{ template "paced mark" }})::pgqueue._waiter;
 	v_notified text[];
-	v_result record;
+	v_turn pgqueue._paced_turn;
 begin
-	waiter := w;
-	state := p_state;
+	v_turn.waiter := w;
+	v_turn.state := p_state;
 	if v_held and not v_mine and p_routine and c.poll_state = 'waiting'
 		and c.tasks[1].run_after <= c.now - {{ template "time to answer" }} then
-		missing := w.lease_id;
-		return;
+		v_turn.missing := w.lease_id;
+		return v_turn;
 	elsif p_state in ('busy', 'away') then
 		if w.since is not null and (v_mine or not v_held) then
-			v_result := pgqueue._relieve_paced_waiter(c, p_queue, w, p_watch, p_me, case when p_state = 'busy' and v_mine then p_pause end);
-			waiter := v_result.waiter;
-			notify := v_result.notify;
-			next_poll := v_result.next_poll;
+			return pgqueue._relieve_paced_waiter(c, p_queue, v_turn, p_watch, p_me,
+				case when p_state = 'busy' and v_mine then p_pause end);
 		end if;
-		return;
+		return v_turn;
 	elsif p_pause is not null and v_held and not v_mine then
 		-- A worker that fills up relies on those that have just been full, so they keep polling for a while.
 		if p_state = 'waiting' and (c.poll_state = 'busy' or c.poll_state = 'standby' and random() >= {{ $lastPoll }}) then
-			state := 'standby';
-			next_poll := {{ template "standby pause" }};
-			return;
+			v_turn.state := 'standby';
+			v_turn.next_poll := {{ template "standby pause" }};
+			return v_turn;
 		elsif w.since > c.now - {{ $shortestTurn }} then
-			return;
+			return v_turn;
 		end if;
 	end if;
 
@@ -58,26 +52,27 @@ begin
 	end if;
 	if not v_mine or v_notified <> '{}' or w.until - c.now < p_me.until - w.until then
 		if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, v_paced, p_watch, p_watch, c.now) then
-			waiter := v_paced;
+			v_turn.waiter := v_paced;
 			v_mine := true;
 			perform pgqueue._replace_waiters(c, v_notified, null);
 		elsif v_held and not v_mine then
-			return;
+			return v_turn;
 		end if;
 	end if;
 
 	-- The first queue is the last to be notified again, so that the peers keep polling until each queue has a waiter.
 	if p_pause is null and p_state = 'waiting' and v_mine then
 		if pgqueue._replace_waiters(c, array_remove(c.queues, p_queue), p_me) then
-			if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, waiter, p_me, p_watch, p_watch, c.now) then
-				waiter := p_me;
-				gap := true;
-				return;
+			if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, v_turn.waiter, p_me, p_watch, p_watch, c.now) then
+				v_turn.waiter := p_me;
+				v_turn.gap := true;
+				return v_turn;
 			end if;
 		end if;
 	end if;
-	state := 'polling';
+	v_turn.state := 'polling';
 	-- poll subtracts its own duration. A busy server needs the whole pause, to collect several tasks for the next claim.
-	next_poll := coalesce(p_pause, {{ template "standby pause" }}) + (pgqueue._now() - c.now);
+	v_turn.next_poll := coalesce(p_pause, {{ template "standby pause" }}) + (pgqueue._now() - c.now);
+	return v_turn;
 end
 $$;

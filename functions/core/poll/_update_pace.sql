@@ -2,6 +2,8 @@
 the lock is busy for 7% of the time. */ -}}
 {{- $busy := 8 -}}
 {{- $free := 0.85 -}}
+{{- /* The factor if notifications come faster than polls would. Polling then saves calls, however fast the commits are. */ -}}
+{{- $dense := 1.5 -}}
 {{- /* It takes three transactions to get from the least patience to polling, so that a chance collision changes nothing. */ -}}
 {{- $leastPatience := "interval '1.5 ms'" -}}
 {{- $pollingPatience := "interval '100 ms'" -}}
@@ -51,14 +53,16 @@ begin
 			return null;
 		end if;
 		v_gap := greatest(c.now - p.noted_at - p.patience, interval '0');
-		v_new.patience := least({{ $mostPatience }}, coalesce(p.patience, {{ $leastPatience }})
-			* case when v_commits = 0 then {{ $free }} else {{ $busy }} ^ least(v_commits, 4) end);
+		v_new.patience := least({{ $mostPatience }}, coalesce(p.patience, {{ $leastPatience }}) * case
+			when v_commits > 0 then {{ $busy }} ^ least(v_commits, 4)
+			when c.now < p.noted_at + {{ $shortestPause }} and p.patience < {{ $pollingPatience }} then {{ $dense }}
+			else {{ $free }} end);
 	else
 		return null;
 	end if;
 
-	-- About four polls per task, averaged with the earlier samples.
-	v_new.pause := least({{ $shortestPause }} + v_gap / 4, {{ template "time to answer" }});
+	-- About two polls per task, averaged with the earlier samples.
+	v_new.pause := least(greatest(v_gap / 2, {{ $shortestPause }}), {{ template "time to answer" }});
 	v_new.pause := (v_new.pause + coalesce(p.pause, v_new.pause)) / 2;
 	v_new.peer_key := c.peer_key;
 	v_new.noted_at := case when v_new.patience >= {{ $leastPatience }} then c.now end;

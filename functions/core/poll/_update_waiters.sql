@@ -29,6 +29,7 @@ declare
 	w pgqueue._waiter;
 	v_watch pgqueue._watch;
 	v_pause interval;
+	v_turn pgqueue._paced_turn;
 	v_change text;
 	v_new pgqueue._waiter;
 	v_first_queue text;
@@ -60,14 +61,14 @@ begin
 				v_pause := pgqueue._update_pace(c, v_queue, v_paces,
 					c.poll_state = 'waiting' and p_routine is not true and p_state <> 'away' and w.polling is not true);
 				if {{ template "is paced" }} or v_pause is not null and p_state in ('waiting', 'polling') then
-					v_result := pgqueue._pass_paced_turn(c, v_queue, v_queues, w, v_watch, v_me, p_state, p_routine, v_pause);
+					v_turn := pgqueue._pass_paced_turn(c, v_queue, v_queues, w, v_watch, v_me, p_state, p_routine, v_pause);
 					v_first_queue := v_queue;
-					v_first := v_result.waiter;
-					v_gap := v_result.gap;
-					v_missing := v_result.missing;
-					v_state := v_result.state;
-					notify := notify || v_result.notify;
-					next_poll := v_result.next_poll;
+					v_first := v_turn.waiter;
+					v_gap := v_turn.gap;
+					v_missing := v_turn.missing;
+					v_state := v_turn.state;
+					notify := notify || v_turn.notify;
+					next_poll := v_turn.next_poll;
 					exit;
 				end if;
 			end if;
