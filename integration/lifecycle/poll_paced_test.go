@@ -19,7 +19,7 @@ func (f *fleet) congest(name string) {
 	f.t.Helper()
 	f.clock.SlowCommits(f.t, 4)
 	for polls := 0; !f.isPaced(); polls++ { // not every poll tests the lock
-		if f.poll(name, 10, 0); polls == 100 {
+		if f.poll(name, 10, 0); polls == 300 {
 			f.t.Fatal("notifications stay on")
 		}
 	}
@@ -31,7 +31,7 @@ func (f *fleet) collide(name string) {
 	f.t.Helper()
 	f.clock.SlowCommits(f.t, 1)
 	for polls := 0; Value[bool](f.t, f.Pool, "select paces is null from pgqueue.queue where namespace = $1", f.NS); polls++ {
-		if f.poll(name, 10, 0); polls == 100 {
+		if f.poll(name, 10, 0); polls == 300 {
 			f.t.Fatal("no poll has noticed")
 		}
 	}

@@ -1,5 +1,5 @@
-{{- /* The share of woken polls that test the notification lock, while none has found it busy. A test reads all locks of the server. */ -}}
-{{- $sampled := "0.25" -}}
+{{- /* The share of woken polls that test the notification lock, while none has found it busy. A test reads the server's lock table. */ -}}
+{{- $sampled := "0.125" -}}
 {{- $soon := "interval '50 ms' + interval '200 ms' * random()" -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
 -- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
@@ -19,8 +19,7 @@ declare
 	v_me pgqueue._waiter := row(c.peer_key, c.lease_id, p_state = 'polling', c.now,
 		c.now + make_interval(secs => greatest(60, cardinality(c.queues), 2 * date_part('epoch', p_wait_for))),
 		p_wait_for)::pgqueue._waiter;
-	v_state text := p_state;
-	v_queues text[] := c.queues;
+	v_queues text[];
 	v_queue text;
 	v_waiters pgqueue._waiter[];
 	v_watches pgqueue._watch[];
@@ -28,6 +27,7 @@ declare
 	v_paused_at timestamptz;
 	w pgqueue._waiter;
 	v_watch pgqueue._watch;
+	v_commits integer;
 	v_pause interval;
 	v_turn pgqueue._paced_turn;
 	v_change text;
@@ -43,9 +43,7 @@ begin
 		c.peer_key := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
 		v_me.peer_key := c.peer_key;
 	end if;
-	if cardinality(c.queues) > 1 then
-		v_queues := pgqueue._queues_to_check(c, v_me, p_state);
-	end if;
+	v_queues := case when cardinality(c.queues) > 1 then pgqueue._queues_to_check(c, v_me, p_state) else c.queues end;
 	foreach v_queue in array v_queues loop
 		select q.waiters, q.watches, q.paces, q.paused_at into v_waiters, v_watches, v_paces, v_paused_at
 		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
@@ -57,16 +55,18 @@ begin
 
 		-- 1. Decide whether the peers poll instead of being notified. If so, only their first queue has a turn.
 		if w.polling or p_routine is not true and (v_paces is not null or c.poll_state = 'waiting' and random() < {{ $sampled }}) then
-			if v_first_queue is null then
-				v_pause := pgqueue._update_pace(c, v_queue, v_paces,
-					c.poll_state = 'waiting' and p_routine is not true and p_state <> 'away' and w.polling is not true);
+			if v_first_queue is null and c.poll_state = 'waiting' and p_state <> 'away' and (p_routine or w.polling) is not true then
+				v_commits := pgqueue._notifying_commits(); -- a notification may have caused this poll
+			end if;
+			if v_first_queue is null and (w.polling or v_paces is not null or v_commits > 0) then
+				v_pause := pgqueue._update_pace(c, v_queue, v_paces, v_commits);
 				if {{ template "is paced" }} or v_pause is not null and p_state in ('waiting', 'polling') then
 					v_turn := pgqueue._pass_paced_turn(c, v_queue, v_queues, w, v_watch, v_me, p_state, p_routine, v_pause);
 					v_first_queue := v_queue;
 					v_first := v_turn.waiter;
 					v_gap := v_turn.gap;
 					v_missing := v_turn.missing;
-					v_state := v_turn.state;
+					p_state := v_turn.state;
 					notify := notify || v_turn.notify;
 					next_poll := v_turn.next_poll;
 					exit;
@@ -105,7 +105,7 @@ begin
 			timed := timed || v_queue;
 		end if;
 	end loop;
-	if v_state = c.poll_state and (p_state <> 'waiting' or p_wait_for = c.wait_for)
+	if p_state = c.poll_state and (p_state <> 'waiting' or p_wait_for = c.wait_for)
 		and num_nonnulls(nullif(v_gap, false), v_missing, v_unsettled, v_watch.open) = 0 then
 		return;
 	end if;
@@ -132,13 +132,13 @@ begin
 
 	-- 5. Record the worker's state.
 	if v_unsettled then -- a row was locked
-		v_state := 'unsettled';
-		next_poll := {{ $soon }};
-	elsif v_state = 'waiting' and v_state is distinct from c.poll_state then
+		p_state := 'unsettled';
+		next_poll := least(nullif(next_poll, interval '0'), {{ $soon }});
+	elsif p_state = 'waiting' and p_state is distinct from c.poll_state then
 		next_poll := least(next_poll, {{ $soon }}); -- a waiter that is leaving at this moment does not see this worker yet
 	end if;
-	if (v_state, p_wait_for) is distinct from (c.poll_state, c.wait_for) then
-		perform pgqueue._set_poll_state(c.namespace, c.lease_id, c.peer_key, v_state, p_wait_for);
+	if (p_state, p_wait_for) is distinct from (c.poll_state, c.wait_for) then
+		perform pgqueue._set_poll_state(c.namespace, c.lease_id, c.peer_key, p_state, p_wait_for);
 	end if;
 end
 $$;
