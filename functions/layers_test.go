@@ -40,6 +40,7 @@ var directCalls = []string{
 	"_claim_queue calls _claim_round_robin",
 	"next_due calls _next_batch_due",
 	"snooze_many calls _resume",
+	"explain_key calls _open_waits",
 }
 
 // featureCalls are the features that may call another one.

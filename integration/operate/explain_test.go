@@ -97,6 +97,30 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 	check("deleted by hand", id, "", false, "", "was pruned")
 }
 
+// explain_key names what the holder waits for, if that is neither a worker nor its next attempt.
+func TestExplainKey_WaitingHolder(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	id := e.Create(t, e.Active("suspended"))
+	e.Claim(t, e.Pool, e.Lease(t, time.Hour), id)
+	Exec(t, e.Pool, "select pgqueue.await_signal($2, 1, 'paid', '1 hour', namespace => $1)", e.NS, id)
+	Exec(t, e.Pool, "select pgqueue.snooze($2, 1, '1 hour', namespace => $1)", e.NS, id)
+	text := explain(t, e, gen.ExplainKeyParams{ActiveKey: Ptr("suspended")}).Explanation
+	WantInOutput(t, text, "waits for the signal paid, until 2030-06-15 13:00:00+00 at the latest")
+	if strings.Contains(text, "attempt") || strings.Contains(text, "discard") {
+		t.Errorf("%q treats the wait as a delay", text)
+	}
+
+	for _, key := range []string{"first", "second"} {
+		r := e.Active(key)
+		r.SequenceKey = Ptr("s")
+		e.Create(t, r)
+	}
+	WantInOutput(t, explain(t, e, gen.ExplainKeyParams{ActiveKey: Ptr("second")}).Explanation, "is blocked (sequence s)")
+}
+
 // W1, W8: explain_key describes a window key while its window is open, whether the task is pending, settled or pruned. It also describes
 // the key after the window has ended and after forget_window.
 func TestW1_ExplainWindowKey(t *testing.T) {
