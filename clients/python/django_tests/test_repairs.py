@@ -95,6 +95,12 @@ class Previews(AdminCase):
         self.assert_announced("retry", ids, *(f"The pending task {holder} has the same" for holder in holders))
         self.assertEqual(manage("pgqueue_retry", *ids).count("retried."), 2)
 
+    def test_counts_by_type_and_state(self) -> None:
+        ids = [enqueue("mail"), *(enqueue("remind", delay="30 days") for _ in range(2)), enqueue("remind")]
+        refused = end(enqueue("done"), "complete(id, lease_number)")
+        self.assert_announced("cancel", [*ids, refused], "remind: 2 scheduled, 1 ready", "mail: 1 ready")
+        self.assertNotIn("done: 1", text(self.act("cancel", *ids, refused)))
+
     def test_the_command_warns_first_and_keeps_its_output(self) -> None:
         old, _ = replaced()
         statuses = []

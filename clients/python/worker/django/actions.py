@@ -14,7 +14,8 @@ from ..session import fetch
 from .access import Refused, Row, access, select
 from .backend import PgqueueBackend
 from .graph import UNSUCCESSFUL, Graph
-from .inspection import Inspector
+from .inspection import SUMMARIES
+from .labels import state
 
 # The timeout keeps a request from waiting for a running task's transaction.
 CONTEXT = """select to_json(set_config('lock_timeout', '2s', true))::text as result
@@ -82,6 +83,18 @@ class Action:
         """The risks for each accepted task, by ID."""
         return {task_id: list(self._warnings(self._tasks[task_id])) for task_id in self.accepted}
 
+    def counts(self) -> list[str]:
+        """For each type, most frequent first, the number of accepted tasks in each displayed state, if several."""
+        if len(self.accepted) < 2:
+            return []
+        states: dict[str, Counter[str]] = defaultdict(Counter)
+        for task in filter(None, map(self._summaries.get, self.accepted)):
+            states[task["name"]][state(task).lower()] += 1
+        return [
+            f"{name}: " + ", ".join(f"{count:,} {label}" for label, count in states[name].most_common())
+            for name in sorted(states, key=lambda name: (-sum(states[name].values()), name))
+        ]
+
     def consequences(self) -> list[str]:
         """What happens besides the change to the accepted tasks."""
         return [f"{text}: {tally(names)}." for text, names in self._consequences().items() if names]
@@ -134,6 +147,11 @@ class Action:
         risks = self.warnings[payload["task_id"]] if self.has_risks else []
         facts = payload["hash"], *(TASK_IDS.sub("", risk) for risk in risks)
         return [sha256(repr((payload["task_id"], fact)).encode()).hexdigest()[:16] for fact in facts]
+
+    @cached_property
+    def _summaries(self) -> dict[str, Row]:
+        """Their waits_for also names the step in which a task is suspended."""
+        return {row["id"]: row for row in self._read(SUMMARIES, self.ids)}
 
     @cached_property
     def _graph(self) -> Graph:
@@ -309,11 +327,6 @@ class Cancel(Action):
 class RunNow(Action):
     done = "made due"
     has_risks = False
-
-    @cached_property
-    def _summaries(self) -> dict[str, Row]:
-        """Their waits_for also names the step in which a task is suspended."""
-        return {row["id"]: row for row in Inspector(self._backend).summaries(self.ids)}
 
     def _refusal(self, task: Row) -> str | None:
         if task["status"] != "READY":

@@ -37,7 +37,7 @@ class ActionCommand(QueueCommand):
         super().add_arguments(parser)
         parser.add_argument("ids", nargs="+", type=task_id, metavar="ID")
         parser.add_argument("--reason", default="", help="Stored in the audit log.")
-        parser.add_argument("--dry-run", action="store_true", help="Show warnings and refusals, and change nothing.")
+        parser.add_argument("--dry-run", action="store_true", help="Show counts, warnings and refusals only.")
 
     def handle(self, **options: Any) -> None:
         action = self.action(get_backend(options["backend"]), options["ids"])
@@ -47,6 +47,8 @@ class ActionCommand(QueueCommand):
         for consequence in action.consequences():
             self.stderr.write(printable(consequence))
         if options["dry_run"]:
+            for line in action.counts():
+                self.stderr.write(printable(line))
             expected = [Outcome(i, i not in action.refusals, action.refusals.get(i, "")) for i in action.ids]
             refused = self._report(expected, action.ids, f"would be {action.done}", options["verbosity"])
         else:
