@@ -2947,7 +2947,7 @@ type CountStatesParams struct {
 // CountStates calls pgqueue.count_states.
 //
 // Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000
-// tasks of each kind: claimable, due later, blocked, halting, and running or not yet archived. A count that needs more is
+// tasks of each kind: claimable, due, due later, blocked, halting, and running or not yet archived. A count that needs more is
 // marked as capped. Archived tasks are counted in full. For exact counts, use queue_stats and count_waiting.
 //
 // task_name, queue: exact matches; default any. namespace: default 'default'.
@@ -3404,7 +3404,7 @@ type DiagnoseParams struct {
 //
 // Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe
 // first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of
-// tasks, so it can run every minute.
+// tasks, so it can run every minute. The check workers is listed only if tasks wait and no worker is running.
 //
 // The checks replication, upgrade and indexes are listed only where they apply, and a running upgrade is OK. The check
 // waiting_tasks stays OK, and says that it cannot tell, if only a worker that declares no queues could run the tasks. Without
@@ -4326,13 +4326,15 @@ type FindTasksParams struct {
 //
 // Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or
 // time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending
-// tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
+// tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there. A search for
+// DUE alone also skips the other pending tasks, unless over 10,000 in the selected queues are due.
 //
-// statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does,
-// and HALTING the tasks that halt their sequences. task_name, queue, active_key: exact matches; default any. active_key may be
-// a derived key, or either spelling of a template's. With it, task_name also matches the types that share its keys (see
-// share_keys). explain_key finds a key's holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a
-// class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
+// statuses: for example {FAILED,LOST}; default all. DUE selects the READY tasks whose start time has come and that are not
+// blocked. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their
+// sequences. task_name, queue, active_key: exact matches; default any. active_key may be a derived key, or either spelling of a
+// template's. With it, task_name also matches the types that share its keys (see share_keys). explain_key finds a key's holder
+// faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only
+// tasks that are suspended until this signal arrives, or any signal for *.
 //
 // workflow: only this task and those connected to it as members, children or failure tasks, in either direction. Each call
 // reads the whole workflow, regardless of time_limit, so max_tasks has no upper limit then. failure_tasks: if false, leave out
@@ -5558,6 +5560,7 @@ type ListUpcomingParams struct {
 	AfterTime   *time.Time
 	AfterID     *uuid.UUID
 	Namespace   *string
+	DueOnly     *bool
 }
 
 // ListUpcoming calls pgqueue.list_upcoming.
@@ -5568,8 +5571,9 @@ type ListUpcomingParams struct {
 //
 // queue: default all. fairness_key: skip the tasks that the index shows not to have this key. Delayed and retrying tasks of
 // other keys may remain. future_only: only tasks that are not due yet, at a cost that does not depend on the fairness keys;
-// default false. max_tasks: 1 to 1000, default 50. A shorter page is the last. after_time, after_id: the previous page's last
-// row. namespace: default 'default'. Errors: 22023 bad argument, 54000 over 10,000 combinations.
+// default false. due_only: only tasks that are due; default false. max_tasks: 1 to 1000, default 50. A shorter page is the
+// last. after_time, after_id: the previous page's last row. namespace: default 'default'. Errors: 22023 bad argument, 54000
+// over 10,000 combinations.
 func ListUpcoming(ctx context.Context, db DB, p ListUpcomingParams) ([]UpcomingTask, error) {
 	var a args
 	optional(&a, "queue", "text", p.Queue)
@@ -5579,6 +5583,7 @@ func ListUpcoming(ctx context.Context, db DB, p ListUpcomingParams) ([]UpcomingT
 	optional(&a, "after_time", "timestamptz", p.AfterTime)
 	optional(&a, "after_id", "uuid", p.AfterID)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "due_only", "boolean", p.DueOnly)
 	return many(ctx, db, upcomingTaskColumns, "pgqueue.list_upcoming", &a, upcomingTaskTargets)
 }
 

@@ -1573,8 +1573,8 @@ create function pgqueue.count_startable(
 ) returns bigint;
 
 -- Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000 tasks of
--- each kind: claimable, due later, blocked, halting, and running or not yet archived. A count that needs more is marked as capped. Archived
--- tasks are counted in full. For exact counts, use queue_stats and count_waiting.
+-- each kind: claimable, due, due later, blocked, halting, and running or not yet archived. A count that needs more is marked as capped.
+-- Archived tasks are counted in full. For exact counts, use queue_stats and count_waiting.
 create function pgqueue.count_states(
 	task_name text default null,
 	queue text default null,
@@ -1688,7 +1688,7 @@ create function pgqueue.delete_step_errors(
 
 -- Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe first, and an
 -- OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of tasks, so it can run every
--- minute.
+-- minute. The check workers is listed only if tasks wait and no worker is running.
 create function pgqueue.diagnose(
 	thorough boolean default null,
 	namespace text default null,
@@ -1953,7 +1953,8 @@ create function pgqueue.fail_many(
 
 -- Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and
 -- then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an
--- active key do not scan the history, unless the key has over 20,000 tasks there.
+-- active key do not scan the history, unless the key has over 20,000 tasks there. A search for DUE alone also skips the other pending
+-- tasks, unless over 10,000 in the selected queues are due.
 create function pgqueue.find_tasks(
 	statuses text[] default null,
 	task_name text default null,
@@ -2289,7 +2290,8 @@ create function pgqueue.list_upcoming(
 	max_tasks integer default null,
 	after_time timestamptz default null,
 	after_id uuid default null,
-	namespace text default null
+	namespace text default null,
+	due_only boolean default null
 ) returns setof pgqueue.upcoming_task;
 
 -- Returns what each task waits for and its present or former position in its sequence, in input order, skipping unknown IDs. Together with

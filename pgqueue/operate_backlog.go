@@ -89,6 +89,9 @@ func (c *Client) checkUpcoming(
 		Queue: search.Queue, FutureOnly: new(slices.Equal(search.Statuses, []string{string(Scheduled)})),
 		MaxTasks: &n, Namespace: &c.namespace,
 	}
+	if slices.Equal(search.Statuses, []string{string(Due)}) {
+		p.DueOnly = new(true)
+	}
 	if key := search.FairnessKey; key != nil && !strings.HasSuffix(*key, ":*") {
 		p.FairnessKey = key
 	}

@@ -9,11 +9,13 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// WaitState is the reason why a READY task is waiting. A Blocked task can also be Retrying or Scheduled.
+// WaitState is the reason why a READY task is waiting. A Blocked task can also be Retrying or Scheduled, and a Due one Retrying.
 type WaitState string
 
 // Values of [TaskFilter.WaitStates].
 const (
+	// Due tasks have reached their start time and are not blocked, so they wait only for a worker.
+	Due WaitState = "DUE"
 	// Retrying tasks have used an attempt and wait for the next, whether or not it is due.
 	Retrying WaitState = "RETRYING"
 	// Scheduled tasks wait for their first attempt to become due.
@@ -23,7 +25,7 @@ const (
 	Blocked WaitState = "BLOCKED"
 )
 
-// WaitingCount counts the tasks of a queue in each WaitState.
+// WaitingCount counts the tasks of a queue in each WaitState except Due.
 type WaitingCount struct {
 	Retrying, Scheduled, Blocked int64
 }

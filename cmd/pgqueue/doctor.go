@@ -126,18 +126,19 @@ func (a *app) printFindingsJSON(findings []pgqueue.Finding) error {
 	return nil
 }
 
-// printFindings prints one line for each check that passed, then the problems with their remedies.
+// printFindings prints one line for each check that passed, then the problems with their remedies. That no worker is running comes before
+// all of them, because it can cause most of the others.
 func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 	const maxPerCheck = 3 // maximum problems shown per check; a check may report one for each of thousands of namespaces
 	width := a.readingWidth()
 	counts := map[pgqueue.Severity]int64{}
 	ofCheck := map[string]int{}
-	var problems strings.Builder
+	var first, passed, problems strings.Builder
 	for _, f := range findings {
 		name := strings.ReplaceAll(f.CheckName, "_", " ")
 		counts[f.Severity]++
 		if f.Severity == pgqueue.SeverityOK {
-			a.printf("%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(printable(f.Description), width, 21))
+			fmt.Fprintf(&passed, "%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(printable(f.Description), width, 21))
 			continue
 		}
 		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > maxPerCheck {
@@ -146,12 +147,17 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 		if f.Namespace != nil && *f.Namespace != "default" {
 			name += ", namespace " + *f.Namespace
 		}
-		fmt.Fprintf(&problems, "\n%s  %s\n    %s\n", a.colorize(f.Severity, string(f.Severity)), name, wrap(printable(f.Description), width, 4))
+		text := fmt.Sprintf("%s  %s\n    %s\n", a.colorize(f.Severity, string(f.Severity)), name, wrap(printable(f.Description), width, 4))
 		if f.Remedy != nil {
-			fmt.Fprintf(&problems, "    -> %s\n", wrap(printable(cliRemedy(f)), width, 7))
+			text += "    -> " + wrap(printable(cliRemedy(f)), width, 7) + "\n"
+		}
+		if f.CheckName == "workers" {
+			first.WriteString(text + "\n")
+		} else {
+			problems.WriteString("\n" + text)
 		}
 	}
-	a.printf("%s\n", problems.String())
+	a.printf("%s%s%s\n", first.String(), passed.String(), problems.String())
 	for _, name := range slices.Sorted(maps.Keys(ofCheck)) {
 		if n := ofCheck[name]; n > maxPerCheck {
 			a.printf("%s: %d more, see them with --json\n", strings.ReplaceAll(name, "_", " "), n-maxPerCheck)

@@ -38,7 +38,7 @@ type filterFlags struct {
 func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags := pflag.NewFlagSet("filter", pflag.ContinueOnError)
 	f.flags, flags.SortFlags, cmd.Flags().SortFlags = flags, false, false
-	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST; RETRYING, SCHEDULED and BLOCKED select among READY tasks, and HALTING those that halt a sequence")
+	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST; DUE, RETRYING, SCHEDULED and BLOCKED select among READY tasks, and HALTING those that halt a sequence")
 	flags.Var(&f.name, "name", "only tasks of this type")
 	flags.Var(&f.queue, "queue", "only tasks in this queue")
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
@@ -147,10 +147,6 @@ func (f *filterFlags) workflowID(ctx context.Context, c *pgqueue.Client) (id *pg
 	}
 	_, err = c.ExplainTask(ctx, ids[0])
 	return &ids[0], err
-}
-
-var allStatuses = []pgqueue.TaskStatus{
-	pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded,
 }
 
 func texts[T ~string](values []T) []string {

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
-	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 )
 
 // preview prints how many of the plan's tasks there are of each type and state, and lists the first few tasks. It returns the number of
@@ -81,42 +78,15 @@ func excerpt(value []byte) string {
 	return shorten(oneLine(string(value)), width)
 }
 
-// printCounts prints a table of task counts, with a row for each task type, most frequent first, and a column for each state that occurs.
-// With more than 10 types, the tenth row adds up all the remaining ones.
-func (a *app) printCounts(counts map[string]map[pgqueue.TaskStatus]int64) {
-	sum := func(of map[pgqueue.TaskStatus]int64) (total int64) {
-		for _, n := range of {
-			total += n
-		}
-		return total
-	}
-	names := slices.SortedFunc(maps.Keys(counts), func(x, y string) int {
-		return cmp.Or(cmp.Compare(sum(counts[y]), sum(counts[x])), cmp.Compare(x, y))
-	})
-	const limit = 10
-	if len(names) > limit {
-		rest := fmt.Sprintf("(%d other types)", len(names)-limit+1)
-		others := map[pgqueue.TaskStatus]int64{}
-		for _, name := range names[limit-1:] {
-			for status, n := range counts[name] {
-				others[status] += n
-			}
-		}
-		names = append(names[:limit-1], rest)
-		counts[rest] = others
-	}
-	head, rows := []string{"TASK"}, make([][]string, len(names))
-	for i, name := range names {
-		rows[i] = []string{name}
-	}
-	for _, status := range allStatuses {
-		if !slices.ContainsFunc(names, func(name string) bool { return counts[name][status] > 0 }) {
-			continue
-		}
-		head = append(head, string(status))
-		for i, name := range names {
-			rows[i] = append(rows[i], strconv.FormatInt(counts[name][status], 10))
+// printCounts prints a table of task counts by type and state.
+func (a *app) printCounts(counts states.Counts) {
+	t := counts.Table()
+	rows := make([][]string, len(t.Rows))
+	for i, row := range t.Rows {
+		rows[i] = []string{row.TaskName}
+		for _, n := range row.Tasks {
+			rows[i] = append(rows[i], strconv.FormatInt(n, 10))
 		}
 	}
-	table(a.out, head, rows)
+	table(a.out, append([]string{"TASK"}, texts(t.States)...), rows)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/shrink"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -118,7 +119,7 @@ func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruneOption
 	if err != nil {
 		return err
 	}
-	counts := map[string]map[pgqueue.TaskStatus]int64{}
+	counts := states.Counts{}
 	var total int64
 	for _, f := range found {
 		if a.json {
@@ -126,10 +127,7 @@ func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruneOption
 				return err
 			}
 		}
-		if counts[f.TaskName] == nil {
-			counts[f.TaskName] = map[pgqueue.TaskStatus]int64{}
-		}
-		counts[f.TaskName][f.Status] = f.Tasks
+		counts.Add(f.TaskName, f.Status, f.Tasks)
 		total += f.Tasks
 	}
 	switch {

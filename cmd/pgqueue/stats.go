@@ -20,11 +20,15 @@ func newStatsCommand(a *app) *cobra.Command {
 		Long: `Counts the namespace's tasks by queue and state, and shows retention periods.
 OLDEST is how long the oldest claimable task has been due.
 
-READY tasks are due and wait only for a worker. SCHEDULED tasks are not yet due
-for their first attempt. RETRYING tasks wait for another attempt, and also count
-as READY while due. BLOCKED tasks wait for something other than a worker (see
-"Blocked tasks" in docs/concepts.md). In JSON these three are under waiting, and
-the top-level ready and scheduled count all tasks that are due and not due.
+READY tasks are due and wait only for a worker. Select them with --status DUE,
+because --status READY also includes the next three kinds.
+
+SCHEDULED tasks are not yet due for their first attempt. RETRYING tasks wait for
+another attempt, and also count as READY while due. BLOCKED tasks wait for
+something other than a worker (see "Blocked tasks" in docs/concepts.md). In JSON
+these three are under waiting, and the top-level ready and scheduled count all
+tasks that are due and not due.
+
 Tasks that expired in the last hour, and halted sequences, are counted below
 the table.`,
 		Example: `  pgqueue stats

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"regexp"
 	"strings"
 	"time"
 
@@ -49,12 +48,9 @@ func oneID(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// idSuffix matches the last 4 or more characters of a task ID, which commands accept in place of the full ID.
-var idSuffix = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
-
 func checkIDs(args []string) error {
 	for _, arg := range args {
-		if _, err := parse.ID(arg); err != nil && !idSuffix.MatchString(strings.TrimSpace(arg)) {
+		if _, err := parse.ID(arg); err != nil && !parse.IsIDSuffix(arg) {
 			return usagef("%q is not a task ID (0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e) or ID suffix (1b2c3d4e)", arg)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,9 @@ tasks can be slow; use --since to limit the scan.
 
 DETAILS shows when a READY task is due or what blocks it, a RUNNING task's
 worker, a failed task's last error, or else the start of the payload. Use
-pgqueue task for the rest. In a terminal, details are wrapped and IDs are
-shortened to suffixes, which all commands accept. Piped output has full IDs and
-one line per task.`,
+pgqueue task for the rest. In a terminal, details are wrapped and always end
+with the payload, and IDs are shortened to suffixes, which all commands accept.
+Piped output has full IDs and one line per task.`,
 		Example: `  pgqueue tasks --status FAILED,LOST --since 24h
   pgqueue tasks --name send_invoice --queue billing --before 2h --limit 10
   pgqueue tasks --status RETRYING --error-contains 'connection refused'
@@ -188,10 +189,21 @@ func (a *app) printTasks(tasks []pgqueue.TaskSummary) {
 	listing(a.out, []string{"ID", "STATUS", "AGE", "TRY", "TASK", "QUEUE", "DETAILS"}, rows)
 }
 
-// details returns the text for a task's DETAILS column: the fact that is most useful for the task's status, such as its due time or last
-// error.
+// details returns the text for a task's DETAILS column. Piped output has either the situation or the payload, and a terminal both.
 func (a *app) details(t pgqueue.TaskSummary) string {
 	const payloadPreviewLength = 70
+	text, payload := situation(t), shorten(t.PayloadStart, payloadPreviewLength)
+	switch {
+	case !isTerminal(a.out):
+		return cmp.Or(text, t.PayloadStart)
+	case text == "" || payload == "null" || payload == "{}":
+		return cmp.Or(text, payload)
+	}
+	return text + "; " + payload
+}
+
+// situation returns the fact that is most useful for the task's status, such as its due time or last error, or "" if there is none.
+func situation(t pgqueue.TaskSummary) string {
 	due := "due"
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
 		due += " in " + formatAge(time.Until(t.RunAfter))
@@ -214,8 +226,6 @@ func (a *app) details(t pgqueue.TaskSummary) string {
 		return *t.LastError
 	case t.Status == pgqueue.Discarded && due != "due":
 		return due
-	case isTerminal(a.out):
-		return shorten(t.PayloadStart, payloadPreviewLength)
 	}
-	return t.PayloadStart
+	return ""
 }

@@ -74,3 +74,25 @@ func TestBrowser_CountAll(t *testing.T) {
 	s.shows("RETRYING\n1")
 	s.checkConsoleEmpty()
 }
+
+// The first screen of the list has a dozen tasks, and some on a phone, even if each has an error. A row tells its task from the others.
+func TestBrowser_TaskRows(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.exec(`select pgqueue.enqueue('send_invoice', jsonb_build_object('order_id', i, 'note', repeat('long ', 50)), max_attempts => 1 + i % 2)
+		from generate_series(1, 20) i`)
+	s.exec(s.expand("select pgqueue.fail(id, 1, 'card declined', retry_after => '1 hour') from pgqueue.claim(LEASE, '{default}', 20)", "", ""))
+	for _, screen := range []struct{ width, height, rows int64 }{{1366, 768, 12}, {390, 844, 3}} {
+		s.do("set the size", chromedp.EmulateViewport(screen.width, screen.height))
+		s.open("/tasks")
+		s.expect(fmt.Sprint(screen.rows, " tasks are visible"), onScreen(fmt.Sprintf("#found tbody tr:nth-child(-n+%d) .what *", screen.rows)))
+		s.expect("it fits", "document.documentElement.scrollWidth <= document.documentElement.clientWidth")
+	}
+	s.lists("#found .what a", "select id from pgqueue.task order by id desc")
+	s.showsValue(`select 'send_invoice ' || right(id::text, 8) || ' ' || left(payload::text, 20) from pgqueue.task where status = 'FAILED' limit 1`)
+
+	s.submit("#filters button", map[string]string{"id": eval[string](s, "document.querySelector('.identity code').innerText")})
+	s.showsValue("select max(id::text) from pgqueue.task")
+	s.open("/tasks?fairness=t")
+	s.expect("a filter in use is not folded away", "document.querySelector('[name=fairness]').checkVisibility()")
+	s.checkConsoleEmpty()
+}

@@ -119,7 +119,7 @@ func TestBrowser_Live(t *testing.T) {
 	s.open("/")
 	counted := func(n int) {
 		t.Helper()
-		s.await(fmt.Sprint(n, " tasks are counted"), fmt.Sprintf("document.querySelector('#live tbody a[href$=\"status=READY\"]')?.innerText === '%d'", n))
+		s.await(fmt.Sprint(n, " tasks are counted"), fmt.Sprintf("document.querySelector('#live tbody a[href$=\"status=DUE\"]')?.innerText === '%d'", n))
 	}
 	counted(3)
 	s.await("the charts are drawn", "document.querySelectorAll('.plot canvas[role=img]').length === 3")

@@ -63,7 +63,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
-		"\n23 checks fine, 9 warnings, 5 critical.\n",
+		"\n23 checks fine, 9 warnings, 10 critical.\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("doctor does not print %q:\n%s", want, out)
@@ -85,7 +85,7 @@ func cliDoctor(t *testing.T, bin string) {
 		}
 		counts[found.Severity]++
 	}
-	if counts["OK"] != 23 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
+	if counts["OK"] != 23 || counts["WARNING"] != 9 || counts["CRITICAL"] != 10 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
 	CLIWithURL(bin, pgtest.Empty(t).URL()).Fails(t, 1, "", "run: pgqueue migrate", "doctor")

@@ -29,6 +29,7 @@ var diagnosisCases = map[string]diagnosisCase{
 			e.Create(t, e.Active("k"))
 			clock.Forward(t, 6*time.Minute)
 		},
+		also: []string{"workers"},
 	},
 	"halted sequence": {
 		check: "sequences", severity: gen.SeverityWarning, words: "of type send became FAILED 0 seconds ago, and 1 task waits behind it.",
@@ -199,6 +200,7 @@ var diagnosisCases = map[string]diagnosisCase{
 			e.Claim(t, e.Pool, e.Lease(t, time.Minute), e.Create(t, e.Active("k")))
 			clock.Forward(t, 6*time.Minute+10*time.Second)
 		},
+		also: []string{"workers"},
 	},
 	"nobody prunes": {
 		check: "retention", severity: gen.SeverityWarning, words: "Pruning is overdue: some tasks should have been deleted 8 days ago",

@@ -101,7 +101,7 @@ func TestZ11_HaltsInUI(t *testing.T) {
 	haltSequences(t, e, 51)
 	e.Sequence(t, 1)
 	ui := e.UI(t, pgqueueui.Options{AllowWrite: true})
-	ui.GetWhenLoaded(t, "/", "51 sequences are halted", `href="halts"`, "<dt>Ready</dt><dd>1</dd>", `status=BLOCKED">102<`)
+	ui.GetWhenLoaded(t, "/", "51 sequences are halted", `href="halts"`, `status=DUE">1<`, `status=BLOCKED">102<`)
 	ui.GetWhenLoaded(t, "/errors", `<a href="halts">51 sequences are halted`)
 	ui.Get(t, "/halts?after=x", http.StatusBadRequest)
 	if page := e.UI(t, pgqueueui.Options{}).Get(t, "/halts", http.StatusOK); strings.Contains(page, "do=") {

@@ -59,7 +59,8 @@ func TestQ54_DueOrder(t *testing.T) {
 	}
 	now := Value[string](t, e.Pool, "select quote_literal(pgqueue._now())") // the nodes of Citus cannot read the test clock
 	for filter, condition := range map[string]string{
-		"": "true", "status=SCHEDULED": "run_after > " + now, "name=rare": "name = 'rare'", "fairness=t:1": "fairness_key = 't:1'",
+		"": "true", "status=SCHEDULED": "run_after > " + now, "status=DUE": "run_after <= " + now,
+		"name=rare": "name = 'rare'", "fairness=t:1": "fairness_key = 't:1'",
 		"queue=q1&fairness=t:*": "queue = 'q1' and fairness_key is not null", "queue=none": "false",
 	} {
 		var got, page []string

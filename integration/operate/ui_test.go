@@ -238,12 +238,12 @@ func TestUI_PagesDoNotWaitForCounts(t *testing.T) {
 	}
 	Exec(t, slow, "rollback")
 	Eventually(t, func() bool {
-		return strings.Contains(site.Get(t, "/", http.StatusOK), `<a href="tasks?queue=default&amp;status=READY">1</a>`)
+		return strings.Contains(site.Get(t, "/", http.StatusOK), `<a href="tasks?queue=default&amp;status=DUE">1</a>`)
 	}, func() string { return "the counts do not come:\n" + site.Get(t, "/", http.StatusOK) })
 	Exec(t, e.Pool, "alter function pgqueue.queue_stats(text) rename to gone")
 	Eventually(t, func() bool {
 		body := site.Get(t, "/", http.StatusOK)
-		return strings.Contains(body, "Counting failed") && strings.Contains(body, `status=READY">1</a>`)
+		return strings.Contains(body, "Counting failed") && strings.Contains(body, `status=DUE">1</a>`)
 	}, func() string { return "no word of the error beside the old counts" })
 }
 

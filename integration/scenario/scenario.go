@@ -187,7 +187,7 @@ var arguments = map[string][]string{
 	"list_steps":              {`'{asleep}'`},
 	"list_tasks":              {`array['{running}', '{failed}']::uuid[]`},
 	"list_settled":            {`array['{running}', '{failed}']::uuid[]`},
-	"find_tasks":              {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`, `'{HALTING}', max_tasks => 1`},
+	"find_tasks":              {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`, `'{HALTING}', max_tasks => 1`, `'{DUE}', max_tasks => 1`},
 	"group_graph":             {`'{parent}'`},
 	"group_results":           {`'{parent}'`},
 

@@ -41,6 +41,11 @@ func ID(text string) (uuid.UUID, error) {
 	return id, nil
 }
 
+var idSuffix = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
+
+// IsIDSuffix reports whether text can be the last 4 or more characters of a task ID, which users may give in place of the full ID.
+func IsIDSuffix(text string) bool { return idSuffix.MatchString(strings.TrimSpace(text)) }
+
 var (
 	// The bounds on the number of digits keep JSONInt's exact arithmetic cheap for any input.
 	decimalNumber = regexp.MustCompile(`^[+-]?\d{1,40}(\.\d{0,40})?([eE][+-]?\d{1,3})?$`)

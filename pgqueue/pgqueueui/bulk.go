@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -274,7 +275,15 @@ func (s *Handler) previewBulk(ctx context.Context, b *bulkAction, what action, i
 	if err != nil {
 		return err
 	}
-	some, err := s.client.ListTasks(ctx, ids[:min(maxExamples, len(ids))])
+	var some []pgqueue.TaskSummary
+	byType := states.Counts{}
+	err = bulk.Summaries(ctx, s.client, ids, func(tasks []pgqueue.TaskSummary) error {
+		some = append(some, tasks[:min(maxExamples-len(some), len(tasks))]...)
+		for _, t := range tasks {
+			byType.Add(t.Name, states.Of(t), 1)
+		}
+		return nil
+	})
 	if err != nil {
 		return err
 	}
@@ -286,6 +295,7 @@ func (s *Handler) previewBulk(ctx context.Context, b *bulkAction, what action, i
 	if err != nil {
 		return err
 	}
+	p.ByType = byType.Table()
 	if len(ids) <= maxExamples {
 		p.seen = s.seenValues(hashes)
 	}

@@ -19,7 +19,12 @@ type counts struct {
 	Waiting  map[string]pgqueue.WaitingCount
 	Blocked  map[string]int64 // by queue, the blocked tasks that Queues counts as ready
 	Workers  []workerLine
-	Findings []pgqueue.Finding // warnings and critical findings, most severe first
+	Findings []pgqueue.Finding // warnings and critical findings, in the order of the page
+}
+
+// due returns the number of a queue's tasks that are in the state DUE.
+func (c *counts) due(q pgqueue.QueueStat) int64 {
+	return max(q.Ready-c.Blocked[q.Queue], 0) // the two were counted at different moments
 }
 
 // workerLine is a row of the table of workers. Its durations are measured up to the time at which the counts were read.
@@ -87,12 +92,16 @@ func (w workerLine) Serves(queue string) bool {
 }
 
 // findings returns the warnings and critical findings for the client's namespace. It includes the checks of the whole database, unless the
-// role has no privilege for them (SQLSTATE 42501).
+// role has no privilege for them (SQLSTATE 42501). They are sorted by severity, except that the lack of any worker comes first, because it
+// can cause most of the others.
 func findings(ctx context.Context, client *pgqueue.Client) ([]pgqueue.Finding, error) {
 	namespace := client.Namespace()
 	found, err := client.Diagnose(ctx, pgqueue.DiagnoseOptions{Namespace: &namespace, CheckDatabase: new(true)})
 	if denied := conn.ServerError(err); denied != nil && denied.Code == "42501" {
 		found, err = client.Diagnose(ctx, pgqueue.DiagnoseOptions{Namespace: &namespace})
+	}
+	if i := slices.IndexFunc(found, func(f pgqueue.Finding) bool { return f.CheckName == "workers" }); i > 0 {
+		found = slices.Concat(found[i:i+1], found[:i], found[i+1:])
 	}
 	return slices.DeleteFunc(found, func(f pgqueue.Finding) bool {
 		return f.Severity != pgqueue.SeverityWarning && f.Severity != pgqueue.SeverityCritical

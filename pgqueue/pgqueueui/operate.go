@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -40,6 +41,7 @@ type preview struct {
 	submission
 
 	Count        int
+	ByType       states.Table // divides Count
 	Warnings     bulk.Warnings
 	Consequences []bulk.Consequence
 	// Step is the name of the step or signal that the action applies to. Payload is set only if the action edits or copies a single task.
@@ -140,7 +142,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if d.preview, err = s.preview(ctx, what, plan, eligible, r.Form.Get("step")); err != nil {
 		return view{}, err
 	}
-	d.seen = s.seenValues(seen)
+	d.ByType, d.seen = found.Counts.Table(), s.seenValues(seen)
 	if what.Name == "retry" && len(d.Eligible) == 1 && d.Eligible[0].ActiveKey != nil {
 		keys, err := s.client.ExplainKey(ctx, d.Eligible[0].Name, *d.Eligible[0].ActiveKey, "")
 		if err != nil {

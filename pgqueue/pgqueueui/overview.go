@@ -115,7 +115,7 @@ func (d *overviewData) arrange() {
 			continue
 		}
 		row.Waiting = d.Counted.Waiting[stat.Queue]
-		row.Ready = max(stat.Ready-d.Counted.Blocked[stat.Queue], 0) // the two were counted at different moments
+		row.Ready = d.Counted.due(stat)
 		if stat.OldestReadyAt != nil {
 			row.Waits = d.Counted.At.Sub(*stat.OldestReadyAt)
 		}

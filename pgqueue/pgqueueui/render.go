@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
@@ -73,7 +74,7 @@ func parseTemplates(hidePayloads bool) map[string]*template.Template {
 		"odd":                    func(n int) bool { return n%2 == 1 },
 		"less":                   func(a, b int) int { return a - b },
 		"formatOptionalDuration": formatOptionalDuration,
-		"stateOf":                stateOf,
+		"stateOf":                states.Of,
 		"waits":                  waitText,
 		"last":                   func(s schedule.State) string { return s.Last(formatDuration) },
 		"hex":                    func(text string) string { return hex.EncodeToString([]byte(text)) },

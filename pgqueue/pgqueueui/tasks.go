@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -76,10 +77,21 @@ func (tasksData) Ages() []creation               { return ages }
 // Wants reports whether the filter includes the status.
 func (d tasksData) Wants(s pgqueue.TaskStatus) bool { return slices.Contains(d.Filter.Statuses, s) }
 
+// foldedFields are the fields under "More filters".
+var foldedFields = []string{
+	"key", "resource", "fairness", "signal", "sequence", "workflow", "payload", "payload_contains", "metadata_contains", "discard_reason",
+	"created", "since", "until",
+}
+
+// Unfolded reports whether "More filters" must be open, because the search uses one of them.
+func (d tasksData) Unfolded() bool {
+	return slices.ContainsFunc(foldedFields, func(name string) bool { return d.Form.Get(name) != "" })
+}
+
 func (s *Handler) tasks(r *http.Request) (view, error) {
 	query := r.URL.Query()
 	if id := strings.TrimSpace(query.Get("id")); id != "" {
-		parsed, err := taskID(id)
+		parsed, err := s.lookUpID(r.Context(), id)
 		return view{location: "tasks/" + parsed.String()}, err
 	}
 	if query.Get("order") == "due" && !query.Has("status") {
@@ -140,26 +152,21 @@ func (d *tasksData) setContinuation(query url.Values, page resultPage) {
 	d.NextURL = "tasks?" + query.Encode()
 }
 
+// lookUpID accepts a task ID, or its last digits as the list shows them.
+func (s *Handler) lookUpID(ctx context.Context, text string) (pgqueue.TaskID, error) {
+	id, err := taskID(text)
+	if err != nil && parse.IsIDSuffix(text) {
+		return s.client.ExpandID(ctx, text)
+	}
+	return id, err
+}
+
 func taskID(text string) (pgqueue.TaskID, error) {
 	id, err := parse.ID(text)
 	if err != nil {
 		return id, userError{http.StatusBadRequest, strconv.Quote(text) + " is not a task ID, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
 	}
 	return id, nil
-}
-
-// stateOf returns the status to display for a task. A READY task is shown as blocked, retrying or scheduled if one of these applies.
-func stateOf(t pgqueue.TaskSummary) pgqueue.TaskStatus {
-	switch {
-	case t.Status != pgqueue.Ready:
-	case t.WaitsFor != nil:
-		return states.Blocked
-	case t.Attempt > 0:
-		return states.Retrying
-	case time.Until(t.RunAfter) > 0:
-		return states.Scheduled
-	}
-	return t.Status
 }
 
 // waitText describes what blocks a READY task, apart from its start time. For a task that was discarded because a member of its group did

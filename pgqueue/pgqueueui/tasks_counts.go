@@ -40,7 +40,8 @@ func (c stateCounts) total(selected []pgqueue.TaskStatus) (n int64, known bool) 
 		}
 		return slices.Contains(selected, s) || len(selected) == 0 && s != states.Halting
 	}
-	if wants(states.Halting) && len(selected) > 1 || wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
+	if wants(states.Halting) && len(selected) > 1 || wants(states.Due) && wants(states.Retrying) ||
+		wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
 		return 0, false // a task can be in two of these states
 	}
 	for _, state := range states.All {
@@ -64,7 +65,7 @@ func (c *counts) byState(queue string) stateCounts {
 		waiting := c.Waiting[q.Queue]
 		for state, tasks := range map[pgqueue.TaskStatus]int64{
 			pgqueue.Ready: q.Ready + q.Scheduled, pgqueue.Running: q.Running, pgqueue.Successful: q.Successful, pgqueue.Failed: q.Failed,
-			pgqueue.Lost: q.Lost, pgqueue.Discarded: q.Discarded,
+			pgqueue.Lost: q.Lost, pgqueue.Discarded: q.Discarded, states.Due: c.due(q),
 			states.Retrying: waiting.Retrying, states.Scheduled: waiting.Scheduled, states.Blocked: waiting.Blocked,
 		} {
 			sums[string(state)] = pgqueue.StateCount{Tasks: sums[string(state)].Tasks + tasks}

@@ -28,7 +28,7 @@ func (s *Handler) findPage(ctx context.Context, d *tasksData, query url.Values) 
 	switch {
 	case query.Get("order") != "due":
 	case slices.ContainsFunc(d.Filter.Statuses, hasNoDueOrder):
-		d.Unsorted = "Only READY, SCHEDULED and RETRYING tasks can be sorted by due time."
+		d.Unsorted = "Only READY, DUE, SCHEDULED and RETRYING tasks can be sorted by due time."
 	default:
 		page, err := s.dueFirst(ctx, d.Filter, query.Get("after"))
 		if refused := conn.ServerError(err); refused == nil || refused.Code != "54000" || query.Has("after") {

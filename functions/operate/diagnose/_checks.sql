@@ -9,6 +9,7 @@ stable
 parallel safe
 as $$
 values
+	('workers', 'NAMESPACE', null),
 	('waiting_tasks', 'NAMESPACE', 'Every due task has a worker that can run it.'),
 	('paused_queues', 'NAMESPACE', 'No tasks are waiting in a paused queue.'),
 	('resource_keys', 'NAMESPACE', 'No resource key has blocked tasks for long.'),
@@ -20,7 +21,7 @@ values
 	('stuck_tasks', 'NAMESPACE', 'No task waits for something that cannot happen.'),
 	('poison_tasks', 'NAMESPACE', 'No task repeatedly crashes its worker.'),
 	('failures', 'NAMESPACE', 'Few tasks have failed in the last hour.'),
-	('expired_leases', 'NAMESPACE', 'Tasks with expired leases are being reclaimed.'),
+	('expired_leases', 'NAMESPACE', 'No task with an expired lease is overdue for reclaiming.'),
 	('retention', 'NAMESPACE',
 		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, '
 			'unless a queue or type overrides this.',

@@ -10,6 +10,9 @@ declare
 	v_overdue interval := (select max(k.cutoff - k.oldest) from pgqueue._prunable_kinds(p_namespace, p_now, array[p_retention]) k);
 	v_an_hour_ago constant timestamptz := p_now - interval '1 hour';
 	v_old_id constant uuid := pgqueue._min_id_at(v_an_hour_ago);
+	-- Live workers get some time to reclaim the tasks of a dead one.
+	v_expired_by constant timestamptz :=
+		case when pgqueue._stranded_since(p_namespace, p_now) is null then p_now - interval '5 minutes' else p_now end;
 	v_old record;
 begin
 	for v_old in
@@ -35,7 +38,7 @@ begin
 	from (
 		select count(*) as expired, min(e.expires_at) as since
 		from pgqueue.lease e
-		where e.namespace = p_namespace and e.expires_at <= p_now - interval '5 minutes'
+		where e.namespace = p_namespace and e.expires_at <= v_expired_by
 	) l
 	where l.expired > 0
 	union all

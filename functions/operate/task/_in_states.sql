@@ -1,5 +1,5 @@
--- Returns whether a task is in one of the states p_states. A state is either a task status or one of RETRYING, SCHEDULED and BLOCKED, which
--- are derived from the other columns of a READY task.
+-- Returns whether a task is in one of the states p_states. A state is either a task status or one of DUE, RETRYING, SCHEDULED and BLOCKED,
+-- which are derived from the other columns of a READY task.
 -- p_attempt: task.attempt plus task.earlier_failures. The sum matters when a task supersedes a failed one (on_duplicate LATEST) and
 -- inherits that task's backoff. The new task has had no attempt of its own, but its earlier_failures makes it count as RETRYING.
 create or replace function pgqueue._in_states(
@@ -13,5 +13,6 @@ as $$
 select p_status::text = any (p_states) or p_status = 'READY' and (
 	'RETRYING' = any (p_states) and p_attempt > 0 and p_suspended is not true
 	or 'SCHEDULED' = any (p_states) and p_attempt = 0 and p_run_after > p_now and p_suspended is not true
-	or 'BLOCKED' = any (p_states) and (p_waits_for is not null or p_suspended is true and p_run_after > p_now))
+	or 'BLOCKED' = any (p_states) and (p_waits_for is not null or p_suspended is true and p_run_after > p_now)
+	or 'DUE' = any (p_states) and p_waits_for is null and p_run_after <= p_now)
 $$;

@@ -143,14 +143,14 @@ type Preview struct {
 	// Reasons breaks Unfit down by a clause such as "its expiry has passed". ExampleReasons has that of each of UnfitExamples.
 	Reasons        map[string]int
 	ExampleReasons []string
-	// Counts breaks Fit down by task type and status.
-	Counts map[string]map[pgqueue.TaskStatus]int64
+	// Counts breaks Fit down by task type and displayed state.
+	Counts states.Counts
 }
 
 // Preview reads every task of the plan and counts those that the action would accept. The parameter examples is the maximum length of
 // FitExamples and of UnfitExamples. The callback progress, if not nil, is called with the number of tasks read so far.
 func (p *Plan) Preview(ctx context.Context, examples int, progress func(done int)) (Preview, error) {
-	v := Preview{Reasons: map[string]int{}, Counts: map[string]map[pgqueue.TaskStatus]int64{}}
+	v := Preview{Reasons: map[string]int{}, Counts: states.Counts{}}
 	r, err := p.rehearse(ctx)
 	if err != nil {
 		return v, err
@@ -186,8 +186,5 @@ func (v *Preview) add(t pgqueue.TaskSummary, reason string, examples int) {
 	if v.Fit++; v.Fit <= examples {
 		v.FitExamples = append(v.FitExamples, t)
 	}
-	if v.Counts[t.Name] == nil {
-		v.Counts[t.Name] = map[pgqueue.TaskStatus]int64{}
-	}
-	v.Counts[t.Name][t.Status]++
+	v.Counts.Add(t.Name, states.Of(t), 1)
 }

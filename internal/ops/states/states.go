@@ -4,6 +4,7 @@ package states
 
 import (
 	"slices"
+	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -11,6 +12,7 @@ import (
 // These wait states describe why a READY task has not started. They have the type TaskStatus only so that one list can hold both statuses
 // and wait states. A task's status is never one of these values.
 const (
+	Due       = pgqueue.TaskStatus(pgqueue.Due)
 	Retrying  = pgqueue.TaskStatus(pgqueue.Retrying)
 	Scheduled = pgqueue.TaskStatus(pgqueue.Scheduled)
 	Blocked   = pgqueue.TaskStatus(pgqueue.Blocked)
@@ -21,17 +23,32 @@ const Halting pgqueue.TaskStatus = "HALTING"
 
 // All lists the states that the SQL function find_tasks can filter by.
 var All = []pgqueue.TaskStatus{
-	pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded, Retrying, Scheduled, Blocked, Halting,
+	pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded,
+	Due, Retrying, Scheduled, Blocked, Halting,
 }
 
-// Within reports whether state is one of statuses. Retrying, Scheduled and Blocked count as READY, because tasks in those states have the
-// status READY. Halting counts as FAILED, because an action that accepts a FAILED task accepts any that halts its sequence.
+// Within reports whether state is one of statuses. The wait states count as READY, because tasks in those states have the status
+// READY. Halting counts as FAILED, because an action that accepts a FAILED task accepts any that halts its sequence.
 func Within(state pgqueue.TaskStatus, statuses ...pgqueue.TaskStatus) bool {
-	if state == Retrying || state == Scheduled || state == Blocked {
+	if state == Due || state == Retrying || state == Scheduled || state == Blocked {
 		state = pgqueue.Ready
 	}
 	if state == Halting {
 		state = pgqueue.Failed
 	}
 	return slices.Contains(statuses, state)
+}
+
+// Of returns the state to display for a task. A READY task is shown as blocked, retrying or scheduled if one of these applies.
+func Of(t pgqueue.TaskSummary) pgqueue.TaskStatus {
+	switch {
+	case t.Status != pgqueue.Ready:
+	case t.WaitsFor != nil:
+		return Blocked
+	case t.Attempt > 0:
+		return Retrying
+	case time.Until(t.RunAfter) > 0:
+		return Scheduled
+	}
+	return t.Status
 }
