@@ -122,6 +122,7 @@ $$;
 {{ template "base/release/_declaration_warning.sql" . }}
 {{ template "base/release/_accept_declaration.sql" . }}
 {{ template "base/release/_announce_declaration.sql" . }}
+{{ template "base/release/_warn_of_omission.sql" . }}
 {{ template "base/release/_declarations_version.sql" . }}
 
 -- base/job
@@ -840,6 +841,7 @@ $$;
 {{ template "operate/type/_former_keys.sql" . }}
 {{ template "operate/type/_check_selector_change.sql" . }}
 {{ template "operate/type/_declared_type.sql" . }}
+{{ template "operate/type/_omission_warning.sql" . }}
 {{ template "operate/type/_type_setting.sql" . }}
 {{ template "operate/type/_check_known_settings.sql" . }}
 {{ template "operate/type/declare_task.sql" . }}

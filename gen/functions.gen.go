@@ -3088,7 +3088,7 @@ type DeclareSchedulesParams struct {
 // DeclareSchedules calls pgqueue.declare_schedules.
 //
 // Atomically replaces all of an application's schedules, typically at startup. Its earlier schedules that are not listed are
-// ended.
+// ended. A list that replaces all of them with others gets a WARNING, as in declare_task.
 //
 // owner: the application's name. Other owners' schedules are not affected. schedules: a JSON array of objects with the fields
 // name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default
@@ -3132,8 +3132,8 @@ type DeclareScopeParams struct {
 // number of starts, including retries, in any period of this length, as in rate => 100, per => '1 minute'. A start counts with
 // its cost, by default 1; see resource_costs of enqueue. The rate is at most 1000000000. namespace: default 'default'.
 //
-// Passing neither capacity nor rate removes the declaration. For the key *, that ends the exemption from limits set by an
-// upgrade from schema 3.
+// Passing only one of capacity and rate removes the other, with a WARNING as in declare_task. Passing neither capacity nor rate
+// removes the declaration. For the key *, that ends the exemption from limits set by an upgrade from schema 3.
 //
 // release: the application's release number, which must be positive; default none. The call is ignored, with a WARNING, if a
 // higher release has declared the key; see declaration_warnings.
@@ -3192,6 +3192,11 @@ type DeclareTaskParams struct {
 // Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client
 // and through any function. Existing tasks are not changed.
 //
+// Omitted settings are reset, unless known_settings keeps them. If that removes a key, resource_costs, max_payload_bytes,
+// timeout or expires_after, a WARNING lists the former values. A client that cannot read notices finds its text in the setting
+// pgqueue.omission_warning, until the transaction ends or declares something else. The setting is empty if there was no such
+// warning.
+//
 // queue, priority, max_attempts, backoff, max_backoff, timeout, lease, expires_after, window_key_only: the type's defaults; see
 // enqueue.
 //
@@ -3239,9 +3244,9 @@ type DeclareTaskParams struct {
 // known_settings or release has set them.
 //
 // known_settings: the settings that the caller can express, in place of keep_limits. An omitted setting is reset if it is
-// listed, and kept otherwise, so '{}' changes only what the call passes. They are named like the arguments, except that
-// active_key and window_key each stand for that key's requirement, selector, template and length, and on_failure includes
-// on_failure_discarded.
+// listed, and kept otherwise, so '{}' changes only what the call passes, and a list of one setting removes it without a
+// warning. They are named like the arguments, except that active_key and window_key each stand for that key's requirement,
+// selector, template and length, and on_failure includes on_failure_discarded.
 //
 // encoded: true if a codec encodes the type's payloads. A setting with a path into the payload then raises PQ005, except for
 // the active_key_selector '$'. If this call omits it, the stored value is kept.
@@ -3896,7 +3901,8 @@ type EnqueueUniqueParams struct {
 //
 // Returns a receipt for the new task (CREATED) or the existing one (REUSED, in which case this call's payload is dropped).
 //
-// Arguments and errors are the same as for pgqueue.enqueue.
+// Arguments and errors are the same as for pgqueue.enqueue. Pass a key by name, as in active_key => 'order:42': the third
+// argument is the queue.
 func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -6683,8 +6689,9 @@ type RunScheduleNowParams struct {
 
 // RunScheduleNow calls pgqueue.run_schedule_now.
 //
-// Enqueues a schedule's task immediately, even if it is paused, without changing its next run. Returns the receipt; see
-// pgqueue.enqueue. namespace: default 'default'.
+// Enqueues a schedule's task immediately, even if it is paused, without changing its next run. The task's scheduled_at is the
+// time of the call, plus the task's delay if it has one. Returns the receipt; see pgqueue.enqueue. namespace: default
+// 'default'.
 //
 // Errors: those of pgqueue.enqueue; PQ009 unknown schedule.
 func RunScheduleNow(ctx context.Context, db DB, p RunScheduleNowParams) (Receipt, error) {

@@ -1606,7 +1606,8 @@ create function pgqueue.declare_schedule(
 	release bigint default null
 ) returns timestamptz;
 
--- Atomically replaces all of an application's schedules, typically at startup. Its earlier schedules that are not listed are ended.
+-- Atomically replaces all of an application's schedules, typically at startup. Its earlier schedules that are not listed are ended. A list
+-- that replaces all of them with others gets a WARNING, as in declare_task.
 create function pgqueue.declare_schedules(
 	owner text,
 	schedules jsonb,
@@ -2587,8 +2588,8 @@ create function pgqueue.run_now(
 	namespace text default null
 ) returns setof pgqueue.run_now_result;
 
--- Enqueues a schedule's task immediately, even if it is paused, without changing its next run. Returns the receipt; see pgqueue.enqueue.
--- namespace: default 'default'.
+-- Enqueues a schedule's task immediately, even if it is paused, without changing its next run. The task's scheduled_at is the time of the
+-- call, plus the task's delay if it has one. Returns the receipt; see pgqueue.enqueue. namespace: default 'default'.
 create function pgqueue.run_schedule_now(name text, namespace text default null) returns pgqueue.receipt;
 
 -- Enqueues the tasks of due schedules. Concurrent callers share the work, and each run is enqueued once.

@@ -119,6 +119,7 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 		return nil, fmt.Errorf("%w: the database has schema version %d, this package needs %d or newer: run pgqueue migrate", ErrSchema, version, schemaNeeded)
 	}
 	if config.Router != nil {
+		c.warnOfUnit(ctx, "RouterConfig.RefreshInterval", &config.Router.refresh)
 		c.db = c.db.Routed(ctx, config.Router.nodes, c.namespace, c.log)
 	}
 	return c, nil

@@ -29,8 +29,19 @@ func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	if options.UniquePayload {
 		problems = append(problems, droppedFieldProblems(reflect.TypeFor[T]())...)
 	}
-	for _, d := range []*time.Duration{&options.Backoff, &options.MaxBackoff, &options.Timeout, &options.Lease, &options.Window, &options.ExpiresAfter} {
-		*d = wholeMilliseconds(*d)
+	options.Window = wholeMilliseconds(options.Window)
+	for _, d := range []struct {
+		what   string
+		length *time.Duration
+	}{
+		{"backoff", &options.Backoff},
+		{"max_backoff", &options.MaxBackoff},
+		{"timeout", &options.Timeout},
+		{"lease", &options.Lease},
+		{"expires_after", &options.ExpiresAfter},
+	} {
+		problems = append(problems, unitProblems(d.what, *d.length)...)
+		*d.length = wholeMilliseconds(*d.length)
 	}
 	return &TaskType[T]{name: name, options: options, problems: problems}
 }
@@ -151,13 +162,15 @@ func typeArguments(p gen.DeclareTaskParams) map[string]any {
 // max_payload_bytes, which only pgqueue.declare_task can set. [TaskOptions.ResourceKeys], ResourceCosts, FairnessKey and SequenceKey are
 // Go functions, so they apply only to enqueues through the Go type.
 //
+// If the new declaration drops a key, Timeout or ExpiresAfter of the earlier one, Register logs a warning.
+//
 // Set [Config.Release], so that a replica of an older release cannot undo the declaration when it restarts. The client's workers log a
 // warning if another process replaces it.
 //
 // Register also declares the type named by OnFailure. If OnFailure is nil, a failure task that was declared earlier is kept; see
 // [NoFailureTask].
 //
-// Like an enqueue, Register warns of a window below 1 ms, and of fields that JSON drops from a type with [TaskOptions.UniquePayload].
+// Like an enqueue, Register warns of a duration below 1 ms, and of fields that JSON drops from a type with [TaskOptions.UniquePayload].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
 		if next := t.failureType(); next != nil {
@@ -168,7 +181,7 @@ func (c *Client) Register(ctx context.Context, types ...Definition) error {
 		p := t.declaration()
 		c.warnOfProblems(ctx, p.TaskName, t.keyProblems())
 		p.Namespace, p.Release, p.Encoded = &c.namespace, c.release, c.codec.declared()
-		if err := c.declare(ctx, c.declared("type", p.TaskName), func(db gen.DB) error { return gen.DeclareTask(ctx, db, p) }); err != nil {
+		if err := c.redeclare(ctx, c.declared("type", p.TaskName), func(db gen.DB) error { return gen.DeclareTask(ctx, db, p) }); err != nil {
 			return err
 		}
 		c.declarations.setType(p)

@@ -71,6 +71,7 @@ func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 
 // OpenGroupTx is OpenGroup in the caller's transaction.
 func (c *Client) OpenGroupTx(ctx context.Context, tx DB, last Request) (Receipt, error) {
+	c.warnOfPool(ctx, tx)
 	return c.withMiddlewareOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		receipt, err := c.openGroup(ctx, tx, last)
 		return receiptOrError(receipt, c.txError(ctx, err))
@@ -88,12 +89,13 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 // SealGroup closes a group to new members. The group's final task starts when all members have finished, which may be immediately.
 // SealGroup returns [ErrInvalidState] if the group is already sealed or unknown.
 func (c *Client) SealGroup(ctx context.Context, id TaskID, options GroupOptions) error {
-	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, c.sealGroup(ctx, db, id, options) })
+	_, err := auditedCallWith(ctx, c, grantProducer, func(db gen.DB) (struct{}, error) { return struct{}{}, c.sealGroup(ctx, db, id, options) })
 	return err
 }
 
 // SealGroupTx is SealGroup in the caller's transaction.
 func (c *Client) SealGroupTx(ctx context.Context, tx DB, id TaskID, options GroupOptions) error {
+	c.warnOfPool(ctx, tx)
 	if err := c.passAudit(ctx, tx); err != nil {
 		return err
 	}

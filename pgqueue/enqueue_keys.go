@@ -23,6 +23,10 @@ func emptyOption(what string) keyProblem {
 	return keyProblem{what, "an enqueue option has an empty key, which counts as none", "PQ006", ErrInvalidKey}
 }
 
+func zeroOption(what string) keyProblem {
+	return keyProblem{what: what, message: "an enqueue option is zero or empty, so the database's default replaces the task type's setting"}
+}
+
 func replacedKey(what string) keyProblem {
 	const message = "an enqueue option replaces a key that the task type computes, " +
 		"so the task does not match others with the same arguments"
@@ -35,12 +39,20 @@ func lossyPayload(cause string) keyProblem {
 
 // windowProblems returns the problem of a window that wholeMilliseconds would round up to its minimum. It is probably a number of seconds.
 func windowProblems(window time.Duration) []keyProblem {
-	if window <= 0 || window >= time.Millisecond {
+	if !lacksUnit(window) {
 		return nil
 	}
 	return []keyProblem{{
 		what: "window_length", message: "a window below 1 ms counts as 1 ms, so it deduplicates almost nothing: give it a unit, such as time.Second",
 	}}
+}
+
+// unitProblems returns the problem of any other duration that lacks a unit.
+func unitProblems(what string, d time.Duration) []keyProblem {
+	if !lacksUnit(d) {
+		return nil
+	}
+	return []keyProblem{{what: what, message: noUnit}}
 }
 
 // note adds problems to a new slice, because copies of a request, and the requests of a type, share the old one.
@@ -81,6 +93,9 @@ func (c *Client) checkKeys(ctx context.Context, r *Request) {
 		return
 	}
 	c.warnOfProblems(ctx, r.TaskName, r.problems)
+	// The other durations of a request must be whole milliseconds, so they are rejected or were rounded before.
+	c.warnOfProblems(ctx, r.TaskName, unitProblems("delay", r.Delay))
+	c.warnOfProblems(ctx, r.TaskName, unitProblems("delay_at_most", r.DelayAtMost))
 }
 
 // warnOfProblems logs each problem once per task type.

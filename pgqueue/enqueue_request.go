@@ -5,7 +5,6 @@ package pgqueue
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 	"unicode/utf8"
 )
@@ -52,7 +51,8 @@ type Request struct {
 	// FairnessKey identifies the owner of the work, such as "tenant:42". Within a queue and priority, the keys that have due
 	// tasks take turns; see Client.SetFairnessWeight. It has the same limits as ActiveKey.
 	FairnessKey string
-	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
+	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one. A Delay of zero counts
+	// as none, unless it comes from [WithDelay], as in WithDelay(0)(&request).
 	RunAfter time.Time
 	Delay    time.Duration
 	// ScheduledAt is the time that the task is meant for, such as the date of a report. It is passed to the handler and does not delay the
@@ -88,6 +88,7 @@ type Request struct {
 	// byPayload makes Unique derive an active key from the payload even if the request has a window key; see TaskOptions.UniquePayload.
 	byPayload bool
 	problems  []keyProblem
+	hasDelay  bool // WithDelay has set Delay, so it is sent even if it is zero
 }
 
 // bind copies the fields of a.requests to the arguments of an SQL call. Each line below names three possible destinations for a field: a
@@ -100,7 +101,7 @@ func (a *arguments) bind() {
 	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
 	bindValue(a, "priority", &one.Priority, &many.Priorities, func(r *Request) *int { return r.Priority })
 	bindValue(a, "run_after", &one.RunAfter, &many.RunAfters, func(r *Request) *time.Time { return truncateTime(r.RunAfter) })
-	bindValue(a, "delay", &one.Delay, &many.Delays, func(r *Request) *time.Duration { return optional(r.Delay) })
+	bindValue(a, "delay", &one.Delay, &many.Delays, (*Request).delay)
 	bindValue(a, "scheduled_at", &one.ScheduledAt, &many.ScheduledAts, func(r *Request) *time.Time { return truncateTime(r.ScheduledAt) })
 	bindValue(a, "active_key", &one.ActiveKey, &many.ActiveKeys, func(r *Request) *string { return optional(r.ActiveKey) })
 	bindValue(a, "window_key", &one.WindowKey, &many.WindowKeys, func(r *Request) *string { return optional(r.WindowKey) })
@@ -124,6 +125,14 @@ func (a *arguments) bind() {
 	bindJSON(a, "metadata", &one.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
 	bindJSON(a, "resource_costs", &one.ResourceCosts, &many.ResourceCosts, func(r *Request) json.RawMessage { return encodeCosts(r.ResourceCosts) })
 	bindStrings(a, "resource_keys", &one.ResourceKeys, &many.ResourceKeys, func(r *Request) []string { return r.ResourceKeys })
+}
+
+// delay returns the SQL argument. Zero makes a task that LATEST replaces due, whereas nil leaves its start time as it is.
+func (r *Request) delay() *time.Duration {
+	if r.hasDelay && r.RunAfter.IsZero() {
+		return new(r.Delay)
+	}
+	return optional(r.Delay)
 }
 
 func (r *Request) onDuplicate() *string {
@@ -363,87 +372,3 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 		r.Delay, r.DelayAtMost = 0, 0
 	}
 }
-
-// EnqueueOption customizes a single enqueue.
-type EnqueueOption func(*Request)
-
-// WithQueue overrides the type's queue.
-func WithQueue(queue string) EnqueueOption { return func(r *Request) { r.Queue = queue } }
-
-// WithPriority overrides the type's priority. The range is -100 to 100, and higher runs first.
-func WithPriority(priority int) EnqueueOption { return func(r *Request) { r.Priority = &priority } }
-
-// WithRunAfter sets the task's earliest start time.
-func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAfter = t } }
-
-// WithDelay delays the task, by the server's clock. A negative delay counts as zero.
-func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
-
-// WithDelayAtMost limits debouncing. Repeated enqueues with WithDelay postpone the task until at most d after the first enqueue. See
-// [Request.Latest].
-func WithDelayAtMost(d time.Duration) EnqueueOption {
-	return func(r *Request) { r.DelayAtMost = d }
-}
-
-// WithExpiresAt overrides the type's expiry: no attempt starts at or after t. The zero time is an error.
-func WithExpiresAt(t time.Time) EnqueueOption { return withExpiry(t, 0) }
-
-// WithExpiresAfter overrides the type's expiry; see [TaskOptions.ExpiresAfter]. It is rounded to milliseconds, and must be positive.
-func WithExpiresAfter(d time.Duration) EnqueueOption {
-	return withExpiry(time.Time{}, wholeMilliseconds(d))
-}
-
-// withExpiry returns the option for WithExpiresAt and WithExpiresAfter. It makes the request invalid if both values are zero, which would
-// otherwise silently mean that the task never expires.
-func withExpiry(at time.Time, after time.Duration) EnqueueOption {
-	return func(r *Request) {
-		r.ExpiresAt, r.ExpiresAfter = at, after
-		if at.IsZero() && after == 0 {
-			r.err = invalidArgument("WithExpiresAt or WithExpiresAfter was given a zero value")
-		}
-	}
-}
-
-// WithGroup adds the task to an open group; see [Client.OpenGroup].
-func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = id } }
-
-// WithActiveKey sets the active key. If it is empty, or replaces one that the type computes, see [Config.StrictKeys].
-func WithActiveKey(key string) EnqueueOption {
-	return func(r *Request) {
-		if r.ActiveKey = key; key == "" {
-			r.note(emptyOption("active_key"))
-		}
-	}
-}
-
-// WithWindowKey sets the window key. The window is rounded to milliseconds, with a warning if it is below 1 ms. If the key is empty, or
-// either differs from the type's, see [Config.StrictKeys].
-func WithWindowKey(key string, window time.Duration) EnqueueOption {
-	return func(r *Request) {
-		if r.WindowKey, r.Window = key, wholeMilliseconds(window); key == "" {
-			r.note(emptyOption("window_key"))
-		}
-		r.note(windowProblems(window)...)
-	}
-}
-
-// WithWindowKeyOnly compares only the window key; see [Request.WindowKeyOnly].
-func WithWindowKeyOnly() EnqueueOption { return func(r *Request) { r.WindowKeyOnly = true } }
-
-// WithResourceKeys adds resource keys to those of the type.
-func WithResourceKeys(keys ...string) EnqueueOption {
-	return func(r *Request) { r.ResourceKeys = slices.Concat(r.ResourceKeys, keys) }
-}
-
-// WithMaxAttempts overrides the type's attempt limit.
-func WithMaxAttempts(n int) EnqueueOption { return func(r *Request) { r.MaxAttempts = n } }
-
-// WithMetadata stores a JSON value with the task. Two requests with the same window key count as different requests if their metadata
-// differs.
-func WithMetadata(metadata json.RawMessage) EnqueueOption {
-	return func(r *Request) { r.Metadata = metadata }
-}
-
-// WithNoWait makes the enqueue return [ErrRace] immediately, instead of waiting, if an uncommitted transaction has locked one of the
-// request's active, window or sequence keys.
-func WithNoWait() EnqueueOption { return func(r *Request) { r.NoWait = true } }

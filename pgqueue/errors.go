@@ -193,10 +193,20 @@ func addRemedy(err error, role, grant string) error {
 	case codeNoSchema, codeNoFunction, codeNoTable:
 		return fmt.Errorf("%w: it is missing or incomplete, run pgqueue migrate: %w", ErrSchema, err)
 	case codeNoPrivilege:
-		return fmt.Errorf("pgqueue: role %s lacks a privilege, which the schema owner can grant with: select pgqueue.%s('%s'): %w",
-			role, grant, strings.ReplaceAll(role, "'", "''"), err)
+		return fmt.Errorf("pgqueue: %s: %w", grantAdvice(role, grant), err)
 	}
 	return err
+}
+
+// The SQL functions that grant a role its privileges.
+const (
+	grantProducer = "grant_producer"
+	grantAdmin    = "grant_admin"
+)
+
+func grantAdvice(role, grant string) string {
+	return fmt.Sprintf("role %s lacks a privilege, which the schema owner can grant with: select pgqueue.%s('%s')",
+		role, grant, strings.ReplaceAll(role, "'", "''"))
 }
 
 // receiptError returns the rejection that a receipt reports, or nil.

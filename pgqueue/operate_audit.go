@@ -80,12 +80,17 @@ func (a auditContext) set(ctx context.Context, db gen.DB) error {
 // auditedCall is like [call], for SQL functions that write to the audit log. If ctx has values from WithAudit or WithBulkAction,
 // it sends them in the same transaction as f's statement.
 func auditedCall[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
+	return auditedCallWith(ctx, c, grantAdmin, f)
+}
+
+// auditedCallWith is auditedCall for a function that the given grant covers.
+func auditedCallWith[T any](ctx context.Context, c *Client, grant string, f func(db gen.DB) (T, error)) (result T, err error) {
+	defer func() { c.warnOfPrivilege(ctx, err, grant) }()
 	a := auditOf(ctx)
 	if a == (auditContext{}) {
 		return call(ctx, c, f)
 	}
-	var result T
-	err := c.db.DoPrefixed(ctx, func(db gen.DB) error { return a.set(ctx, db) }, func(db gen.DB) (err error) {
+	err = c.db.DoPrefixed(ctx, func(db gen.DB) error { return a.set(ctx, db) }, func(db gen.DB) (err error) {
 		result, err = f(db)
 		return err
 	})
@@ -163,6 +168,7 @@ func (c *Client) AuditRetention(ctx context.Context) (time.Duration, error) {
 
 // SetAuditRetention sets how long the namespace's audit entries are kept; the default is 90 days. Only the schema's owner can call it.
 func (c *Client) SetAuditRetention(ctx context.Context, retention time.Duration) error {
+	c.warnOfUnit(ctx, "SetAuditRetention", &retention)
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.SetAuditRetention(ctx, db, gen.SetAuditRetentionParams{Retention: &retention, Namespace: &c.namespace})
 	})

@@ -252,6 +252,7 @@ func (c *Client) Retention(ctx context.Context) ([]RetentionRule, error) {
 // PreviewPrune counts the tasks that Prune would delete with the same options, by type and state. It does not support options.After, or the
 // deprecated options.DiscardedRetention and options.LostRetention.
 func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts []Prunable, err error) {
+	c.warnOfPruneUnits(ctx, options)
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err
 	}
@@ -295,5 +296,6 @@ func (c *Client) Activity(ctx context.Context, options ActivityOptions) (activit
 // Diagnose checks for problems that stall, slow down or bloat the queue. It returns findings most severe first,
 // including checks that passed.
 func (c *Client) Diagnose(ctx context.Context, options DiagnoseOptions) ([]Finding, error) {
+	c.warnOfUnit(ctx, "DiagnoseOptions.Retention", options.Retention)
 	return call(ctx, c, func(db gen.DB) ([]Finding, error) { return gen.Diagnose(ctx, db, options) })
 }

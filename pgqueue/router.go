@@ -64,7 +64,10 @@ type RouterConfig struct {
 // Router connects clients and their workers directly to the Citus node that stores their namespace. Set it as
 // [Config.Router] of any number of clients, which then share its connections. Calls use the coordinator while their node is
 // unreachable, and if the tables are not distributed.
-type Router struct{ nodes *conn.Router }
+type Router struct {
+	nodes   *conn.Router
+	refresh time.Duration // RouterConfig.RefreshInterval
+}
 
 // NewRouter creates a router for a pool that connects to the coordinator. It opens connections on demand.
 func NewRouter(pool *pgxpool.Pool, config RouterConfig) (*Router, error) {
@@ -78,7 +81,7 @@ func NewRouter(pool *pgxpool.Pool, config RouterConfig) (*Router, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Router{nodes}, nil
+	return &Router{nodes, config.RefreshInterval}, nil
 }
 
 // Close waits for running calls and closes the router's connections. It does not close the pool passed to [NewRouter], which later calls

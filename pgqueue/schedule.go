@@ -69,7 +69,7 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	if err != nil {
 		return time.Time{}, err
 	}
-	next, err = auditedCall(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
+	next, err = auditedCallWith(ctx, c, grantProducer, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
 	if err == nil {
 		c.logIgnored(ctx, c.declared("schedule", p.Name))
 		c.logCronWarnings(ctx, s)
@@ -80,6 +80,7 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 // ScheduleTx is like [Client.Schedule], but stores the schedule in the caller's transaction, so that it commits together with the caller's
 // other writes. An error from the database aborts the transaction.
 func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.Time, err error) {
+	c.warnOfPool(ctx, tx)
 	p, err := c.scheduleParams(ctx, s)
 	if err != nil {
 		return time.Time{}, err
@@ -104,6 +105,7 @@ func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.T
 
 func (c *Client) scheduleParams(ctx context.Context, s Schedule) (gen.DeclareScheduleParams, error) {
 	c.checkKeys(ctx, &s.task)
+	c.warnOfUnit(ctx, "ScheduleOptions.CatchUp", s.options.CatchUp)
 	task, err := s.item(c.codec)
 	return gen.DeclareScheduleParams{
 		Name: s.options.Name, Task: task, Cron: optional(s.options.Cron), Every: optional(s.options.Every), Zone: optional(s.options.Zone),
@@ -142,11 +144,12 @@ func (c *Client) logCronWarning(ctx context.Context, s Schedule, warning *string
 
 // Schedules replaces all schedules of an owner, which is a name for the application that declares them. It is typically called at startup.
 // The owner's existing schedules that are not listed are ended. Other owners are not affected. If one schedule is invalid, nothing changes,
-// and the error names that schedule.
+// and the error names that schedule. A call that replaces all of the owner's schedules with others logs a warning.
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items, names := make([]map[string]any, len(all)), make([]string, len(all))
 	for i, s := range all {
 		c.checkKeys(ctx, &s.task)
+		c.warnOfUnit(ctx, "ScheduleOptions.CatchUp", s.options.CatchUp)
 		task, err := s.item(c.codec)
 		if err != nil {
 			return err
@@ -165,7 +168,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 		return err
 	}
 	p := gen.DeclareSchedulesParams{Owner: owner, Schedules: text, Namespace: &c.namespace, Release: c.release}
-	if _, err = auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareSchedules(ctx, db, p) }); err != nil {
+	if err := c.logOmissions(ctx, grantProducer, func(db gen.DB) error { return gen.DeclareSchedules(ctx, db, p) }); err != nil {
 		return err
 	}
 	c.declarations.setSchedules(owner, text)
@@ -179,9 +182,13 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 // EndSchedule ends a schedule. Tasks it has already enqueued are kept. With [Config.Release], an unknown name is not an error, so that
 // every replica can call it at startup.
 func (c *Client) EndSchedule(ctx context.Context, name string) error {
-	return c.declare(ctx, c.declared("schedule", name), func(db gen.DB) error {
-		return gen.EndSchedule(ctx, db, gen.EndScheduleParams{Name: name, Namespace: &c.namespace, Release: c.release})
+	_, err := auditedCallWith(ctx, c, grantProducer, func(db gen.DB) (struct{}, error) {
+		return struct{}{}, gen.EndSchedule(ctx, db, gen.EndScheduleParams{Name: name, Namespace: &c.namespace, Release: c.release})
 	})
+	if err == nil {
+		c.logIgnored(ctx, c.declared("schedule", name))
+	}
+	return err
 }
 
 // ListSchedules returns the namespace's schedules, sorted by name, with the results of their last runs.
@@ -206,7 +213,8 @@ func (c *Client) ResumeSchedule(ctx context.Context, name string) (next time.Tim
 	})
 }
 
-// RunScheduleNow enqueues a schedule's task immediately, without changing its next run.
+// RunScheduleNow enqueues a schedule's task immediately, without changing its next run. Its [Task.ScheduledAt] is the time of the call,
+// plus the task's delay if it has one.
 func (c *Client) RunScheduleNow(ctx context.Context, name string) (Receipt, error) {
 	return receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 		return gen.RunScheduleNow(ctx, db, gen.RunScheduleNowParams{Name: name, Namespace: &c.namespace})

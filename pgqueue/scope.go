@@ -9,14 +9,15 @@ import (
 )
 
 // DeclareScope replaces a resource key's concurrency limit and rate limit, with immediate effect on all workers;
-// see pgqueue.declare_scope. Passing no limits removes the declaration. An undeclared key has capacity 1.
+// see pgqueue.declare_scope. Passing no limits removes the declaration. An undeclared key has capacity 1. Passing only
+// one of the two limits removes the other, and logs a warning if the key had it.
 // The client's database role needs the privileges that pgqueue.grant_admin grants.
 func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
 	}
 	options.Release = cmp.Or(options.Release, c.release)
-	return c.declare(ctx, declared{options.Release, "scope", []string{options.Key}}, func(db gen.DB) error {
+	return c.redeclare(ctx, declared{options.Release, "scope", []string{options.Key}}, func(db gen.DB) error {
 		return gen.DeclareScope(ctx, db, options)
 	})
 }
@@ -25,6 +26,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 // "api:*". Running tasks continue. If the key is already closed, it stays closed until the later of the old and the new end time, except
 // that a delay of 0 reopens it immediately. Handlers can close keys with Snooze and RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
+	c.warnOfUnit(ctx, "CloseScope", &delay)
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
 	})

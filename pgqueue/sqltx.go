@@ -3,13 +3,15 @@ package pgqueue
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// DB is the caller's transaction or connection, such as a pgx.Tx or the result of [SQLTx].
+// DB is the caller's transaction or connection, such as a pgx.Tx or the result of [SQLTx]. A pool also has its methods, but each call
+// on a pool commits by itself, so the client logs a warning.
 type DB = gen.DB
 
 // SQLConn is implemented by *sql.Tx and by the transactions of libraries built on database/sql: a GORM
@@ -45,8 +47,10 @@ func NewSQLClient(ctx context.Context, db *sql.DB, config Config) (*Client, erro
 func StepSQL[T, R any](
 	ctx context.Context, task *Task[T], db *sql.DB, name string, f func(ctx context.Context, tx *sql.Tx) (R, error),
 ) (R, error) {
-	if db == nil {
-		return *new(R), invalidArgument("step %q: the database is nil", clip([]byte(name)))
+	if db == nil { // a test may have saved the step, which then needs no database
+		return step[R](ctx, task.steps(), gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {
+			return nil, invalidArgument("step %q: the database is nil", clip([]byte(name))), nil
+		})
 	}
 	return stepInTx(ctx, task.steps(), name, db, func(tx gen.DB) (R, error) { return f(ctx, tx.(conn.SQL).Conn.(*sql.Tx)) })
 }

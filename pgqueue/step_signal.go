@@ -39,13 +39,14 @@ type SignalReceipt struct {
 // that call yet; see pgqueue.send_signal. It returns [ErrUnknownTask] if no task has the ID or holds the key.
 func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
-		return auditedCall(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
+		return auditedCallWith(ctx, c, grantProducer, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
 	})
 }
 
 // SignalTx is like [Client.Signal], but sends the signal in the caller's transaction. The transaction remains usable if SignalTx returns
 // [ErrUnknownTask]. The task's wait for the signal cannot time out until the transaction ends.
 func (c *Client) SignalTx(ctx context.Context, tx DB, s Signal) (SignalReceipt, error) {
+	c.warnOfPool(ctx, tx)
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
 		if err := c.passAudit(ctx, tx); err != nil {
 			return gen.SignalReceipt{}, err

@@ -34,7 +34,7 @@ type Task[T any] struct {
 	Fence     int64
 	CreatedAt time.Time
 	// ScheduledAt is the time that the task was scheduled for, such as the tick of the schedule that created it. By default it is the start
-	// time requested at enqueue, or nil if the task was enqueued to start immediately.
+	// time requested at enqueue, or nil if the enqueue had no start time or delay. A schedule's task always has one.
 	ScheduledAt *time.Time
 	// Waited is the time from when the task was due to its claim, both by the server's clock.
 	Waited time.Duration
@@ -150,6 +150,7 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
 	}
+	t.client.warnOfPool(ctx, tx)
 	if err := gen.Guard(ctx, t.run.lease.bind(tx), gen.GuardParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &t.client.namespace}); err != nil {
 		return wrap(err)
 	}
@@ -167,6 +168,7 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 		t.currentRun().completed = true
 		return nil
 	}
+	t.client.warnOfPool(ctx, tx)
 	// The SQL function complete also accepts a LOST task, whose resource keys other tasks may hold by now. Guard rejects such a task, so
 	// that its writes cannot commit in violation of the keys' limits.
 	if len(t.run.ResourceKeys) > 0 {
@@ -329,6 +331,7 @@ func Handle[T any](w *Worker, t *TaskType[T], f func(ctx context.Context, task *
 
 // HandleOther registers a fallback handler for task types that have none.
 func HandleOther(w *Worker, f func(ctx context.Context, task *Task[json.RawMessage]) error) {
+	w.warnIfStarted("*")
 	w.other = typed(w.client, f)
 }
 

@@ -43,6 +43,7 @@ type BatchConfig struct {
 // [Middleware.Handle] runs once for each task, concurrently, around the call of f.
 func HandleBatch[T any](w *Worker, t *TaskType[T], config BatchConfig, f func(ctx context.Context, batch *Batch[T]) error) {
 	config.Size, config.MaxBytes = cmp.Or(config.Size, defaultBatchSize), cmp.Or(config.MaxBytes, maxPrefetchBytes)
+	w.warnOfUnit(t.name, "BatchConfig.Wait", config.Wait)
 	config.Wait = wholeMilliseconds(config.Wait)
 	call := func(ctx context.Context, members []*batchMember) {
 		b := &Batch[T]{Tasks: make([]*Task[T], len(members)), contexts: make(map[*run]context.Context, len(members))}
@@ -193,6 +194,7 @@ func guardTasks[T any](ctx context.Context, tx DB, tasks []*Task[T]) error {
 		return nil
 	}
 	client, runs := tasks[0].client, runsOf(tasks)
+	client.warnOfPool(ctx, tx)
 	lost, err := client.lostRuns(ctx, runs[0].lease.bind(tx), runs)
 	if err != nil {
 		return wrap(err)

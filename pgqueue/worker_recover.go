@@ -45,6 +45,9 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	}
 	if s, found := snoozeIn(err); found {
 		f.directives = append(f.directives, snooze{delay: s.delay})
+		if !s.suspension { // little may remain of a sleep or wait
+			r.warnOfUnit("Snooze", s.delay)
+		}
 	}
 	if r.discardsAfter(err) {
 		d, found := errors.AsType[discard](err) // otherwise err comes from SetResult
@@ -52,6 +55,7 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	}
 	if retry, found := errors.AsType[retryAfter](err); found {
 		f.directives = append(f.directives, RetryAfter(retry.delay, nil))
+		r.warnOfUnit("RetryAfter", retry.delay)
 	}
 	if c, found := errors.AsType[closes](err); found {
 		f.directives = append(f.directives, closes{errNoReason, slices.Clone(c.keys), c.delay})

@@ -33,4 +33,9 @@ comment on column pgqueue.lease.poll_state is
 'After the last poll: waiting, polling, standby, busy, away or unsettled; see functions/core/poll/README.md.';
 comment on column pgqueue.deferred_notification.transaction_id is 'A random number.';
 
+comment on schema pgqueue is
+'Task queue. Producers start with enqueue and enqueue_unique, and workers with open_lease, claim, complete and fail. Only the functions write its tables.
+Administrators start with diagnose, queue_stats and the view task_view. Workers do the maintenance. Without one, reap_lost requeues a dead worker''s tasks, release_stale deletes leftover keys, and the procedure maintain_all does everything.
+Each function is documented: select obj_description(''pgqueue.enqueue''::regproc). Names that start with _ are internal; psql lists the others with \df pgqueue.[a-z]*';
+
 {{ .functions }}

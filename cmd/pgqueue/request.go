@@ -57,7 +57,7 @@ var requestFields = []requestField{
 	{"fairness_key", kindKey, func(r *pgqueue.Request) any { return &r.FairnessKey }, "it is empty, a key is 1 to 512 bytes", "take turns with the other keys of the queue, such as tenant:42"},
 	{"sequence_key", kindKey, func(r *pgqueue.Request) any { return &r.SequenceKey }, "it is empty, a key is 1 to 512 bytes", "run after the earlier tasks with this key, such as customer:42"},
 	{"continue_sequence", kindBool, func(r *pgqueue.Request) any { return &r.ContinueSequence }, "", "do not halt the sequence if this task ends unsuccessfully"},
-	{"delay", kindDuration, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
+	{"delay", kindDuration, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts; with --latest, 0 makes the waiting task due"},
 	{"delay_at_most", kindDuration, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
 	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},
 	{"scheduled_at", kindTime, func(r *pgqueue.Request) any { return &r.ScheduledAt }, "", "logical time of the task (default: its start time)"},
@@ -185,6 +185,9 @@ func (r request) build() (built pgqueue.Request, zeroErr error) {
 		if zeroErr == nil && m.zeroMessage != "" && reflect.ValueOf(m.field(&built)).Elem().IsZero() {
 			zeroErr = fmt.Errorf("%s: %s", m.name, m.zeroMessage)
 		}
+	}
+	if r["delay"] != nil { // so that zero is sent too
+		pgqueue.WithDelay(built.Delay)(&built)
 	}
 	if built.TaskName == "" {
 		return built, errors.New("task: it is required")

@@ -48,7 +48,11 @@ func Handler(pool *pgxpool.Pool, config Config) http.Handler {
 // NewCollector returns a collector that reads the metrics on one connection of the pool at a time. Concurrent scrapes share a read. The
 // database need not be available yet.
 func NewCollector(pool *pgxpool.Pool, config Config) prometheus.Collector {
-	return &collector{pool: pool, timeout: cmp.Or(config.Timeout, DefaultTimeout), log: cmp.Or(config.Logger, slog.Default())}
+	c := &collector{pool: pool, timeout: cmp.Or(config.Timeout, DefaultTimeout), log: cmp.Or(config.Logger, slog.Default())}
+	if c.timeout < time.Millisecond {
+		c.log.Warn("Config.Timeout is below 1 ms, so every scrape fails: give it a unit, such as time.Second", "duration", c.timeout)
+	}
+	return c
 }
 
 type collector struct {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"os"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/testserver"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -132,6 +134,13 @@ func (s *server) execOnAll(ctx context.Context, statement string) error {
 	return nil
 }
 
+// warnIfNotInstalled reports an Options.Migrate that has left out pgqueue. That is no error, because each test may install it.
+func warnIfNotInstalled(ctx context.Context, conn *pgx.Conn) {
+	if _, err := gen.SchemaVersion(ctx, conn); err != nil {
+		slog.WarnContext(ctx, "pgqueuetest: Options.Migrate has not installed pgqueue: it must call sql.Migrate too", "error", err)
+	}
+}
+
 func (s *server) template() string { return s.prefix + "_template" }
 
 func (s *server) makeTemplate(ctx context.Context) error {
@@ -155,7 +164,9 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	if migrate == nil {
 		migrate = sql.Migrate
 	}
-	err = migrate(ctx, conn)
+	if err = migrate(ctx, conn); err == nil {
+		warnIfNotInstalled(ctx, conn)
+	}
 	if err := errors.Join(err, conn.Close(ctx)); err != nil {
 		return fmt.Errorf("migrate the template database: %w", err)
 	}

@@ -143,7 +143,7 @@ export abstract class Task<Payload = any> {
   readonly fence: string | null;
   readonly timeout: number | null;
   readonly runAfter: Date;
-  /** The task's logical time, or null if it was enqueued to start immediately. */
+  /** The task's logical time, or null if it has no start time, delay or schedule. */
   readonly scheduledAt: Date | null;
   readonly createdAt: Date;
   readonly claimedAt: Date;

@@ -20,6 +20,8 @@ const PART = /(Required|Selector|Template|Length|Discarded)$/;
 const KNOWN_SETTINGS = ['activeKey', 'windowKey', ...Object.keys(SETTINGS).filter((name) => !PART.test(name))].map(snakeCase);
 /** @type {Record<keyof Schedule, SqlType>} */
 const SCHEDULE = { name: 'text', task: 'jsonb', cron: 'text', every: 'interval', zone: 'text', catchUp: 'interval' };
+// The result of a declaration: the database's warning of what it has removed by omitting it, or ''.
+const OMISSION = "to_jsonb(coalesce(current_setting('pgqueue.omission_warning', true), ''))";
 
 /** @param {Queryable} db @param {string} taskName @param {TaskSettings} [settings] @param {DeclareOptions} [options] */
 export async function declareTask(db, taskName, settings, options) {
@@ -44,7 +46,8 @@ export async function declareSchedules(db, owner, schedules, options) {
 async function declare(db, declaration, [kind, name], args, { strictKeys, logger, ...options } = {}) {
   const { log } = new KeyChecks({ strictKeys, logger });
   const common = withTypes(options, { release: 'bigint', namespace: 'text' });
-  await call(db, declaration, 'true', [...args, ...common]);
+  const [omission] = await call(db, declaration, OMISSION, [...args, ...common]);
+  if (omission) log.warn(omission, {}); // not returned, because a caller may take that to mean that nothing was declared
   if (!options.release) return [];
   const warnings = await call(db, 'declaration_warnings', 'to_jsonb(r)', [['kind', 'text', kind], ['names', 'text[]', [name]], ...common]);
   for (const warning of warnings) log.warn(warning, {});

@@ -62,6 +62,10 @@ export class DatabaseStore {
 
   /** @param {pg.Client} client @param {string} name @param {Args} args */
   async callOn(client, name, args) {
+    if ('totalCount' in client) {
+      warnOnce(this.#db.log, `${this.#task.name} pool`, `task ${this.#task.id} (${this.#task.name}): ${name} got a pool in place of a `
+        + "transaction's client, so it commits by itself and no rollback undoes it", about(this.#task));
+    }
     const open = transactions.get(client);
     if (open && name === 'complete') open.completedAt = open.loan.rollbacks;
     await client.query(this.#db.statement(name, { ...this.#key, ...args }));

@@ -22,6 +22,9 @@ SETTING_OF = {
     "on_failure_discarded": "on_failure",
 }
 
+# The result of a declaration: the database's warning of what it has removed by omitting it, or null.
+OMISSION = "to_jsonb(nullif(current_setting('pgqueue.omission_warning', true), ''))"
+
 
 @dataclass(frozen=True)
 class Schedule:
@@ -68,12 +71,15 @@ def _declare_task(
     release: int | None = None,
     namespace: str | None = None,
 ) -> Operation[list[str]]:
-    """Declares a type in db's transaction, and resets the omitted settings. Logs and returns the warnings."""
+    """Declares a type in db's transaction, and resets the omitted settings.
+
+    Logs a warning if that removes a key or limit. Logs and returns one if the declaration is ignored.
+    """
     args = dict(locals())
     del args["db"]
     as_text("task_name", task_name)
     known = {SETTING_OF.get(name, name) for name in args.keys() - {"task_name", "release", "namespace"}}
-    yield call(db, "declare_task", {**args, "known_settings": sorted(known)}, "null")
+    log_omission((yield call(db, "declare_task", {**args, "known_settings": sorted(known)}, OMISSION)))
     check_window(task_name, window_length)
     return logged((yield from ignored(db, "type", [task_name], release, namespace)))
 
@@ -91,7 +97,7 @@ def _declare_schedules(
     schedules, checks = list(schedules), KeyChecks(strict_keys)
     items = [as_schedule(schedule, checks) for schedule in schedules]
     args = {"owner": as_text("owner", owner), "schedules": items, "release": release, "namespace": namespace}
-    yield call(db, "declare_schedules", args, "null")
+    log_omission((yield call(db, "declare_schedules", args, OMISSION)))
     warnings = yield from ignored(db, "owner", [owner], release, namespace)
     if schedules and not warnings:
         warnings = yield from ignored(db, "schedule", [s.name for s in schedules], release, namespace)
@@ -114,6 +120,12 @@ def ignored(
         return []
     args = {"kind": kind, "names": names, "release": release, "namespace": namespace}
     return (yield call(db, "declaration_warnings", args, "jsonb_agg(r)")) or []
+
+
+def log_omission(warning: str | None) -> None:
+    """The warning is not returned, because a caller may take a returned one to mean that nothing was declared."""
+    if warning:
+        log.warning("%s", warning)
 
 
 def logged(warnings: list[str]) -> list[str]:

@@ -38,7 +38,7 @@ class TaskFields:
 
     @property
     def scheduled_at(self) -> datetime | None:
-        """The task's logical time, or None if it was enqueued to start immediately."""
+        """The task's logical time, or None if it has no start time, delay or schedule."""
         return None if self._row.scheduled_at is None else from_epoch(self._row.scheduled_at)
 
     @property

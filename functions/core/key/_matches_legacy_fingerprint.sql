@@ -5,6 +5,8 @@
 --   the metadata, so they are hashed. Either request may come from such a client.
 -- - With its resource keys in the old order. Schemas up to 13 did not sort them if the task type declared resource keys of its own. It
 --   first tries the order from _legacy_resource_key_order, and then the order stored in the task.
+-- - With a delay of zero in place of none, or the reverse. Up to schema 41, Go and the CLI sent none for zero. Either request may come from
+--   such a client.
 -- - With its active key in each other spelling (see core/spelling/README.md).
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
@@ -15,6 +17,8 @@ as $$
 declare
 	r alias for p_request;
 	y pgqueue.task_type;
+	v_given pgqueue._request;
+	v_delay interval;
 	v_key text;
 	v_stored text[];
 	v_metadata jsonb;
@@ -32,17 +36,23 @@ begin
 			r.metadata := pgqueue._without_trace(r.metadata, null);
 		end if;
 	end if;
-	if y.resource_keys is not null and pgqueue._fingerprint(r) <> p_fingerprint then
-		r.resource_keys := pgqueue._legacy_resource_key_order(y.resource_keys, r);
-		if pgqueue._fingerprint(r) <> p_fingerprint and v_stored @> r.resource_keys and v_stored <@ r.resource_keys then
-			r.resource_keys := v_stored;
+	v_given := r;
+	foreach v_delay in array case when r.run_after is null and coalesce(r.delay, interval '0') = interval '0'
+			then array[r.delay, case when r.delay is null then interval '0' end] else array[r.delay] end loop
+		r := v_given;
+		r.delay := v_delay;
+		if y.resource_keys is not null and pgqueue._fingerprint(r) <> p_fingerprint then
+			r.resource_keys := pgqueue._legacy_resource_key_order(y.resource_keys, r);
+			if pgqueue._fingerprint(r) <> p_fingerprint and v_stored @> r.resource_keys and v_stored <@ r.resource_keys then
+				r.resource_keys := v_stored;
+			end if;
 		end if;
-	end if;
-	foreach v_key in array array_prepend(r.active_key, pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) loop
-		r.active_key := v_key;
-		if pgqueue._fingerprint(r) = p_fingerprint then
-			return true;
-		end if;
+		foreach v_key in array array_prepend(r.active_key, pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) loop
+			r.active_key := v_key;
+			if pgqueue._fingerprint(r) = p_fingerprint then
+				return true;
+			end if;
+		end loop;
 	end loop;
 	return false;
 end

@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from ..declarations import Schedule, declare_schedules, ignored, logged
+from ..declarations import OMISSION, Schedule, declare_schedules, ignored, log_omission, logged
 from ..errors import InvalidArgumentError
 from ..session import blocking, fetch
 from ..times import interval
@@ -14,7 +14,7 @@ from .options import Options
 from .request import Call
 from .zones import project_zone
 
-LIMIT = """select null::text as result
+LIMIT = f"""select ({OMISSION})::text as result
     from pgqueue.declare_scope(%s::text, %s::integer, %s::integer, %s::interval, %s::text, %s::bigint)"""
 
 
@@ -63,7 +63,7 @@ def declare(connection: Any, options: Options) -> None:
 def declare_limits(connection: Any, options: Options) -> None:
     for key, limit in sorted(options.limits.items()):
         try:
-            fetch(connection, LIMIT, (key, *limit_values(limit), options.namespace, options.release))
+            log_omission(fetch(connection, LIMIT, (key, *limit_values(limit), options.namespace, options.release)))
         except InvalidArgumentError as error:
             raise InvalidArgumentError(f"LIMITS[{key!r}]: {error}") from error
     if options.limits:

@@ -1,0 +1,52 @@
+package pgqueue
+
+// This file logs what a declaration has removed by omitting it. See "Releases" in functions/README.md.
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// redeclare is [Client.declare] for a declaration that removes the settings that it omits.
+func (c *Client) redeclare(ctx context.Context, d declared, f func(db gen.DB) error) error {
+	err := c.logOmissions(ctx, grantAdmin, f)
+	if err == nil {
+		c.logIgnored(ctx, d)
+	}
+	return err
+}
+
+// logOmissions runs f, which makes one declaration, and logs the database's warning of what that has removed.
+func (c *Client) logOmissions(ctx context.Context, grant string, f func(db gen.DB) error) error {
+	warning, err := auditedCallWith(ctx, c, grant, func(db gen.DB) (string, error) {
+		reader := &omissionReader{DB: db}
+		err := f(reader)
+		return reader.warning, err
+	})
+	if err == nil && warning != "" {
+		c.log.WarnContext(ctx, "declaration removed what it omits", "warning", warning)
+	}
+	return err
+}
+
+// omissionReader extends the call of a declaring function so that it returns the function's warning. The application's pool may drop
+// notices, and the setting lasts only as long as the statement's transaction.
+type omissionReader struct {
+	gen.DB
+
+	warning string
+}
+
+func (r *omissionReader) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	const read = "select coalesce(pg_catalog.current_setting('pgqueue.omission_warning', true), '') from " //sql:connection
+	rows, err := r.Query(ctx, read+"("+sql+") d", args...)
+	if err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	r.warning, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[string])
+	return pgconn.CommandTag{}, err
+}
