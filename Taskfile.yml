@@ -144,6 +144,10 @@ tasks:
     desc: Build a release for this platform, and use its binary and SQL files on Debian's PostgreSQL 15; as root
     cmd: bash .ci/release
 
+  migrate:
+    desc: Install or upgrade pgqueue in DATABASE_URL with the tern CLI
+    cmd: bash tools/tern/migrate
+
   demo:
     desc: Show a task's life on a development server
     cmd: go run ./cmd/pgqueue demo {{.CLI_ARGS}}

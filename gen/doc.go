@@ -1,6 +1,8 @@
 // Package gen is a typed client for the SQL functions in schema pgqueue. It has one Go function for each public SQL function. The
 // arguments, row types, enums and comments are generated from the catalog of a migrated database. Package pgqueue is built on this package.
-// Use package pgqueue unless you need to call the SQL functions directly.
+// Use package pgqueue unless you need to call the SQL functions directly:
+//
+//	receipt, err := gen.EnqueueUnique(ctx, pool, gen.EnqueueUniqueParams{TaskName: "send_invoice", ActiveKey: new("order:7")})
 //
 // Four files are generated and checked in:
 //

@@ -22,7 +22,7 @@
 // Enqueue a task. The [Receipt] reports whether a task was [Created] or an existing one was [Reused]:
 //
 //	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
-//	receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42})
+//	receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 1001})
 //
 // Run a worker. When its context is cancelled, it shuts down gracefully:
 //

@@ -35,7 +35,7 @@ func Example() {
 	}
 
 	for range 2 {
-		receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42})
+		receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 1001})
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -57,5 +57,5 @@ func Example() {
 	// Output:
 	// CREATED READY
 	// REUSED READY
-	// invoice for order 42
+	// invoice for order 1001
 }

@@ -110,6 +110,6 @@ func (w *Worker) warnIfStarted(taskName string) {
 // the driver's error would break callers that use a type assertion on it.
 func (c *Client) warnOfPrivilege(ctx context.Context, err error, grant string) {
 	if server := serverError(err); server != nil && server.Code == codeNoPrivilege && c.firstWarning("", "privilege", grant) {
-		c.log.WarnContext(ctx, grantAdvice(c.db.Role, grant), "error", err)
+		c.log.WarnContext(ctx, grantAdvice(c.db.Role, grant), "grant", grant, "error", err)
 	}
 }

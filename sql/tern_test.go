@@ -123,6 +123,13 @@ func TestMigrateNamesTheFailingLine(t *testing.T) {
 	wantResult(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
 }
 
+// "tern migrate -m sql" reads no tern.conf there.
+func TestTernOnTheSourcesNamesTheCommand(t *testing.T) {
+	if err := new(migrate.Migrator).LoadMigrations(os.DirFS(".")); err == nil || !strings.Contains(err.Error(), "pgqueue sql --tern DIR") {
+		t.Errorf("got %v, want an error that names the command", err)
+	}
+}
+
 // The tern CLI evaluates its configuration as a template, with the functions that code packages have, before it connects.
 func TestTernInTheSourcesNamesTheCommand(t *testing.T) {
 	config, err := os.ReadFile("tern.conf")

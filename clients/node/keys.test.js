@@ -80,6 +80,28 @@ test('key templates', async () => {
   assert.equal((await enqueue(pool, 'hook', { id: 1 })).disposition, 'CREATED');
 });
 
+test('a declaration logs the key that it omits, once', async () => {
+  const logger = recorder();
+  for (const settings of [{ activeKeyRequired: true }, { activeKeyRequired: true }, { priority: 1 }, { priority: 1 }]) {
+    assert.deepEqual(await declareTask(pool, 'omit', settings, { logger }), []);
+  }
+  for (const name of 'abb') await declareSchedules(pool, 'app', [{ name, every: 3600, task: { taskName: 'omit' } }], { logger });
+  assert.deepEqual(logger.lines.map(({ message }) => /omits: (.*)\. To keep/.exec(message)[1]), ["active_key_required => 'true'", '["a"]']);
+});
+
+test('a delay of zero makes a waiting task due', async () => {
+  for (const delay of [3600, 0]) await enqueue(pool, 'sync', null, { activeKey: 'k', onDuplicate: 'LATEST', delay });
+  assert.deepEqual(await rows('select run_after <= now() from pgqueue.task_view'), [[true]]);
+});
+
+test('completing on a pool gets a warning', async () => {
+  const handlers = { pooled: (task) => task.complete(pool), right: (task) => task.transaction((db) => task.complete(db)) };
+  const lines = await withWorker({}, handlers, async () => {
+    for (const name of ['pooled', 'pooled', 'right']) await perform(name);
+  });
+  assert.deepEqual(lines.filter(({ message }) => message.includes('got a pool')).map(({ taskName }) => taskName), ['pooled']);
+});
+
 test('only a handler that gets itself back is warned, and both remedies work', async (t) => {
   const again = async (db, { name }, options) => (await enqueue(db, name, null, { activeKey: 'k', delay: 3600, ...options })).disposition;
   const handlers = {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 
 	"github.com/jackc/pgx/v5"
@@ -86,7 +87,8 @@ func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) e
 		}
 		defer pool.Close()
 		a.pool = pool
-		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: a.namespace, Logger: a.log, Release: a.release})
+		log := slog.New(withoutGrantAdvice{a.log.Handler()})
+		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: a.namespace, Logger: log, Release: a.release})
 		if err != nil {
 			return err
 		}

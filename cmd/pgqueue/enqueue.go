@@ -25,6 +25,9 @@ and its state. With --latest, REPLACED means a waiting task got the new payload.
 --window-key is an idempotency key that lasts for --window, even after the task
 finishes. Reusing it for a different request is a conflict.
 
+A switch that is set to false counts as omitted, so a declared type's setting
+still applies.
+
 With --ndjson, each line of the file (- for stdin) is a JSON object:
 
   {"task":"mail","payload":{"to":"a@b.c"},"active_key":"a@b.c","delay":"10m"}

@@ -30,9 +30,10 @@ func TestD8_ClientPassesItsRelease(t *testing.T) {
 	}
 	for _, release := range []int64{2, 1} {
 		c, log := releaseClient(t, e, release)
+		conn := e.Session(t, ReadCommitted)
 		results := []error{
 			c.Register(ctx, job), c.Schedules(ctx, "app", daily("a")), ErrorOf(c.Schedule(ctx, daily("b"))),
-			ErrorOf(c.ScheduleTx(ctx, e.Pool, daily("c"))), c.EndSchedule(ctx, "d"), c.DeclareScope(ctx, pgqueue.ScopeOptions{Key: "k"}),
+			ErrorOf(c.ScheduleTx(ctx, conn, daily("c"))), c.EndSchedule(ctx, "d"), c.DeclareScope(ctx, pgqueue.ScopeOptions{Key: "k"}),
 			c.SetFairnessWeight(ctx, "k", 2), c.ResetFairnessWeight(ctx, "l"), c.Schedules(ctx, "empty"),
 			c.SetRetention(ctx, pgqueue.RetentionOptions{}), c.SetRetention(ctx, pgqueue.RetentionOptions{Queue: new("q")}),
 			c.SetRetention(ctx, pgqueue.RetentionOptions{TaskName: new("job")}),

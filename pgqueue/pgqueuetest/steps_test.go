@@ -2,6 +2,7 @@ package pgqueuetest_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"slices"
 	"testing"
@@ -94,5 +95,22 @@ func TestDrainEndsSleepsButKeepsWaits(t *testing.T) {
 	o := pgqueuetest.DrainWith(t, worker, pgqueuetest.DrainOptions{TimeOutSignals: true})
 	if len(o) != 1 || !errors.Is(o[0].Err, pgqueue.ErrSignalTimeout) {
 		t.Fatalf("%+v", o)
+	}
+}
+
+func TestSavedStepSQLNeedsNoDatabase(t *testing.T) {
+	task := pgqueuetest.NewTask(t, approval, func(ctx context.Context, task *pgqueue.Task[int]) error {
+		n, err := pgqueue.StepSQL(ctx, task, nil, "count", func(context.Context, *sql.Tx) (int, error) { return 1, nil })
+		if err != nil {
+			return err
+		}
+		return task.SetResult(n)
+	}, 0)
+	if o := task.Run(); !errors.Is(o.Err, pgqueue.ErrInvalidArgument) || o.Status != pgqueue.Ready {
+		t.Errorf("without a saved step: %+v", o)
+	}
+	task.SaveStep("count", 7)
+	if o := task.Run(); o.Err != nil || string(o.Result) != "7" {
+		t.Errorf("with a saved step: %+v", o)
 	}
 }

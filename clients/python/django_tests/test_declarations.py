@@ -62,6 +62,13 @@ class Schedules(TestCase):
         self.assertEqual(migrate(SCHEDULES={"b": DAILY}, RELEASE=3), "b")
         self.assertIsNone(migrate(SCHEDULES={}, RELEASE=4))
 
+    def test_omitted_limit_is_logged(self) -> None:
+        migrate(LIMITS={"k": {"CAPACITY": 2}})
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            for _ in range(2):
+                migrate(LIMITS={"k": {"RATE": 2, "PER": 60}})
+        self.assertEqual(["omits: capacity => 2." in line for line in logs.output], [True])
+
     def test_rejection_applies_nothing(self) -> None:
         sql("""select pgqueue.declare_schedule('theirs', '{"task_name": "x"}', '@daily', owner => 'script')""")
         for text, changes in [

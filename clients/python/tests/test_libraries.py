@@ -156,6 +156,20 @@ class Declarations(Queue):
             receipt = pgqueue.enqueue(self.db, "t", {"n": 1}, namespace=self.namespace)
             self.assertEqual((len(warnings), receipt.queue), (ignored, queue))
 
+    def test_omissions_are_logged_once(self):
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            for settings in {"active_key_required": True}, {"active_key_required": True}, {}, {}:
+                self.assertEqual(pgqueue.declare_task(self.db, "t", namespace=self.namespace, **settings), [])
+            for name in "abb":
+                schedules = [Schedule(name, Request("t"), every=3600)]
+                pgqueue.declare_schedules(self.db, "app", schedules, namespace=self.namespace)
+        omitted = [line.split("omits: ")[1].split(". To keep")[0] for line in logs.output]
+        self.assertEqual(omitted, ["active_key_required => 'true'", '["a"]'])
+
+    def test_zero_delay_makes_a_waiting_task_due(self):
+        [task_id] = {self.enqueue("t", active_key="k", on_duplicate="LATEST", delay=delay) for delay in (3600, 0)}
+        self.assertTrue(self.value("select run_after <= now() from pgqueue.task_view where id = %s", task_id))
+
     def test_key_templates(self):
         order, same, other = {"shop": "a", "id": 1}, {"shop": "a", "id": 1, "n": 2}, {"shop": "b", "id": 1}
         for key, settings in ("active_key", {}), ("window_key", {"window_length": 60, "window_key_only": True}):

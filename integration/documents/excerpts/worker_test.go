@@ -52,33 +52,6 @@ func untilSent(ctx context.Context, t *testing.T) (context.Context, func(context
 	}
 }
 
-func TestReadme(t *testing.T) {
-	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, _ *pgqueue.Client) error {
-		ctx, send := untilSent(ctx, t)
-		type SendInvoice struct {
-			OrderID int64 `json:"order_id"`
-		}
-
-		var sendInvoice = pgqueue.Define("send_invoice", pgqueue.TaskOptions[SendInvoice]{
-			Queue:             "billing",
-			UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },
-		})
-
-		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true}) // pool is a *pgxpool.Pool
-		must(t, err)
-		receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42}) // or EnqueueTx, in your transaction
-		must(t, err)
-		fmt.Println(receipt.TaskID, receipt.Disposition) // CREATED the first time, then REUSED
-
-		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 50})
-		pgqueue.Handle(w, sendInvoice, func(ctx context.Context, t *pgqueue.Task[SendInvoice]) error {
-			return send(ctx, t.Args.OrderID)
-		})
-		err = w.Run(ctx) // shuts down gracefully when ctx ends
-		return err
-	})
-}
-
 func TestFirstWorker(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, _ *pgqueue.Client) error {
 		ctx, send := untilSent(ctx, t)

@@ -1,0 +1,42 @@
+package operate_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+)
+
+func TestF4_CLIZeroDelayMakesDue(t *testing.T) {
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "t", ActiveKeySelector: new("$"), OnDuplicate: new("LATEST")})
+	for _, step := range []struct {
+		stdin, args string
+		due         bool
+	}{
+		{"", "t --payload 1 --delay 1h", false},
+		{"", "t --payload 1", false},
+		{"", "t --payload 1 --delay 0s", true},
+		{"", "t --payload 1 --delay 0s --run-after 2999-01-01T00:00:00Z", false},
+		{`{"task": "t", "payload": 1, "delay": "0s"}`, "--ndjson -", true},
+	} {
+		s.Run(t, step.stdin, strings.Fields("enqueue "+step.args)...)
+		if due := Value[bool](t, e.Pool, "select run_after <= pgqueue._now() from pgqueue.task where namespace = $1", e.NS); due != step.due {
+			t.Errorf("after %s, due is %v", step.args, due)
+		}
+	}
+}
+
+func TestD19_CLIWarnsOfAnOmittedLimit(t *testing.T) {
+	t.Parallel()
+	s, _ := NewCLIEnv(t, CLIBinary(t))
+	s.Run(t, "", "scopes", "k", "--capacity", "10")
+	for _, want := range []bool{true, false} {
+		p := s.Start(t, "", "scopes", "k", "--rate", "5", "--per", "1m")
+		if code := p.Wait(t); code != 0 || strings.Contains(p.Stderr.String(), "capacity => 10. To keep both") != want {
+			t.Errorf("exit code %d, want a warning: %v:\n%s", code, want, p.Stderr.String())
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package worker_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func TestF4_ZeroDelayMakesDue(t *testing.T) {
+	t.Parallel()
+	e, ctx := NewEnv(t), t.Context()
+	c := e.Client(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: new("$"), OnDuplicate: new("LATEST")})
+	for _, job := range []*pgqueue.TaskType[string]{
+		pgqueue.Define("latest", pgqueue.TaskOptions[string]{UniquePayload: true, Latest: true}),
+		pgqueue.Define("declared", pgqueue.TaskOptions[string]{}),
+	} {
+		for way, send := range map[string]func(pgqueue.Request) error{
+			"single": func(r pgqueue.Request) error { return ErrorOf(c.Enqueue(ctx, r)) },
+			"batch": func(r pgqueue.Request) error {
+				return ErrorOf(c.EnqueueMany(ctx, []pgqueue.Request{r}, pgqueue.BatchOptions{}))
+			},
+			"item": func(r pgqueue.Request) error { return ErrorOf(c.OpenGroup(ctx, r)) },
+		} {
+			first, err := job.Enqueue(ctx, c, way, pgqueue.WithDelay(time.Hour))
+			NoError(t, err)
+			for _, step := range []struct {
+				options []pgqueue.EnqueueOption
+				due     bool
+			}{
+				{nil, false},
+				{[]pgqueue.EnqueueOption{pgqueue.WithDelay(0)}, true},
+				{[]pgqueue.EnqueueOption{pgqueue.WithDelay(0), pgqueue.WithRunAfter(first.RunAfter)}, false},
+				{[]pgqueue.EnqueueOption{pgqueue.WithDelay(-time.Second)}, true},
+			} {
+				NoError(t, send(job.Request(way, step.options...)))
+				if due := Value[bool](t, e.Pool, "select run_after <= pgqueue._now() from pgqueue.task_view where id = $1", first.TaskID); due != step.due {
+					t.Errorf("%s, %s, %d options: due is %v", job.Name(), way, len(step.options), due)
+				}
+			}
+		}
+	}
+}
+
+// Released clients sent no delay in place of zero, and may make either of the two requests.
+func TestW5_ZeroDelayMatchesNone(t *testing.T) {
+	t.Parallel()
+	c, ctx := NewEnv(t).Client(t), t.Context()
+	none, zero := func(*pgqueue.Request) {}, pgqueue.WithDelay(0)
+	for key, order := range map[string][2]pgqueue.EnqueueOption{"a": {none, zero}, "b": {zero, none}} {
+		window := pgqueue.WithWindowKey(key, time.Hour)
+		first, err := PlainJob.Enqueue(ctx, c, Job{N: 1}, window, order[0])
+		NoError(t, err)
+		if second, err := PlainJob.Enqueue(ctx, c, Job{N: 1}, window, order[1]); err != nil || second.TaskID != first.TaskID {
+			t.Errorf("%s: got %+v, %v", key, second, err)
+		}
+		for _, other := range []pgqueue.Request{
+			PlainJob.Request(Job{N: 2}, window, order[1]), PlainJob.Request(Job{N: 1}, window, pgqueue.WithDelay(time.Second)),
+		} {
+			if _, err := c.Enqueue(ctx, other); !errors.Is(err, pgqueue.ErrConflict) {
+				t.Errorf("%s: got %v for a different request", key, err)
+			}
+		}
+	}
+}
+
+func TestManualRunHasATime(t *testing.T) {
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	clock.Stop(t, Noon)
+	c := e.Client(t)
+	for _, delay := range []time.Duration{0, time.Minute} {
+		r := pgqueue.Request{TaskName: "t", Delay: delay}
+		NoError(t, ErrorOf(c.Schedule(t.Context(), r.Schedule(pgqueue.ScheduleOptions{Name: "s", Cron: "@daily"}))))
+		receipt, err := c.RunScheduleNow(t.Context(), "s")
+		NoError(t, err)
+		if at := e.Task(t, receipt.TaskID).ScheduledAt; at == nil || !at.Equal(Noon.Add(delay)) {
+			t.Errorf("with a delay of %s, scheduled_at is %v", delay, at)
+		}
+	}
+}
