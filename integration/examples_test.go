@@ -183,7 +183,15 @@ func (s exampleEnv) example(t *testing.T, command string, args ...string) *Proce
 		words[0] = "../" + words[0]
 	}
 	s.Bin = words[0]
-	return s.Start(t, "", append(words[1:], args...)...)
+	p := s.Start(t, "", append(words[1:], args...)...)
+	t.Cleanup(func() {
+		for _, slip := range []string{"it omits", "in place of a transaction", "below 1 ms", "after Run", "option is zero"} {
+			if strings.Contains(p.Stderr.String(), slip) {
+				t.Errorf("%s gets a warning with %q:\n%s", command, slip, &p.Stderr)
+			}
+		}
+	})
+	return p
 }
 
 // succeeds runs a command that must succeed, and returns its output.

@@ -5,7 +5,9 @@ package main
 import (
 	"context"
 	_ "embed"
+	"log/slog"
 	"os"
+	"regexp"
 	"testing"
 	"time"
 
@@ -78,7 +80,7 @@ func startWorker(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	t.Setenv("DATABASE_URL", pgqueuetest.URL(t))
-	must(t, connect(ctx, pgqueue.Config{}))
+	must(t, connect(ctx, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(checkedLog{t}, nil))}))
 	t.Cleanup(pool.Close)
 	_, err := pool.Exec(ctx, schema)
 	must(t, err)
@@ -91,6 +93,19 @@ func startWorker(t *testing.T) context.Context {
 	}()
 	t.Cleanup(func() { must(t, <-stopped) })
 	return ctx
+}
+
+// slip matches the client's warnings of mistakes in a program.
+var slip = regexp.MustCompile(`it omits|in place of a transaction|below 1 ms|after Run|option is zero`)
+
+// checkedLog is a log that fails the test if a recipe makes such a mistake.
+type checkedLog struct{ t *testing.T }
+
+func (l checkedLog) Write(line []byte) (int, error) {
+	if slip.Match(line) {
+		l.t.Errorf("a recipe gets a warning: %s", line)
+	}
+	return os.Stderr.Write(line)
 }
 
 func must(t *testing.T, err error) {

@@ -91,8 +91,13 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 	t.Parallel()
 	e, clock := NewClockEnv(t)
 	paths := requestPaths(t.Context(), e)
+	// timed enqueues what a schedule's manual run should: the request, with the current time as its ScheduledAt.
+	timed := requestPath{send: func(c *pgqueue.Client, r pgqueue.Request) error {
+		r.ScheduledAt = Value[time.Time](t, e.Pool, "select pgqueue._now()")
+		return paths["Enqueue"].send(c, r)
+	}}
 	// effect sends a request twice, a minute apart, in a new namespace. It returns a string that describes the stored tasks.
-	effect := func(path string, r pgqueue.Request) (string, error) {
+	effect := func(path requestPath, r pgqueue.Request) (string, error) {
 		e := e.NewNamespace()
 		client := e.Client(t)
 		if r.TaskName == "" {
@@ -109,7 +114,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		for _, now := range []time.Time{Noon, Noon.Add(time.Minute)} {
 			clock.Stop(t, now)
-			if err := paths[path].send(client, r); err != nil {
+			if err := path.send(client, r); err != nil {
 				return "", err
 			}
 		}
@@ -124,15 +129,20 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 			continue
 		}
 		sample := requestSamples[field.Name]
-		want, err := effect("Enqueue", sample)
+		want, err := effect(paths["Enqueue"], sample)
 		NoError(t, err)
 		without := sample
 		reflect.ValueOf(&without).Elem().FieldByIndex(field.Index).SetZero()
-		if got, err := effect("Enqueue", without); err == nil && got == want && field.Name != "NoWait" && field.Name != "WindowKeyOnly" {
+		if got, err := effect(paths["Enqueue"], without); err == nil && got == want && field.Name != "NoWait" && field.Name != "WindowKeyOnly" {
 			t.Errorf("Request.%s has no effect, or no entry in requestSamples", field.Name)
 		}
 		for name, path := range paths {
-			got, err := effect(name, sample)
+			want := want
+			if strings.HasPrefix(name, "Schedule") && sample.Delay == 0 {
+				want, err = effect(timed, sample)
+				NoError(t, err)
+			}
+			got, err := effect(path, sample)
 			if slices.Contains(path.rejects, field.Name) {
 				if !errors.Is(err, pgqueue.ErrInvalidArgument) || !strings.Contains(strings.ToLower(strings.ReplaceAll(err.Error(), "_", "")), strings.ToLower(field.Name)) {
 					t.Errorf("%s with %s: %v, want an error that names the field", name, field.Name, err)
