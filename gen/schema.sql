@@ -1985,8 +1985,8 @@ create function pgqueue.find_tasks(
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
 -- requested start, active key, window key, resource keys, payload, metadata and, if they are set, the fairness key and the sequence key.
--- Enqueues with the same window key and different fingerprints conflict (PQ001), unless they differ only in that one has a delay of zero
--- and the other has none.
+-- Enqueues with the same window key and different fingerprints conflict (PQ001). With LATEST, or a type that takes its window key from the
+-- payload, a delay of zero also matches a request without a delay.
 create function pgqueue.fingerprint(
 	task_name text,
 	payload jsonb default null,

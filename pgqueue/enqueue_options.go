@@ -27,7 +27,8 @@ func WithPriority(priority int) EnqueueOption { return func(r *Request) { r.Prio
 func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAfter = t } }
 
 // WithDelay delays the task, by the server's clock. A negative delay counts as zero. With [Request.Latest], a delay of zero makes
-// the waiting task due, whereas an enqueue without a delay leaves its start time as it is.
+// the waiting task due, whereas an enqueue without a delay leaves its start time as it is. That also holds for a type that is declared
+// with LATEST in the database, but a request that passes a window key must set Latest itself.
 func WithDelay(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.Delay, r.hasDelay = d, true }
 }

@@ -47,22 +47,32 @@ func TestF4_ZeroDelayMakesDue(t *testing.T) {
 }
 
 // Released clients sent no delay in place of zero, and may make either of the two requests.
-func TestW5_ZeroDelayMatchesNone(t *testing.T) {
+func TestW5_ZeroDelayKeepsWindowsMatching(t *testing.T) {
 	t.Parallel()
-	c, ctx := NewEnv(t).Client(t), t.Context()
+	e, ctx := NewEnv(t), t.Context()
+	c := e.Client(t)
+	e.Declare(t, gen.DeclareTaskParams{TaskName: "declared", WindowKeySelector: new("$.key"), WindowLength: new(time.Hour)})
+	type event struct {
+		Key string `json:"key"`
+		N   int
+	}
+	key := func(v event) string { return v.Key }
 	none, zero := func(*pgqueue.Request) {}, pgqueue.WithDelay(0)
-	for key, order := range map[string][2]pgqueue.EnqueueOption{"a": {none, zero}, "b": {zero, none}} {
-		window := pgqueue.WithWindowKey(key, time.Hour)
-		first, err := PlainJob.Enqueue(ctx, c, Job{N: 1}, window, order[0])
-		NoError(t, err)
-		if second, err := PlainJob.Enqueue(ctx, c, Job{N: 1}, window, order[1]); err != nil || second.TaskID != first.TaskID {
-			t.Errorf("%s: got %+v, %v", key, second, err)
-		}
-		for _, other := range []pgqueue.Request{
-			PlainJob.Request(Job{N: 2}, window, order[1]), PlainJob.Request(Job{N: 1}, window, pgqueue.WithDelay(time.Second)),
-		} {
-			if _, err := c.Enqueue(ctx, other); !errors.Is(err, pgqueue.ErrConflict) {
-				t.Errorf("%s: got %v for a different request", key, err)
+	for _, job := range []*pgqueue.TaskType[event]{
+		pgqueue.Define("plain", pgqueue.TaskOptions[event]{UniqueRequest: key, Window: time.Hour}),
+		pgqueue.Define("latest", pgqueue.TaskOptions[event]{UniqueRequest: key, Window: time.Hour, UniqueWhileActive: key, Latest: true}),
+		pgqueue.Define("declared", pgqueue.TaskOptions[event]{}),
+	} {
+		for k, order := range map[string][2]pgqueue.EnqueueOption{"a": {none, zero}, "b": {zero, none}} {
+			first, err := job.Enqueue(ctx, c, event{k, 1}, order[0])
+			NoError(t, err)
+			if second, err := job.Enqueue(ctx, c, event{k, 1}, order[1]); err != nil || second.TaskID != first.TaskID {
+				t.Errorf("%s, %s: got %+v, %v", job.Name(), k, second, err)
+			}
+			for _, other := range []pgqueue.Request{job.Request(event{k, 2}, order[1]), job.Request(event{k, 1}, pgqueue.WithDelay(time.Second))} {
+				if _, err := c.Enqueue(ctx, other); !errors.Is(err, pgqueue.ErrConflict) {
+					t.Errorf("%s, %s: got %v for a different request", job.Name(), k, err)
+				}
 			}
 		}
 	}

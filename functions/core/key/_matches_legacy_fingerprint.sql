@@ -5,8 +5,8 @@
 --   the metadata, so they are hashed. Either request may come from such a client.
 -- - With its resource keys in the old order. Schemas up to 13 did not sort them if the task type declared resource keys of its own. It
 --   first tries the order from _legacy_resource_key_order, and then the order stored in the task.
--- - With a delay of zero in place of none, or the reverse. Up to schema 41, Go and the CLI sent none for zero. Either request may come from
---   such a client.
+-- - With a delay of zero in place of none, or the reverse. Up to schema 41, Go and the CLI sent none for zero. They still do where that
+--   would change a fingerprint for nothing: if they pass a window key without LATEST. They cannot see a key that the type declares.
 -- - With its active key in each other spelling (see core/spelling/README.md).
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
@@ -38,6 +38,7 @@ begin
 	end if;
 	v_given := r;
 	foreach v_delay in array case when r.run_after is null and coalesce(r.delay, interval '0') = interval '0'
+				and (r.on_duplicate = 'LATEST' or num_nonnulls(y.window_selector, y.window_key_template) > 0)
 			then array[r.delay, case when r.delay is null then interval '0' end] else array[r.delay] end loop
 		r := v_given;
 		r.delay := v_delay;
