@@ -15,11 +15,11 @@ import (
 const longestPause = 100 * time.Millisecond
 
 // congest lets the worker, which has the turn, find the notification lock busy until it is told to poll.
-func (f *fleet) congest(name string) {
+func (f *fleet) congest(name string, options ...func(*gen.PollParams)) {
 	f.t.Helper()
 	f.clock.SlowCommits(f.t, 4)
 	for polls := 0; !f.isPaced(); polls++ { // not every poll tests the lock
-		if f.poll(name, 10, 0); polls == 300 {
+		if f.poll(name, 10, 0, options...); polls == 300 {
 			f.t.Fatal("notifications stay on")
 		}
 	}
@@ -150,6 +150,82 @@ func TestL35_L45_FullPollingWorker(t *testing.T) {
 	f.poll("a", 1, 0)
 	f.poll("b", 0, 0, stopping)
 	f.wantWoken("the waiter stops", "a")
+}
+
+// Workers of schema 35 ignore next_poll while they have no free slot.
+func TestL35_L45_FullWorkerThatDoesNotPoll(t *testing.T) {
+	t.Parallel()
+	fill := func(t *testing.T) *fleet {
+		t.Helper()
+		t.Parallel()
+		f := newFleet(t, "a", "b", "c")
+		f.congest("c")
+		f.add()
+		f.poll("c", 1, 1, routine)
+		f.wantWoken("the first waiter fills up", "b")
+		f.poll("b", 1, 0)
+		f.poll("c", 1, 0)
+		f.add()
+		f.poll("b", 1, 1, routine)
+		f.wantWoken("the waiter fills up beside a standby", "")
+		return f
+	}
+	t.Run("the standby stays idle", func(t *testing.T) {
+		f := fill(t)
+		for polls := 0; Value[bool](t, f.Pool, "select poll_state = 'standby' from pgqueue.lease where id = $1", f.leases["c"]); polls++ {
+			if f.poll("c", 1, 0, routine); polls == 1000 {
+				t.Fatal("it remains a standby")
+			}
+		}
+		f.wantPolling("it has taken the turn", f.poll("c", 1, 0, routine))
+	})
+	t.Run("the standby fills up", func(t *testing.T) {
+		f := fill(t)
+		f.add()
+		f.poll("c", 1, 1, routine)
+		f.wantWoken("both are full", "a")
+	})
+	t.Run("the standby stops", func(t *testing.T) {
+		f := fill(t)
+		f.poll("c", 0, 0, stopping)
+		f.wantWoken("it stops", "a")
+	})
+}
+
+// A worker that has no free slot at all passes no queue_slots, so its poll does not show which queue is the first of its peers.
+func TestL35_L45_FullWorkerWithAFullQueue(t *testing.T) {
+	t.Parallel()
+	for _, queues := range []string{"a b q", "a b c d e f g h i q"} {
+		t.Run(queues, func(t *testing.T) {
+			t.Parallel()
+			f := emptyFleet(t)
+			full := func(p *gen.PollParams) { p.QueueSlots = []byte(`{"a": 0}`) }
+			for _, name := range []string{"idle", "busy"} {
+				f.openLease(name, gen.OpenLeaseParams{Queues: strings.Fields(queues)})
+				f.poll(name, 10, 0, full)
+				f.poll(name, 10, 0, full)
+				f.clock.Forward(t, time.Second)
+			}
+			f.congest("busy", full)
+			f.poll("busy", 0, 0)
+			f.wantWoken("it passes its turn", "idle")
+			f.wantPolling("its successor", f.poll("idle", 10, 0, full))
+		})
+	}
+}
+
+func TestL45_WorkerThatDoesNotListenKeepsItsTimers(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "listening")
+	f.congest("listening")
+	f.poll("listening", 0, 0, stopping)
+	f.clock.Forward(t, time.Hour)
+	f.openLease("other", gen.OpenLeaseParams{})
+	f.add("delay => '1 s'")
+	f.wantNextPoll("the last paced worker has stopped", f.poll("other", 10, 0, stopping), Ptr(time.Second))
+	Exec(t, f.Pool, "select pgqueue.pause_queue('default', namespace => $1)", f.NS)
+	f.clock.Forward(t, time.Second)
+	f.wantNextPoll("the task is due in a paused queue", f.poll("other", 10, 0, stopping), nil)
 }
 
 func TestL35_L45_FrozenPollingWorker(t *testing.T) {

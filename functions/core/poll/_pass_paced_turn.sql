@@ -2,6 +2,9 @@
 {{- $shortestTurn := "greatest(interval '250 ms', 4 * p_pause)" -}}
 {{- /* The chance that a poll is a standby worker's last. */ -}}
 {{- $lastPoll := 0.05 -}}
+{{- /* A full waiter relies on the standby workers, and one of schema 35 does not poll to check on them. */ -}}
+{{- $waiterIsFull := `(select l.poll_state from pgqueue.lease l
+			where l.namespace = v_namespace and l.id between w.lease_id and w.lease_id order by l.id desc limit 1) = 'busy'` -}}
 -- The part of _update_waiters for peers that poll instead of being notified, or have done so until now (see "Slow commits" in README.md).
 -- p_queue is their first queue, which has p_waiter and p_watch. p_queues: the queues to check. p_pause: the result of _update_pace. The
 -- other arguments are as in _waiter_change and poll.
@@ -15,6 +18,7 @@ as $$
 declare
 	c alias for p_claim;
 	w alias for p_waiter;
+	v_namespace constant text := c.namespace;
 	-- Whether a worker has the turn and polls. Otherwise any peer may take it.
 	v_held constant boolean :=
 		({{ template "is paced" }} and w.since is not null and w.until > c.now and (w.lease_id = any (p_watch.absent)) is not true) is true;
@@ -33,6 +37,10 @@ begin
 		if w.since is not null and (v_mine or not v_held) then
 			return pgqueue._relieve_paced_waiter(c, p_queue, v_turn, p_watch, p_me,
 				case when p_state = 'busy' and v_mine then p_pause end);
+		elsif v_held and c.poll_state = 'standby' then
+			if {{ $waiterIsFull }} then
+				return pgqueue._relieve_paced_waiter(c, p_queue, v_turn, p_watch, p_me, p_pause);
+			end if;
 		end if;
 		return v_turn;
 	elsif p_pause is not null and v_held and not v_mine then
@@ -41,7 +49,7 @@ begin
 			v_turn.state := 'standby';
 			v_turn.next_poll := {{ template "standby pause" }};
 			return v_turn;
-		elsif w.since > c.now - {{ $shortestTurn }} then
+		elsif w.since > c.now - {{ $shortestTurn }} and ({{ $waiterIsFull }}) is not true then
 			return v_turn;
 		end if;
 	end if;

@@ -25,6 +25,9 @@ begin
 		if {{ template "is paced" }} then -- the other queues need no waiter
 			p_state := 'polling';
 		elsif p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled'))
+			-- A poll without slots may not say which queues are full (see _leave_full_queues), so the peers' first may be any.
+			or c.max_tasks = 0 and w.lease_id is null
+				and c.peer_key <> pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names)
 			-- The waiters of all queues run out at about the same time, so one queue shows whether to extend them.
 			or p_state = 'waiting' and pgqueue._changing_queues(
 				c, array[c.queues[1 + floor(random() * cardinality(c.queues))::integer]], p_me, p_state, v_absent) <> '{}' then

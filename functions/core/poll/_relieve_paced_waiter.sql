@@ -1,7 +1,7 @@
--- For a poll without a free slot: passes on the turn of a paced waiter that is this worker or does not poll. If there is no idle peer, the
--- next one takes it. p_turn is the result so far of _pass_paced_turn, whose arguments the others are.
+-- For a poll without a free slot: passes on the turn of a paced waiter that is this worker, is full or does not poll. If there is no idle
+-- peer, the next one takes it. p_turn is the result so far of _pass_paced_turn, whose arguments the others are.
 --
--- Passing the turn takes a notification. So if p_pause is given, the worker keeps it for as long as standby peers take the tasks in time.
+-- Passing the turn takes a notification. So if p_pause is given, the waiter keeps it for as long as standby peers take the tasks in time.
 create or replace function pgqueue._relieve_paced_waiter(
 	p_claim pgqueue._claiming, p_queue text, p_turn pgqueue._paced_turn, p_watch pgqueue._watch, p_me pgqueue._waiter, p_pause interval)
 returns pgqueue._paced_turn

@@ -49,6 +49,10 @@ begin
 		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
 		order by q.name desc limit 1;
 		w := pgqueue._waiter_of(v_waiters, c.peer_key);
+		if {{ template "is paced" }} and v_first_queue is not null then -- the earlier queues are full for these peers
+			v_first_queue := null;
+			v_watch := null;
+		end if;
 		if v_watches is not null and v_first_queue is null then
 			v_watch := pgqueue._watch_of(v_watches, c.peer_key);
 		end if;
@@ -69,6 +73,7 @@ begin
 					p_state := v_turn.state;
 					notify := notify || v_turn.notify;
 					next_poll := v_turn.next_poll;
+					timed := case when p_state = 'away' then c.queues end; -- it is not told if the waiter stops polling
 					exit;
 				end if;
 			end if;
