@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// shortestPause is the first pause of a worker that receives no notifications, when further tasks are likely.
+	// shortestPause is the first pause of a worker that is not notified of its tasks, when further tasks are likely.
 	shortestPause = 5 * time.Millisecond
 	// Further tasks are likely if claims return tasks less than streamGap apart.
 	streamGap = 4 * shortestPause
@@ -20,9 +20,10 @@ type claimPacer struct {
 
 	listening   bool          // notifications reached the worker at its last claim
 	lastTasksAt time.Time     // when a claim last returned tasks
-	pause       time.Duration // between periodic polls: shorter than poll for a while if the worker does not listen
+	pause       time.Duration // between periodic polls: shorter than poll for a while if the worker is not notified
 	nextPoll    time.Time     // the earliest time at which the database has asked for a claim; zero if there is none
 	routine     bool          // only the passing of time causes the next claim
+	periodic    bool          // the last wait lasted for the whole pause, so nothing has announced the tasks found since
 }
 
 // wakeHorizon returns how soon a task must be due to wake a worker with the given poll interval. Its polls find later tasks in time.
@@ -37,9 +38,9 @@ func (p *claimPacer) record(start, nextPoll time.Time) {
 	p.nextPoll, p.routine = earliest(p.nextPoll, nextPoll), false
 }
 
-// expectMore makes a worker that receives no notifications poll after pauses that start short and grow.
+// expectMore makes a worker poll after pauses that start short and grow, if it does not listen or the producers do not notify.
 func (p *claimPacer) expectMore() {
-	if !p.listening {
+	if !p.listening || p.periodic {
 		p.pause = shortestPause
 	}
 }
@@ -53,8 +54,11 @@ func (p *claimPacer) next(ctx context.Context, tasks int) {
 		}
 		p.lastTasksAt = time.Now()
 	}
-	woken := p.wake.wait(ctx, time.Until(earliest(time.Now().Add(jitter(p.pause)), p.nextPoll)))
-	if p.routine = !woken; p.routine {
+	pauseEnd := time.Now().Add(jitter(p.pause))
+	end := earliest(pauseEnd, p.nextPoll)
+	p.routine = !p.wake.wait(ctx, time.Until(end))
+	p.periodic = p.routine && end.Equal(pauseEnd)
+	if p.routine {
 		p.pause = min(2*p.pause, p.poll)
 	}
 }

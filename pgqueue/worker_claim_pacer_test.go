@@ -38,5 +38,11 @@ func TestPace(t *testing.T) {
 		expect("stream with notifications", 1, poll)
 		p.record(time.Now(), time.Now().Add(30*time.Millisecond))
 		expect("the database asks for a claim", 0, 30*time.Millisecond)
+		p.record(time.Now(), time.Time{})
+		expect("idle again", 0, poll)
+		p.lastTasksAt = time.Now() // the periodic claim has filled the worker's slots
+		for range 3 {
+			expect("stream whose producers do not notify", 1, shortestPause)
+		}
 	})
 }

@@ -39,7 +39,7 @@ begin
 		end if;
 	end loop;
 
-	v_polling := p.patience >= {{ $pollingPatience }} and c.now < p.noted_at + p.patience;
+	v_polling := p.patience >= {{ $pollingPatience }} and c.now between p.noted_at - p.patience and p.noted_at + p.patience;
 	if v_polling then
 		v_gap := c.now - p.noted_at - {{ $unrecorded }};
 		if c.served is null or v_gap < interval '0' then
