@@ -31,6 +31,7 @@ type env struct {
 	scale
 	selection
 	local     *devserver.Server // nil for a server given by URL
+	network   *slowNetwork      // nil without --production
 	base      *url.URL
 	admin     *pgx.Conn
 	cpu       serverCPU
@@ -51,6 +52,9 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	address := o.databaseURL
 	if address == "" {
 		settings := maps.Clone(localSettings)
+		if o.production {
+			maps.Copy(settings, productionSettings)
+		}
 		maps.Copy(settings, o.settings)
 		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: settings}); err != nil {
 			return nil, fmt.Errorf("start a server (or give one with --database-url): %w", err)
@@ -59,6 +63,12 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	}
 	if e.base, err = url.Parse(address); err != nil || !strings.HasPrefix(e.base.Scheme, "postgres") {
 		return nil, errors.New("the database URL is not a postgres:// URL") // omits the URL, which may contain a password
+	}
+	if o.production {
+		if e.network, err = newSlowNetwork(*e.base, productionRoundTrip); err != nil {
+			return nil, err
+		}
+		e.base = e.network.url
 	}
 	if e.admin, err = pgx.Connect(ctx, address); err != nil {
 		return nil, err
@@ -116,6 +126,9 @@ func (e *env) close(ctx context.Context) error {
 			}
 		}
 		errs = append(errs, e.admin.Close(ctx))
+	}
+	if e.network != nil {
+		errs = append(errs, e.network.close())
 	}
 	if e.local != nil {
 		errs = append(errs, e.local.Stop(ctx))
@@ -263,7 +276,7 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 	info := serverInfo{Local: e.local != nil, CPU: e.cpu.known(), Cores: cores(), Settings: make(map[string]string)}
 	rows, _ := e.admin.Query(ctx, `select name, current_setting(name) from pg_settings where name = any($1)`, []string{
 		"fsync", "synchronous_commit", "full_page_writes", "wal_level", "wal_compression", "wal_sync_method", "data_checksums", "shared_buffers",
-		"max_wal_size", "checkpoint_timeout", "autovacuum", "autovacuum_naptime", "jit", "server_version", "max_connections",
+		"max_wal_size", "checkpoint_timeout", "autovacuum", "autovacuum_naptime", "jit", "server_version", "max_connections", "commit_delay",
 	}) // An error from Query is returned by ForEachRow below.
 	var name, value string
 	_, err := pgx.ForEachRow(rows, []any{&name, &value}, func() error {
@@ -272,6 +285,9 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 	})
 	info.Version = info.Settings["server_version"]
 	delete(info.Settings, "server_version")
+	if e.network != nil {
+		info.Settings["added round trip"] = e.network.delay.String()
+	}
 	return info, err
 }
 

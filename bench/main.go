@@ -19,6 +19,7 @@ type options struct {
 	quick       bool
 	enqueues    bool
 	interleave  bool
+	production  bool
 	only        string
 	rounds      int
 	json        string
@@ -55,6 +56,7 @@ func parse(args []string) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "shorter cells and smaller tables: under 4 minutes, to steer by")
 	f.BoolVar(&o.enqueues, "enqueues", false, "measure the enqueue figures of the documentation, interleaved")
 	f.BoolVar(&o.interleave, "interleave", false, "measure all tables in each round, so that their rates can be compared; no round is skipped")
+	f.BoolVar(&o.production, "production", false, "add 5 ms to each commit and 1 ms to each round trip")
 	f.StringVar(&o.only, "only", "", "workloads to run, such as enqueue,drain (default all)")
 	f.Func("cells", "run only the cells whose title matches this `regexp`, such as '8 connections'", o.cells.set)
 	f.Func("systems", "run only the systems whose name matches this `regexp`, such as '^pgqueue$|tuned'", o.systems.set)
@@ -78,6 +80,9 @@ func parse(args []string) (options, error) {
 	}
 	if o.rounds < 0 {
 		return o, fmt.Errorf("--rounds is %d", o.rounds)
+	}
+	if o.production && o.databaseURL != "" {
+		return o, errors.New("--production slows down the benchmark's own server, so it cannot be used with --database-url")
 	}
 	if _, err := choose(o.only); err != nil {
 		return o, err

@@ -42,6 +42,7 @@ type pgqueueQueue struct {
 	sequenceKey func(n int) string
 	// grouped makes load enqueue a pgqueue group: one of the loaded tasks waits for all the others, which are the group's members.
 	grouped bool
+	queueOf func(number int) string // see router
 }
 
 func openPgqueue(ctx context.Context, pool *pgxpool.Pool) (*pgqueueQueue, error) {
@@ -66,9 +67,15 @@ func (q *pgqueueQueue) enqueue(ctx context.Context, number int) (bool, error) {
 }
 
 func (q *pgqueueQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (bool, error) {
-	receipt, err := q.client.EnqueueTx(ctx, tx, q.kind.request(number))
+	r := q.kind.request(number)
+	if q.queueOf != nil {
+		r.Queue = q.queueOf(number)
+	}
+	receipt, err := q.client.EnqueueTx(ctx, tx, r)
 	return receipt.Created(), err
 }
+
+func (q *pgqueueQueue) route(queueOf func(int) string) { q.queueOf = queueOf }
 
 func (q *pgqueueQueue) enqueueMany(ctx context.Context, numbers []int) (int, error) {
 	requests := make([]pgqueue.Request, len(numbers))
@@ -158,7 +165,7 @@ func (q *pgqueueQueue) work(ctx context.Context, config workConfig) error {
 			return err
 		}
 	}
-	w := pgqueue.NewWorker(q.client, pgqueue.WorkerConfig{Concurrency: config.concurrency})
+	w := pgqueue.NewWorker(q.client, pgqueue.WorkerConfig{Concurrency: config.concurrency, Queues: config.queues})
 	for _, taskType := range []*pgqueue.TaskType[order]{plainOrder, headlineOrder} {
 		pgqueue.Handle(w, taskType, func(_ context.Context, task *pgqueue.Task[order]) error {
 			config.start(task.Args.Number)

@@ -82,6 +82,8 @@ func (g group) table(b *strings.Builder) {
 		g.backlogTable(b)
 	case "burst":
 		g.burstTable(b)
+	case "application":
+		g.applicationTable(b)
 	default:
 		g.systemsTable(b)
 	}

@@ -40,7 +40,7 @@ func riverWith(name string, options riverOptions) system {
 		install: installRiver, tables: named("river_job", "river_notification"),
 		open: func(_ context.Context, pool *pgxpool.Pool) (queue, error) {
 			client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Logger: quietLogger(), FetchCooldown: options.cooldown})
-			return &riverQueue{options, pool, client}, err
+			return &riverQueue{riverOptions: options, pool: pool, client: client}, err
 		},
 	}
 }
@@ -72,8 +72,9 @@ var riverUnique = river.UniqueOpts{ByArgs: true, ByState: []rivertype.JobState{
 type riverQueue struct {
 	riverOptions
 
-	pool   *pgxpool.Pool
-	client *river.Client[pgx.Tx]
+	pool    *pgxpool.Pool
+	client  *river.Client[pgx.Tx]
+	queueOf func(number int) string // see router
 }
 
 // uniqueOpts returns the options that give a River job the same uniqueness and trace metadata as pgqueue's default request (see headline).
@@ -95,9 +96,15 @@ func (q *riverQueue) enqueue(ctx context.Context, number int) (bool, error) {
 }
 
 func (q *riverQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (bool, error) {
-	result, err := q.client.InsertTx(ctx, tx, riverArgs(newOrder(number)), q.uniqueOpts())
+	opts := q.uniqueOpts()
+	if q.queueOf != nil {
+		opts.Queue = q.queueOf(number)
+	}
+	result, err := q.client.InsertTx(ctx, tx, riverArgs(newOrder(number)), opts)
 	return err == nil && !result.UniqueSkippedAsDuplicate, err
 }
+
+func (q *riverQueue) route(queueOf func(int) string) { q.queueOf = queueOf }
 
 func (q *riverQueue) enqueueMany(ctx context.Context, numbers []int) (int, error) {
 	params := make([]river.InsertManyParams, len(numbers))
@@ -155,9 +162,16 @@ func (q *riverQueue) work(ctx context.Context, config workConfig) error {
 	if err != nil {
 		return err
 	}
+	names := config.queues
+	if names == nil {
+		names = []string{river.QueueDefault}
+	}
+	queues := make(map[string]river.QueueConfig)
+	for _, name := range names {
+		queues[name] = river.QueueConfig{MaxWorkers: config.concurrency / len(names)} // River's limits are per queue
+	}
 	client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
-		Logger: quietLogger(), Workers: workers,
-		Queues:        map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: config.concurrency}},
+		Logger: quietLogger(), Workers: workers, Queues: queues,
 		FetchCooldown: q.cooldown, CompletedJobRetentionPeriod: config.retention,
 	})
 	if err != nil {

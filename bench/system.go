@@ -65,10 +65,11 @@ func addDelayed(ctx context.Context, q queue) (int, error) {
 type workConfig struct {
 	concurrency int
 	handle      func()
-	// Only pgqueue, River and graphile-worker support sample and sampleEvery, and only pgqueue and River support retention.
+	// Only pgqueue, River and graphile-worker support sample and sampleEvery, and only pgqueue and River support retention and queues.
 	sample      func(number int) // if set, called at the start of each task whose number is a multiple of sampleEvery
 	sampleEvery int
 	retention   time.Duration // how long finished tasks are kept; 0 for the default
+	queues      []string      // nil for the default queue
 }
 
 // start is what a system's handler calls for the task with the given number. It calls c.sample if that task is sampled, and then c.handle.

@@ -38,7 +38,7 @@ func workloads() []workload {
 		requestKindsWorkload(), transactionsWorkload(), liveTrafficWorkload(), oldSnapshotWorkload(), keySnapshotWorkload(),
 		batchHandlersWorkload(), sequencesWorkload(), expiryWorkload(), repairsWorkload(), idleFleetWorkload(), endToEndWorkload(),
 		nodeWorkload(), busyFleetWorkload(),
-		fleetFeaturesWorkload(), burstWorkload(),
+		fleetFeaturesWorkload(), burstWorkload(), applicationWorkload(),
 	}
 }
 

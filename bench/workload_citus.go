@@ -23,7 +23,7 @@ const (
 // citusWorkload measures server CPU per task on Citus.
 func citusWorkload() workload {
 	return workload{"citus", func(e *env) []group {
-		if !cluster.Available() {
+		if !cluster.Available() || e.network != nil { // the clusters have no production profile
 			return nil
 		}
 		var groups []group

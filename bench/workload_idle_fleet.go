@@ -40,7 +40,7 @@ func idleFleetWorkload() workload {
 			fmt.Fprintln(os.Stderr, "bench: idle-fleet is left out: it starts its own servers, which must be PostgreSQL 15 or later")
 			return nil
 		}
-		return []group{fleetGroup(smallFleet, e.slowRounds), fleetGroup(largeFleet, e.slowRounds)}
+		return []group{e.fleetGroup(smallFleet, e.slowRounds), e.fleetGroup(largeFleet, e.slowRounds)}
 	}}
 }
 
@@ -49,7 +49,7 @@ const fleetNameFormat = "%d workers with default settings"
 func fleetName(workers int) string { return fmt.Sprintf(fleetNameFormat, workers) }
 
 // fleetGroup compares fleets of the given size with each other, and with a single worker of the same system.
-func fleetGroup(workers, rounds int) group {
+func (e *env) fleetGroup(workers, rounds int) group {
 	g := group{Name: fleetName(workers), rounds: rounds}
 	specs := make(map[string]fleetSpec)
 	for _, s := range []system{pgqueueSystem(), riverSystem()} {
@@ -59,7 +59,7 @@ func fleetGroup(workers, rounds int) group {
 	g.together = func(ctx context.Context, g *group) (err error) {
 		var fleets []*fleet
 		for _, v := range g.Variants {
-			f, newErr := newFleet(ctx, specs[v.Name], workers)
+			f, newErr := e.newFleet(ctx, specs[v.Name], workers)
 			if newErr != nil {
 				return fmt.Errorf("%s: %w", v.Name, newErr)
 			}

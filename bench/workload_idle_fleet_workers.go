@@ -40,9 +40,10 @@ type fleet struct {
 }
 
 // newFleet starts a server that has room for the given number of workers, and installs the system. The caller must close the fleet.
-func newFleet(ctx context.Context, spec fleetSpec, room int) (_ *fleet, err error) {
+func (e *env) newFleet(ctx context.Context, spec fleetSpec, room int) (_ *fleet, err error) {
 	f := &fleet{fleetSpec: spec}
-	f.server, err = newEnv(ctx, options{settings: map[string]string{"max_connections": strconv.Itoa(20 + connectionsPerWorker*room)}})
+	settings := map[string]string{"max_connections": strconv.Itoa(20 + connectionsPerWorker*room)}
+	f.server, err = newEnv(ctx, options{production: e.network != nil, settings: settings})
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,17 @@
+//go:build !linux
+
+package main
+
+import "time"
+
+// fineTimer is time.Sleep, which is precise enough outside Linux.
+type fineTimer struct{}
+
+func newFineTimer() (fineTimer, error) { return fineTimer{}, nil }
+
+func (fineTimer) sleep(d time.Duration) error {
+	time.Sleep(d)
+	return nil
+}
+
+func (fineTimer) close() {}
