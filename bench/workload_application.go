@@ -18,6 +18,7 @@ import (
 const (
 	applicationCallers  = 16
 	applicationPause    = 100 * time.Millisecond // the longest time between two transactions of a caller
+	applicationLength   = 2 * time.Second
 	applicationTaskTime = 50 * time.Millisecond
 )
 
@@ -74,7 +75,7 @@ type applicationRun struct {
 	started int
 }
 
-// transact runs one transaction between two pauses of a caller.
+// transact returns a call that pauses and then runs one transaction.
 func (r *applicationRun) transact(q queue) call {
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {
 		if err := pause(ctx, time.Duration(random.Int64N(int64(applicationPause)))); err != nil {
@@ -170,7 +171,7 @@ func (e *env) application(ctx context.Context, system system, d deployment, roun
 	running.Go(func() (err error) {
 		defer stop()
 		// Each worker's sessions have to compile the functions that they call.
-		length := e.warm + time.Duration(d.workers)*200*time.Millisecond
+		length := e.warm + time.Duration(d.workers)*150*time.Millisecond
 		if warm, _, err = drive(shared, applicationCallers, length, uint64(2*round), run.transact(q)); err != nil {
 			return fmt.Errorf("warm up: %w", err)
 		}
@@ -178,7 +179,7 @@ func (e *env) application(ctx context.Context, system system, d deployment, roun
 		if err != nil {
 			return err
 		}
-		done, took, err := drive(shared, applicationCallers, e.cell, uint64(2*round+1), run.transact(q))
+		done, took, err := drive(shared, applicationCallers, applicationLength, uint64(2*round+1), run.transact(q))
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ func transactionsWorkload() workload {
 	return workload{"transactions", func(e *env) []group {
 		p := producers{8, 8}
 		g := group{Name: "an insert and an enqueue in one transaction, " + p.String(), rounds: e.rounds}
-		for _, s := range e.available([]system{pgqueueSystem(), riverSystem(), graphileSystem()}) {
+		for _, s := range e.available([]system{pgqueueSystem(), insertsOnlySystem(), riverSystem(), graphileSystem()}) {
 			c := newKeysCell(withApplicationWrite(s), p)
 			c.label = " transactions"
 			g.Variants = append(g.Variants, e.enqueueVariant(c))
