@@ -23,6 +23,9 @@ const (
 	// batchOverlapAfter is the longest that the next batch waits for the reply to a batch in flight. This limit keeps one slow call from
 	// blocking all other enqueues.
 	batchOverlapAfter = 20 * time.Millisecond
+	// batchConnectWait is the same limit for a batch that has no connection yet. It is longer, because further batches would usually just
+	// queue for the pool too, and each would need a commit for only a few enqueues.
+	batchConnectWait = 250 * time.Millisecond
 	// batchLinger is the longest that the next batch waits for the callers of the previous batch to enqueue again. Callers in a loop do so
 	// as soon as they have their results, and waiting for them keeps batches large.
 	batchLinger = 100 * time.Microsecond
@@ -137,8 +140,8 @@ func (q *coalescer) sendBatch() {
 		q.replied(b, time.Now())
 		go q.sendBatch()
 	})
-	timer := time.AfterFunc(batchOverlapAfter, next)
-	q.client.sendCoalesced(b)
+	timer := time.AfterFunc(batchConnectWait, next)
+	q.client.sendCoalesced(b, func() { timer.Reset(batchOverlapAfter) })
 	timer.Stop()
 	next()
 	for _, e := range b.enqueues {
@@ -228,11 +231,14 @@ func (q *coalescer) withdraw(e *coalesced) {
 
 // sendCoalesced sends a batch and stores each enqueue's result. It does not wait for keys that other transactions hold, because such a
 // transaction could be waiting for another caller in this batch, which would deadlock. Instead, it sets sendUnbatched on an enqueue whose
-// key is held, so that the caller sends that request again on its own.
-func (c *Client) sendCoalesced(b *coalescedBatch) {
+// key is held, so that the caller sends that request again on its own. It calls connected once it has a connection.
+func (c *Client) sendCoalesced(b *coalescedBatch, connected func()) {
 	if len(b.enqueues) == 1 {
 		e := b.enqueues[0]
-		e.receipt, e.err = c.send(e.ctx, e.request)
+		e.receipt, e.err = call(e.ctx, c, func(db gen.DB) (gen.Receipt, error) {
+			connected()
+			return c.tryEnqueue(e.ctx, db, e.request)
+		})
 		return
 	}
 	requests := make([]Request, len(b.enqueues))
@@ -241,7 +247,10 @@ func (c *Client) sendCoalesced(b *coalescedBatch) {
 	}
 	p, yes, no := c.arrays(requests), true, false
 	p.ContinueOnConflict, p.Wait = &yes, &no
-	receipts, err := call(b.ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueArrays(b.ctx, db, p) })
+	receipts, err := call(b.ctx, c, func(db gen.DB) ([]gen.Receipt, error) {
+		connected()
+		return gen.EnqueueArrays(b.ctx, db, p)
+	})
 	if err == nil && len(receipts) != len(b.enqueues) {
 		err = fmt.Errorf("pgqueue: %d receipts for %d tasks", len(receipts), len(b.enqueues))
 	}
