@@ -78,12 +78,12 @@ type packet struct {
 // forward relays one connection until either side closes it. A failed read or write means just that, and the other side learns of it when
 // its own connection is closed.
 func (n *slowNetwork) forward(client net.Conn) error {
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	server, err := net.Dial("unix", n.server)
 	if err != nil {
 		return err
 	}
-	defer server.Close()
+	defer func() { _ = server.Close() }()
 	timer, err := newFineTimer()
 	if err != nil {
 		return err

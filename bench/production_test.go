@@ -19,12 +19,17 @@ func TestProduction(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	pool, err := openPool(ctx, e.base.String(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
 	for statement, least := range map[string]time.Duration{
 		"select 1": time.Millisecond, "select pg_logical_emit_message(true, 'bench', '')": 6 * time.Millisecond,
 	} {
 		for range 2 { // the first call is slow anyway
 			start := time.Now()
-			if _, err := e.admin.Exec(ctx, statement); err != nil {
+			if _, err := pool.Exec(ctx, statement); err != nil {
 				t.Fatal(err)
 			}
 			if took := time.Since(start); took < least {
@@ -33,7 +38,7 @@ func TestProduction(t *testing.T) {
 		}
 	}
 	var long string
-	if err := e.admin.QueryRow(ctx, "select repeat('x', 1000000)").Scan(&long); err != nil || len(long) != 1_000_000 {
+	if err := pool.QueryRow(ctx, "select repeat('x', 1000000)").Scan(&long); err != nil || len(long) != 1_000_000 {
 		t.Errorf("a long reply has %d bytes: %v", len(long), err)
 	}
 	for _, s := range []system{pgqueueSystem(), riverSystem()} {
