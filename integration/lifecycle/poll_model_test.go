@@ -47,7 +47,7 @@ type wakeModel struct {
 	open    []*pgx.Conn // producers in a transaction
 	spare   []*pgx.Conn
 	now     time.Time
-	deaths  int // that have not yet cost a poll
+	deaths  int  // that have not yet cost a poll
 	slow    bool // commits are sometimes slow
 	paced   int  // the steps after which the database had told a worker to poll
 	events  []string
