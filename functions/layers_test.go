@@ -16,7 +16,8 @@ var layers = []string{"base", "core", "feature", "operate"}
 var hookCallers = map[string][]string{
 	"_on_request":    {"_resolve"},
 	"_on_inserting":  {"_enqueue"},
-	"_on_enqueued":   {"enqueue_arrays", "enqueue_many"},
+	"_on_enqueued":   {"enqueue_arrays", "enqueue_many", "_enqueue_copies"},
+	"_on_corrected":  {"_resolve_import", "_copy_request"},
 	"_on_replaced":   {"_replace_tasks"},
 	"_on_claiming":   {"_claim"},
 	"_on_deferred":   {"_start_tasks"},

@@ -1293,7 +1293,8 @@ type Receipt struct {
 	ErrorCode *string
 	// The error message.
 	ErrorMessage *string
-	// Machine-readable details, as an object whose fields depend on error_code.
+	// Machine-readable details, as an object whose fields depend on error_code. For an accepted request it is null, or has the
+	// field warning.
 	ErrorDetail json.RawMessage
 	// If error_code is PQ001 or PQ002, the task that the request's window key refers to.
 	ConflictingTaskID *uuid.UUID
@@ -3411,9 +3412,9 @@ type DiagnoseParams struct {
 // first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of
 // tasks, so it can run every minute. The check workers is listed only if tasks wait and no worker is running.
 //
-// The checks replication, upgrade and indexes are listed only where they apply, and a running upgrade is OK. The check
-// waiting_tasks stays OK, and says that it cannot tell, if only a worker that declares no queues could run the tasks. Without
-// thorough, stuck_handlers samples the tasks of workers that do not call report_stuck.
+// The checks replication, upgrade, indexes and notify_trigger are listed only where they apply, and a running upgrade is OK.
+// The check waiting_tasks stays OK, and says that it cannot tell, if only a worker that declares no queues could run the tasks.
+// Without thorough, stuck_handlers samples the tasks of workers that do not call report_stuck.
 //
 // thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default
 // false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured
@@ -3834,9 +3835,10 @@ type EnqueueManyParams struct {
 // and intervals are strings. "unique": true derives the active key if neither key is given.
 //
 // An item with the field origin, from export_tasks, repeats an earlier task. An active key that its type takes from the payload
-// follows a corrected payload. If the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one
-// import pass. A LATEST payload replaces or follows only an older one, unless the item's on_duplicate has been changed since
-// the export. The work of a REUSED item does not run again.
+// follows a corrected payload. So do its other keys and its costs, if the original exists and the new payload yields them. If
+// the original is FAILED, LOST or DISCARDED and has no copy or successor, its window lets one import pass. A LATEST payload
+// counts as just newer than the original's, and replaces or follows only an older one, unless the item's on_duplicate has been
+// changed since the export. The work of a REUSED item does not run again.
 //
 // group_id: an open group that all the tasks join.
 //
@@ -4196,9 +4198,9 @@ type ExportTasksParams struct {
 // payload; default false.
 //
 // origins: which items get the field origin, which names their task: 'all', as replace_originals requires, or 'needed' for
-// LATEST tasks and types that take a key from the payload; default none. With it, a corrected item runs however its keys are
-// declared, and the newest LATEST payload of a key wins; see enqueue_many. Without it, enqueuing a correction that changes a
-// declared active key raises PQ003.
+// LATEST tasks and types that take a key or cost from the payload; default none. With it, a corrected item runs however its
+// keys are declared, and the newest LATEST payload of a key wins; see enqueue_many. Without it, enqueuing a correction that
+// changes a declared active key raises PQ003.
 //
 // task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
 func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
@@ -6290,14 +6292,16 @@ type ReplaceOriginalsParams struct {
 
 // ReplaceOriginals calls pgqueue.replace_originals.
 //
-// Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would
-// not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its
-// original has that, it stays.
+// Replaces exported tasks by their corrected items, as copy_task does with discard_original. The items are read as in
+// enqueue_many. If any would not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer
+// payload is pending. If its original has that, it stays.
+//
+// The items of a sequence run in input order. Each takes its original's place if that allows it, and otherwise goes to the end.
+// The call is then refused unless the sequence's later tasks are replaced too.
 //
 // items: up to 250000, from export_tasks with origins => 'all'. Several may have the same origin. Each original must be in a
-// state that discard accepts. One that needs edit_task or copy_task is refused: it has a copy, or steps, signals or links to
-// other tasks (see explain_copies), its discard would enqueue a failure task, or a later task of its sequence is not replaced
-// too. namespace: default 'default'.
+// state that discard accepts, or have been DISCARDED before the export. One that needs edit_task or copy_task is refused: it
+// has a copy, or steps, signals or links to other tasks (see explain_copies). namespace: default 'default'.
 //
 // Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original is refused,
 // or an item is a duplicate or has expired.

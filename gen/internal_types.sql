@@ -243,7 +243,8 @@ create type pgqueue._origin as (
 	id uuid,
 	latest boolean,
 	requested_at timestamptz,
-	on_duplicate text
+	on_duplicate text,
+	discarded_at timestamptz
 );
 
 -- Whether the workers with one peer_key poll instead of being notified; see _update_pace.

@@ -700,7 +700,8 @@ create table pgqueue.receipt ( -- type
 	error_code text,
 	-- The error message.
 	error_message text,
-	-- Machine-readable details, as an object whose fields depend on error_code.
+	-- Machine-readable details, as an object whose fields depend on error_code. For an accepted request it is null, or has the field
+	-- warning.
 	error_detail jsonb,
 	-- If error_code is PQ001 or PQ002, the task that the request's window key refers to.
 	conflicting_task_id uuid,
@@ -2498,8 +2499,9 @@ create function pgqueue.renew_grants() returns integer;
 -- cancelled lists running tasks with a cancellation request and, for one lease length, tasks cancelled by force.
 create function pgqueue.renew_lease(lease_id uuid, namespace text default null) returns pgqueue.lease_renewal;
 
--- Discards the tasks that corrected items were exported from, and enqueues the items as enqueue_many does. If any item would not run, it
--- raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its original has that, it stays.
+-- Replaces exported tasks by their corrected items, as copy_task does with discard_original. The items are read as in enqueue_many. If any
+-- would not run, it raises an error and changes nothing. A LATEST item may be REUSED, because a newer payload is pending. If its original
+-- has that, it stays.
 create function pgqueue.replace_originals(items jsonb, namespace text default null) returns setof pgqueue.receipt;
 
 -- Sends a signal in place of an earlier one or its timeout, if any. Returns false if the task has this value already. The handler receives

@@ -119,6 +119,14 @@ func (c *Client) checkAllKeys(ctx context.Context, requests []Request) []Request
 	return requests
 }
 
+// checkReceipt logs the database's warning in a receipt, once, and calls warnOfOwnTask.
+func (c *Client) checkReceipt(ctx context.Context, receipt *Receipt) {
+	if receipt.Warning != "" && c.firstWarning("", "receipt", receipt.Warning) {
+		c.log.WarnContext(ctx, receipt.Warning, "task", receipt.TaskID)
+	}
+	c.warnOfOwnTask(ctx, receipt)
+}
+
 // warnOfOwnTask warns if ctx is a handler's, and its enqueue has returned the task that it is running. The handler probably meant to run
 // again.
 func (c *Client) warnOfOwnTask(ctx context.Context, receipt *Receipt) {

@@ -137,6 +137,7 @@ type errorDetail struct {
 
 	DifferingFields []string `json:"differing_fields"`
 	Schedule        string   `json:"schedule"`
+	Warning         string   `json:"warning"` // in the receipt of an accepted request
 }
 
 // detailOf parses the DETAIL of an error. It is JSON in pgqueue's errors; for PostgreSQL's own errors, the result is the zero value.

@@ -46,7 +46,7 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 	requests = c.checkAllKeys(ctx, requests)
 	defer func() {
 		for i := range outcomes {
-			c.warnOfOwnTask(ctx, &outcomes[i].Receipt)
+			c.checkReceipt(ctx, &outcomes[i].Receipt)
 		}
 	}()
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Enqueue != nil }) {
@@ -77,7 +77,7 @@ func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(con
 	if len(c.middleware) == 0 {
 		c.checkKeys(ctx, &r)
 		receipt, err := hooked(ctx, r)
-		c.warnOfOwnTask(ctx, &receipt)
+		c.checkReceipt(ctx, &receipt)
 		return receipt, err
 	}
 	outcomes, err := c.withMiddleware(ctx, []Request{r}, func(ctx context.Context, requests []Request) ([]Outcome, error) {

@@ -65,6 +65,7 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 			})
 		}))
 		if !errors.Is(err, ErrRace) || pause > maxPause || !sleep(ctx, jitter(pause)) {
+			c.checkReceipt(ctx, &receipt)
 			return receipt, err
 		}
 	}
@@ -123,7 +124,7 @@ func (c *Client) Import(ctx context.Context, r Request, origin json.RawMessage) 
 	})
 }
 
-// ReplaceOriginals discards the tasks that origins name, and imports the requests, each with the origin at its index. If any of them would
+// ReplaceOriginals replaces the tasks that origins name by the requests, each of which has its origin at its index. If any of them would
 // not run, it changes nothing and returns an error. It does not wait for keys, so repeat it after [ErrRace]. See pgqueue.replace_originals.
 func (c *Client) ReplaceOriginals(ctx context.Context, requests []Request, origins []json.RawMessage) ([]Receipt, error) {
 	if len(origins) != len(requests) {
@@ -144,6 +145,7 @@ func (c *Client) ReplaceOriginals(ctx context.Context, requests []Request, origi
 		if receipts[i], err = receiptOrError(g, nil); err != nil {
 			return nil, err
 		}
+		c.checkReceipt(ctx, &receipts[i])
 	}
 	return receipts, nil
 }

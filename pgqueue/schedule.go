@@ -216,7 +216,9 @@ func (c *Client) ResumeSchedule(ctx context.Context, name string) (next time.Tim
 // RunScheduleNow enqueues a schedule's task immediately, without changing its next run. Its [Task.ScheduledAt] is the time of the call,
 // plus the task's delay if it has one.
 func (c *Client) RunScheduleNow(ctx context.Context, name string) (Receipt, error) {
-	return receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
+	receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 		return gen.RunScheduleNow(ctx, db, gen.RunScheduleNowParams{Name: name, Namespace: &c.namespace})
 	}))
+	c.checkReceipt(ctx, &receipt)
+	return receipt, err
 }

@@ -163,6 +163,8 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 //
 // Returning nil after a rollback fails the attempt. If the transaction is left open, the task stays RUNNING, so defer a rollback.
 // No separate [Task.Guard] call is needed, and the transaction can be terminated as described there.
+//
+// If the transaction also enqueues with Latest, do that first. The other order can deadlock with a producer of this task's key.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		t.currentRun().completed = true

@@ -50,6 +50,8 @@ type Receipt struct {
 	// PolicyDrift reports that a window key matched, but the requested policy differs from the task's. For a Replaced task, it
 	// reports that the requested sequence key was not applied.
 	PolicyDrift bool
+	// Warning is empty, unless the request got a key from its type's former template. The client logs each such text once.
+	Warning string
 	// Status and the following fields are zero if a window key matched a task that has been pruned.
 	Status    TaskStatus
 	Queue     string
@@ -63,11 +65,15 @@ type Receipt struct {
 func (r Receipt) Created() bool { return r.Disposition == Created }
 
 func receiptFrom(g gen.Receipt) Receipt {
-	return Receipt{
+	r := Receipt{
 		TaskID: value(g.TaskID), Disposition: g.Disposition, DuplicateMatch: g.DuplicateMatch, PolicyDrift: value(g.PolicyDrift),
 		Status: g.Status, Queue: value(g.Queue), Priority: value(g.Priority), RunAfter: value(g.RunAfter),
 		Attempt: value(g.Attempt), CreatedAt: value(g.CreatedAt),
 	}
+	if len(g.ErrorDetail) > 0 {
+		r.Warning = detailOf(string(g.ErrorDetail)).Warning
+	}
+	return r
 }
 
 func value[T any](p *T) (v T) {

@@ -38,4 +38,10 @@ comment on schema pgqueue is
 Administrators start with diagnose, queue_stats and the view task_view. Workers do the maintenance. Without one, reap_lost requeues a dead worker''s tasks, release_stale deletes leftover keys, and the procedure maintain_all does everything.
 Each function is documented: select obj_description(''pgqueue.enqueue''::regproc). Names that start with _ are internal; psql lists the others with \df pgqueue.[a-z]*';
 
+-- Repairs and template changes.
+alter type pgqueue._origin add attribute discarded_at timestamptz;
+
+comment on column pgqueue.receipt.error_detail is
+'Machine-readable details, as an object whose fields depend on error_code. For an accepted request it is null, or has the field warning.';
+
 {{ .functions }}

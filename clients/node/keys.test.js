@@ -69,6 +69,19 @@ test('TestTask takes strictKeys', async () => {
   assert.match((await task.run()).error.message, /^requests\[0\]: .*activeKey is undefined/);
 });
 
+test('a request that falls back to a former template is logged once', async () => {
+  await pool.query("select pgqueue.declare_task('moved', active_key_template => 'order:{$.id}', release => 1)");
+  await pool.query("select pgqueue.declare_task('moved', active_key_template => 'v2:{$.shop_id}:{$.id}', release => 2)");
+  const request = { taskName: 'moved', payload: { shop: 'eu', id: 1 } };
+  const spawn = (child, options) => withWorker(options, { parent: ({ steps }) => steps.spawn('s', [child]).then(() => null) }, () => perform('parent'));
+  for (const path of [paths.enqueue, paths.enqueueMany, spawn]) {
+    const logger = recorder();
+    await path(request, { logger });
+    await path(request, { logger });
+    assert.equal(logger.lines.filter(({ message }) => /from the former order:/.test(message)).length, 1);
+  }
+});
+
 test('key templates', async () => {
   await declareTask(pool, 'ship', { activeKeyTemplate: 'order:{$.shop}:{$.id}' });
   await declareTask(pool, 'hook', { windowKeyTemplate: '{$.shop}:{$.id}', windowLength: 60 });

@@ -51,8 +51,9 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 counts the lines that will not run, such as REUSED ones.
 
 With --replace-originals, the lines must come from pgqueue export --with-origin.
-One transaction discards their tasks and enqueues them. If any line would not
-run, nothing changes, and the exit code is 1.`
+One transaction replaces their tasks, as pgqueue copy does. If any line would
+not run, nothing changes, and the exit code is 1. The file is held in memory,
+and is limited to 250,000 tasks and 256 MiB.`
 
 // enqueueOptions holds the flags of pgqueue enqueue.
 type enqueueOptions struct {

@@ -102,7 +102,11 @@ func (b *lineEnqueuer) counts() string {
 
 func (b *lineEnqueuer) run(ctx context.Context, in io.Reader, failFast bool) error {
 	counted := &countingReader{Reader: in}
-	for record, err := range parse.Records(counted) {
+	records := parse.Records
+	if b.replace {
+		records = measuredRecords
+	}
+	for record, err := range records(counted) {
 		if errors.Is(err, parse.ErrFormat) {
 			return fmt.Errorf("%w; nothing was enqueued", err)
 		}
@@ -121,9 +125,9 @@ func (b *lineEnqueuer) run(ctx context.Context, in io.Reader, failFast bool) err
 		if rejected && failFast {
 			return nil
 		}
-		if record.Item > 0 {
-			// A JSON array is read in full before its first item is enqueued, so the number of bytes read does not measure progress. A
-			// total of 0 means that the total is unknown.
+		if record.Item > 0 || b.replace {
+			// The file has been read in full, so the number of bytes read does not measure progress. A total of 0 means that the total is
+			// unknown.
 			b.progress.setTotal(0)
 		}
 		b.progress.show(b.counts(), counted.bytes)
@@ -164,6 +168,9 @@ func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool,
 		if from.ID == (pgqueue.TaskID{}) {
 			return true, b.reject(errNoOrigin)
 		}
+		if err := r.Check(); err != nil {
+			return true, b.reject(err)
+		}
 		b.replacements = append(b.replacements, accepted)
 		return false, nil
 	}
@@ -201,8 +208,9 @@ func (b *lineEnqueuer) sendExported(ctx context.Context, r pgqueue.Request, from
 	if !from.RequestedAt.IsZero() {
 		from.RequestedAt = from.RequestedAt.Add(time.Duration(b.repeats[from.ID]) * time.Microsecond)
 		b.repeats[from.ID]++
-	} else if !r.Unique && !from.Window {
-		// An ordinary enqueue costs a third as much, and the origin matters only if that meets a window or has an outdated key.
+	} else if !r.Unique && !from.Window && r.SequenceKey == "" && r.FairnessKey == "" && len(r.ResourceKeys) == 0 {
+		// An ordinary enqueue costs a third as much, and for this line the origin matters only if that meets a window or has an outdated
+		// active key.
 		receipt, err := enqueue(ctx, b.client, r, nil)
 		windowed := receipt.Disposition == pgqueue.Reused && receipt.DuplicateMatch != pgqueue.MatchActive
 		if !windowed && !bulk.IsRejection(err) {

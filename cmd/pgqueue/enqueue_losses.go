@@ -39,15 +39,14 @@ type losses struct {
 	first  [len(lossTexts)][]string
 	// began is when the first line created a task.
 	began time.Time
-	// latest has the originals of the LATEST lines, and runs is true if any of those will run.
+	// latest has the tasks that will run LATEST lines.
 	latest []pgqueue.TaskID
-	runs   bool
 }
 
 func (l *losses) add(number int, r pgqueue.Request, from origin, receipt pgqueue.Receipt) {
 	reused := receipt.Disposition == pgqueue.Reused
-	if from.Latest {
-		l.latest, l.runs = append(l.latest, from.ID), l.runs || !reused
+	if from.Latest && !reused {
+		l.latest = append(l.latest, receipt.TaskID)
 	}
 	if receipt.Created() && l.began.IsZero() {
 		l.began = receipt.CreatedAt
@@ -97,7 +96,7 @@ func (l *losses) warn(a *app, noun string) {
 }
 
 func (l *losses) warnOfOutdated(ctx context.Context, a *app, c *pgqueue.Client) error {
-	if !l.runs {
+	if len(l.latest) == 0 {
 		return nil
 	}
 	outdated, err := bulk.Outdated(ctx, c, l.latest)

@@ -24,7 +24,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "copy at the end of its sequence",
-		Edits: []Edit{{"_replace_original", "v_entry.key = pgqueue._sequence_id(v_sequence_key)", "false"}},
+		Edits: []Edit{{"_kept_positions", "e on e.key = s.key", "e on false"}},
 		Tests: "TestQ14_",
 	},
 	{
@@ -34,7 +34,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "import that passes the window of a copied task",
-		Edits: []Edit{{"_prepare_imports", "and not v_original.continued", ""}},
+		Edits: []Edit{{"_resolve_import", "and not v_original.continued", ""}},
 		Tests: "TestQ51_",
 	},
 	{

@@ -232,8 +232,11 @@ func TestQ51_ImportRepeatsNoWork(t *testing.T) {
 		"a line that fails keeps its original": func(q importEnv) {
 			id := q.send(1, `, "sequence_key": "s"`).ID
 			lines := corrected(q.run("", "export"))
-			q.says(1, "item 2: uniqueness_required", lines+strings.Replace(lines, `"id":"a:1",`, "", 1), replaceLines)
-			q.says(1, "item 2: it would not run, because an earlier item has its key; 1 more", lines+lines+lines, replaceLines)
+			q.says(1, "line 3: uniqueness_required", lines+"\n"+strings.Replace(lines, `"id":"a:1",`, "", 1), replaceLines)
+			q.says(1, "line 3: it would not run, because an earlier item has its key; 1 more would not run either: 4",
+				"\n"+lines+lines+lines, replaceLines)
+			q.says(1, "item 2: it would not run", "["+lines+","+lines+"]", replaceLines)
+			WantInOutput(q.t, q.says(1, "nothing was changed", lines+strings.Replace(lines, "EUR", `\u0000`, 1), replaceLines), "line 2")
 			q.says(1, "its expiry has passed", strings.Replace(lines, "{", `{"expires_at":"2001-01-01T00:00:00Z",`, 1), replaceLines)
 			q.WantStatus(q.t, id, gen.TaskStatusReady)
 			q.run(strings.Replace(lines, `"priority":0`, `"priority":"7"`, 1), replaceLines)
@@ -266,11 +269,11 @@ func TestQ51_OriginalsAreReplacedTogether(t *testing.T) {
 	}
 	lines := corrected(q.run("", "export --with-origin"))
 	running := q.ClaimAllDue(t)[other]
-	q.says(1, "RUNNING", lines, replaceLines)
+	q.says(1, "line 4: invalid state: cannot replace task "+other.String()+", it is RUNNING", lines, replaceLines)
 	q.Complete(t, q.Pool, running)
 	q.wantRuns("")
 	lines = lines[:strings.LastIndex(strings.TrimSpace(lines), "\n")+1]
-	q.says(1, "would overtake it", strings.SplitAfter(lines, "\n")[0], replaceLines)
+	q.says(1, "would overtake it", strings.Repeat(strings.SplitAfter(lines, "\n")[0], 2), replaceLines)
 	q.run(lines, replaceLines+" --reason units")
 	WantInOutput(t, q.run("", "audit --json"), `"replace_originals"`, `"units"`)
 	q.says(1, "DISCARDED", lines, replaceLines)
@@ -288,8 +291,7 @@ func TestQ51_LinkedOriginalIsRefused(t *testing.T) {
 		"signals":     "select pgqueue.send_signal('go', task_id => (pgqueue.enqueue('send', namespace => $1)).task_id, namespace => $1)",
 		"a copy already": `select pgqueue.copy_task((pgqueue.enqueue('send', namespace => $1)).task_id, options => '{"task_name": "next"}',
 			namespace => $1)`,
-		"a failure task": `select pgqueue.declare_task('undo', namespace => $1),
-			pgqueue.declare_task('send', on_failure => 'undo', on_failure_discarded => true, namespace => $1), pgqueue.enqueue('send', namespace => $1)`,
+		"members": `select pgqueue.enqueue_many('[{"task_name": "next"}, {"task_name": "send", "after": [1]}]', namespace => $1)`,
 	} {
 		q := newImportEnv(t, cli, e, "")
 		Exec(t, q.Pool, sql, q.NS)

@@ -73,7 +73,9 @@ func TestQ14_RepairIsNoNewRequest(t *testing.T) {
 		},
 		"a newer payload stays, waiting or running": func(t *testing.T, q repairEnv) {
 			q.declareSend(t, latest)
-			old, newer := q.failedWith(t, version(1)), q.One(t, version(2))
+			old := q.failedWith(t, version(1))
+			q.Clock.Forward(t, time.Microsecond)
+			newer := q.One(t, version(2))
 			q.wantCopy(t, old, pgqueue.Reused)
 			WantInOutput(t, Show(q.WantDue(t, newer)[0].Payload), `"version":2`)
 			q.wantCopy(t, old, pgqueue.Reused)

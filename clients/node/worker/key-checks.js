@@ -46,8 +46,14 @@ export class KeyChecks {
     }
   }
 
-  /** @param {import('./api.js').Receipt} receipt */
-  receipt(receipt) {
+  /** Logs a warning that the database has returned in a receipt. @param {string | null | undefined} warning */
+  relay(warning) {
+    if (warning) warnOnce(this.log, warning, warning, {});
+  }
+
+  /** @param {import('./api.js').Receipt} receipt @param {{warning?: string} | null} detail */
+  receipt(receipt, detail) {
+    this.relay(detail?.warning);
     const task = this.#task;
     if (task?.id === receipt.taskId && receipt.disposition === 'REUSED' && receipt.duplicateMatch !== 'WINDOW') {
       warnOnce(this.log, `${task.name} own key`,

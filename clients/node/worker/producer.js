@@ -36,7 +36,7 @@ export async function enqueue(db, taskName, payload, { unique, strictKeys, logge
     ['taskName', 'text', asText('taskName', taskName)], ['payload', 'jsonb', payload], ...withTypes(options, ENQUEUE_OPTIONS),
   ]));
   if (r.error_code) throw rejection(r);
-  return checks.receipt(receipt(r));
+  return checks.receipt(receipt(r), r.error_detail);
 }
 
 /** @param {Queryable} db @param {readonly BatchRequest[]} requests @param {BatchOptions} [options] @returns {Promise<any[]>} */
@@ -47,7 +47,7 @@ export async function enqueueMany(db, requests, options) {
     ['items', 'jsonb', asJsonArray('requests', requests, (request) => asItem(request, checks, BATCH_ITEM))],
     ...withTypes(rest, { ...CALL_OPTIONS, continueOnConflict: 'boolean' }),
   ]);
-  return rows.map((r) => (r.error_code ? rejection(r) : checks.receipt(receipt(r))));
+  return rows.map((r) => (r.error_code ? rejection(r) : checks.receipt(receipt(r), r.error_detail)));
 }
 
 /** Encodes a request as an item of enqueue_many. @param {any} request @param {KeyChecks} checks */

@@ -138,7 +138,10 @@ export class Steps {
     const enqueue = async () => {
       const items = asJsonArray('requests', requests, (request) => asItem(request, this.#host.checks)).text;
       const args = { name: asStepName('name', name, MAX_CHILDREN_NAME), items };
-      return (await this.#host.store.call('spawn_children', args, 'jsonb_agg(task_id order by ordinal) as ids')).ids ?? [];
+      const { ids, warnings } = await this.#host.store.call('spawn_children', args,
+        "jsonb_agg(task_id order by ordinal) as ids, jsonb_agg(distinct error_detail ->> 'warning') as warnings");
+      for (const warning of warnings ?? []) this.#host.checks.relay(warning);
+      return ids ?? [];
     };
     // Only after a rejected request is it certain that no child runs beside the handler's fallback.
     const spawned = this.#step('CHILDREN', name, enqueue, undefined, (fail) => enqueue().catch((error) => {

@@ -65,6 +65,18 @@ class Mistakes(Queue):
                     [line] = logs.output
                     self.assertRegex(line, f"WARNING.*{name}.*{text}")
 
+    def test_a_former_template_is_reported_once(self):
+        for way in self.ways(True)[:3]:
+            name = uuid4().hex
+            for release, template in enumerate(["order:{$.id}", "v2:{$.shop_id}:{$.id}"], 1):
+                declare = "select pgqueue.declare_task(%s, active_key_template => %s, release => %s, namespace => %s)"
+                self.db.execute(declare, [name, template, release, self.namespace])
+            with self.subTest(way=way.__name__), self.assertLogs("pgqueue") as logs:
+                for _ in range(2):
+                    way(name, {"payload": {"shop": "eu", "id": 1}})
+            [line] = logs.output
+            self.assertRegex(line, f"WARNING.*{name}.*from the former order:")
+
     def test_a_tiny_window_is_only_a_warning(self):
         def declare(name, options):
             length = options["window_length"]

@@ -158,7 +158,7 @@ class MemoryStore:
     def _spawn_children(self, name: str, items: str) -> Row:
         self.children[name] = [SpawnedChild(i.pop("task_name"), i.pop("payload", None), i) for i in loads(items)]
         self.steps[name] = {"kind": "CHILDREN", "state": "DONE", "result": [c.id for c in self.children[name]]}
-        return Row(ids=dumps(self.steps[name]["result"]))
+        return Row(ids=dumps(self.steps[name]["result"]), warnings="[]")
 
     def _await_children(self, name: str, children: str, until: str, timeout: str) -> Row:
         def decide(late: bool) -> dict[str, Any] | None:

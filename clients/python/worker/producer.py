@@ -10,6 +10,7 @@ from .arguments import as_step_name, as_text
 from .child import Status
 from .errors import BY_CODE, QueueError, UnknownTaskError
 from .key_checks import KeyChecks, none_keys
+from .notices import relay_once
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
 from .times import Duration, from_epoch
@@ -141,6 +142,8 @@ def rejection(row: dict[str, Any]) -> QueueError:
 
 
 def receipt(row: dict[str, Any]) -> Receipt:
+    if warning := (row.get("error_detail") or {}).get("warning"):
+        relay_once(warning)
     for name in "run_after", "created_at":
         row[name] = None if row[name] is None else from_epoch(row[name])
     return Receipt(**{field.name: row[field.name] for field in fields(Receipt)})

@@ -27,6 +27,7 @@ from .errors import (
     sqlstate,
 )
 from .key_checks import KeyChecks
+from .notices import relay_once
 from .outcome import UnstorableResult
 from .request import Request, as_items
 from .times import Duration, to_seconds
@@ -38,6 +39,8 @@ if TYPE_CHECKING:
 log = logging.getLogger("pgqueue")
 GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # new in Python 3.11
 MAX_STEPS = 1000  # the database's limit, checked before a step has any effect
+SPAWNED = """json_agg(task_id order by ordinal)::text as ids,
+    json_agg(distinct error_detail ->> 'warning')::text as warnings"""
 MAX_CHILDREN_NAME = 175  # bytes, which leaves room for the names of the waits
 WAIT_COLUMNS = "to_jsonb(r)::text as wait, extract(epoch from delay) as delay"
 MAX_REFUSALS = 1000  # calls after the end of a run, before the handler counts as being in an endless loop
@@ -111,12 +114,14 @@ class Steps:
             items = as_items(requests, KeyChecks(self._task._caller.strict_keys))
             args: dict[str, object] = {"name": name, "items": as_json("requests", items)}
         try:
-            row = self._task._call("spawn_children", args, "json_agg(task_id order by ordinal)::text as ids")
+            row = self._task._call("spawn_children", args, SPAWNED)
         except BaseException as error:
             # The handler may run a fallback only if it is certain that there are no children.
             rejected = is_bad_value(error) or "PQ001" <= sqlstate(error) <= "PQ007"
             with self._recording(name) if rejected else self._halting():
                 raise
+        for warning in filter(None, loads(row.warnings) or []):
+            relay_once(warning)
         return Children(self, name, loads(row.ids) or [])
 
     @contextmanager

@@ -1,7 +1,7 @@
 -- Enqueues a batch of requests and returns their receipts in order. The results are the same as if the requests were enqueued one by one.
 -- p_wait: whether to wait for keys that other transactions have locked.
 -- p_continue: whether to return the errors of rejected requests in their receipts, instead of raising the first error.
--- p_window_keys: see _prepare_imports.
+-- p_ids: if given, the requests are resolved already, and these are their IDs from _batch_ids.
 --
 -- 1. _batch_duplicates fills in the receipts of the requests that match an existing task and need no write.
 -- 2. _take_batch_keys locks the keys of the remaining requests (see "Lock order" in README.md). Only this step waits for keys. Between
@@ -15,7 +15,7 @@
 -- skips the keys that other transactions have locked, and the requests that need those keys are rejected. If the second try fails too, each
 -- request is passed to _enqueue, which does not wait and rejects only the requests that have a conflict.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean,
-	p_window_keys text[] default null)
+	p_ids uuid[] default null)
 returns pgqueue.receipt[]
 language plpgsql
 volatile
@@ -32,7 +32,7 @@ declare
 	v_timeout_ms integer := 10;
 	v_short_timeout boolean; -- whether v_timeout_ms is in effect
 	v_resolved record;
-	v_ids uuid[];
+	v_ids alias for p_ids;
 	v_lock_keys uuid[];
 	v_windows uuid[];
 	v_sequenced boolean := false;
@@ -54,14 +54,15 @@ declare
 	v_now timestamptz;
 	v_context text;
 begin
-	v_resolved := pgqueue._resolve_all(p_namespace, p_requests);
+	if p_ids is null then
+		v_resolved := pgqueue._resolve_all(p_namespace, p_requests);
+		v_ids := pgqueue._batch_ids(cardinality(p_requests));
+	else
+		select p_requests as requests, array(select r.lock_key from unnest(p_requests) r) as lock_keys, false as plain into v_resolved;
+	end if;
 	p_requests := v_resolved.requests;
 	v_lock_keys := v_resolved.lock_keys;
-	v_ids := pgqueue._batch_ids(cardinality(p_requests));
 	if not v_resolved.plain then
-		if p_window_keys is not null then
-			p_requests := pgqueue._with_window_keys(p_namespace, p_requests, p_window_keys);
-		end if;
 		select case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
 			case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
 			count(i.sequence_key) > 0, count(i.own_spellings) > 0
@@ -71,14 +72,19 @@ begin
 			from (select unnest(p_requests)) u (r)
 			offset 0
 		) i;
+		if v_error_receipts is not null then
+			if exists (select from unnest(v_error_receipts) e where e.error_detail ? 'warning') then
+				return pgqueue._batch_with_warnings(p_namespace, p_requests, p_wait, p_continue, v_ids);
+			-- v_error_receipts has the errors of the requests that failed validation. Unless p_continue is set, the batch must raise the
+			-- error of its first rejected request. Without window keys, raise the first validation error now. With window keys it is too
+			-- soon, because an earlier request may still be rejected for a conflict on its window key.
+			elsif v_windows is null and not p_continue then
+				perform pgqueue._raise_item(v_error_receipts);
+			end if;
+		end if;
 	end if;
 	v_resolved := null; -- frees a copy of the requests
-	-- v_error_receipts has the errors of the requests that failed validation. Unless p_continue is set, the batch must raise the error of
-	-- its first rejected request. Without window keys, raise the first validation error now. With window keys it is too soon, because an
-	-- earlier request may still be rejected for a conflict on its window key.
-	if v_error_receipts is not null and v_windows is null and not p_continue then
-		perform pgqueue._raise_item(v_error_receipts);
-	elsif v_fixed_snapshot then
+	if v_fixed_snapshot then
 		-- If any request has a window key or on_duplicate = 'LATEST', create no tasks in bulk, and pass every request to _enqueue (step 4
 		-- in the header). Creating tasks in bulk first could give wrong results in two ways. First, _enqueue could find that an earlier
 		-- request's key is already held by the task of a later request. Second, the bulk code would not notice that another transaction has

@@ -8,7 +8,7 @@ as $$
 begin
 	return array(
 		select row(o.id, o.latest, o.requested_at + interval '1 microsecond' * (row_number() over same_task - 1),
-			o.on_duplicate)::pgqueue._origin
+			o.on_duplicate, o.discarded_at)::pgqueue._origin
 		from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
 		cross join lateral jsonb_populate_record(null::pgqueue._origin, coalesce(nullif(i.item -> 'origin', 'null'), '{}')) o
 		window same_task as (partition by o.id order by i.ordinal)

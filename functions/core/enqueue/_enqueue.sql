@@ -50,7 +50,10 @@ begin
 	elsif r.group_id is not null then
 		return pgqueue._enqueue_into_group(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 	end if;
-	if (r.refusal).error_code is not null then
+	if r.refusal is distinct from null then
+		if (r.refusal).error_code is null then
+			return pgqueue._enqueue_with_warning(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+		end if;
 		return r.refusal;
 	elsif r.window_hash is not null or r.own_spellings is not null then
 		if r.own_spellings is not null then

@@ -8,6 +8,7 @@
 -- - With a delay of zero in place of none, or the reverse. Up to schema 41, Go and the CLI sent none for zero. They still do where that
 --   would change a fingerprint for nothing: if they pass a window key without LATEST. They cannot see a key that the type declares.
 -- - With its active key in each other spelling (see core/spelling/README.md).
+-- - If the type takes its active key from the payload, with that of each declared or former template or selector, and with none.
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
 returns boolean
@@ -20,6 +21,7 @@ declare
 	v_given pgqueue._request;
 	v_delay interval;
 	v_key text;
+	v_keys text[];
 	v_stored text[];
 	v_metadata jsonb;
 	v_fields text;
@@ -36,6 +38,9 @@ begin
 			r.metadata := pgqueue._without_trace(r.metadata, null);
 		end if;
 	end if;
+	v_keys := array_prepend(r.active_key, pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) || array(
+		select unnest(array_append(pgqueue._payload_keys(s.template, s.selector, r.payload), null))
+		from pgqueue._key_sources(y, 'active_key') s);
 	v_given := r;
 	foreach v_delay in array case when r.run_after is null and coalesce(r.delay, interval '0') = interval '0'
 				and (r.on_duplicate = 'LATEST' or num_nonnulls(y.window_selector, y.window_key_template) > 0)
@@ -48,7 +53,7 @@ begin
 				r.resource_keys := v_stored;
 			end if;
 		end if;
-		foreach v_key in array array_prepend(r.active_key, pgqueue._payload_spellings(y, 'active_key', r.active_key, r.payload)) loop
+		foreach v_key in array v_keys loop
 			r.active_key := v_key;
 			if pgqueue._fingerprint(r) = p_fingerprint then
 				return true;

@@ -5,10 +5,17 @@
 create or replace function pgqueue._mark_dependencies(p_items jsonb)
 returns jsonb
 language plpgsql
-immutable
+stable
 parallel safe
 as $$
+declare
+	-- Count with jsonb_path_query_array, because the time of jsonb_path_query is quadratic in the number of results.
+	v_named constant jsonb := jsonb_path_query_array(p_items, '$[*].after[*] ? (@ != null)');
+	v_error constant text := pgqueue._batch_size_error('references in after', jsonb_array_length(v_named));
 begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
 	perform pgqueue._raise(pgqueue._error_receipt('22023',
 		format('item %s: after has %s, it must name earlier items by their numbers, from 1 to %s', i.ordinal, a, i.ordinal - 1)))
 	from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
@@ -16,7 +23,7 @@ begin
 	where case when jsonb_typeof(a) = 'number' then a::numeric % 1 <> 0 or a::numeric not between 1 and i.ordinal - 1 else true end;
 	return (
 		with named as materialized (
-			select distinct a::bigint as ordinal from jsonb_array_elements(jsonb_path_query_array(p_items, '$[*].after[*] ? (@ != null)')) a
+			select distinct a::bigint as ordinal from jsonb_array_elements(v_named) a
 		)
 		select jsonb_agg(i.item
 			|| case when i.item -> 'after' not in ('null', '[]')

@@ -39,6 +39,7 @@ values
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('upgrade', 'DATABASE', null),
 	('indexes', 'DATABASE', null),
+	('notify_trigger', 'DATABASE', null),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
 	('replication', 'DATABASE', (
 		select 'No publication or subscription is known to break the queue.'

@@ -20,8 +20,9 @@ begin
 			and l.pid not in (select v.pid from pg_stat_progress_vacuum v union all select a.pid from pg_stat_progress_analyze a));
 	return query
 	select 'indexes', 'WARNING'::pgqueue.severity, null::text,
-		format('Index pgqueue.%I is invalid: queries cannot use it, but writes may still update it.', c.relname),
+		format('Index %s.%I is invalid: queries cannot use it, but writes may still update it.', c.relnamespace::regnamespace, c.relname),
 		case
+			when t.oid is not null then format('As a superuser: `drop index concurrently pg_toast.%I`', c.relname)
 			when exists (
 				select from pg_proc p
 				where p.pronamespace = c.relnamespace and p.proname ~ '^_after_'
@@ -32,8 +33,9 @@ begin
 		end
 	from pg_index i
 	join pg_class c on c.oid = i.indexrelid
-	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'i' and not i.indisvalid and i.indrelid <> all (v_busy)
-		and not pgqueue._catalog_row_changed(i.xmax)
+	left join pg_class t on t.reltoastrelid = i.indrelid -- the table, if this is an index of its TOAST table
+	where coalesce(t.relnamespace, c.relnamespace) = 'pgqueue'::regnamespace and c.relkind = 'i' and not i.indisvalid
+		and not array[i.indrelid, t.oid] && v_busy and not pgqueue._catalog_row_changed(i.xmax)
 	order by c.relname;
 end
 $$;

@@ -1,5 +1,6 @@
 -- Returns the first kind of key, such as 'active key', that a task took from its payload and that p_payload would change, or null if there
 -- is none. p_request: the task, as _task_requests returns it. A key that the producer passed is taken not to depend on the payload.
+-- A former template counts if it gives the task's active key, or if the declared one gives the task no window key.
 create or replace function pgqueue._changed_key(p_request jsonb, p_type pgqueue.task_type, p_payload jsonb)
 returns text
 language plpgsql
@@ -16,16 +17,15 @@ begin
 		select min(c.kind)
 		from (
 			select s.kind
-			from (values ('active key', case when p_request ? 'active_key' then y.active_selector end), ('window key', y.window_selector))
-				s (kind, selector)
-			where s.selector is not null and (pgqueue._declared_key(y.name, s.kind, s.selector, v_old, null)).key
-				is distinct from (pgqueue._declared_key(y.name, s.kind, s.selector, p_payload, null)).key
-			union all
-			select s.kind
-			from (values ('active key', case when p_request ? 'active_key' then y.active_key_template end),
-				('window key', y.window_key_template)) s (kind, pattern)
-			where s.pattern is not null and (pgqueue._template_key(y.name, s.kind, s.pattern, v_old, null)).key
-				is distinct from (pgqueue._template_key(y.name, s.kind, s.pattern, p_payload, null)).key
+			from (
+				values ('active key', 'active_key', y.active_key_template, y.active_selector),
+					('window key', 'window_key', y.window_key_template, y.window_selector)
+			) s (kind, what, pattern, selector)
+			cross join lateral pgqueue._key_sources(y, s.what) k
+			cross join lateral pgqueue._payload_keys(k.template, k.selector, v_old) o (keys)
+			where o.keys[1] is distinct from (pgqueue._payload_keys(k.template, k.selector, p_payload))[1] and case
+				when s.what = 'active_key' then p_request ? s.what and (k.declared or p_request ->> s.what = any (o.keys))
+				else k.declared or (pgqueue._payload_keys(s.pattern, s.selector, v_old))[1] is null end
 			union all
 			select t.kind
 			from (

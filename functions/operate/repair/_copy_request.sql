@@ -2,8 +2,8 @@
 -- already have expired. It reads only what _resolve does.
 -- p_original: the task, as _task_requests returns it. p_type, p_new_type: its type and the copy's.
 -- p_payload, p_patch, p_merge, p_options: the arguments of copy_task, which have passed _check_copy_arguments.
--- If the original or the copy's type is LATEST, and p_options has no on_duplicate, the request has the original's time in requested_at.
--- Its on_duplicate is still the type's.
+-- If the original or the copy's type is LATEST, and p_options has no on_duplicate, the request's requested_at is just after the
+-- original's. Its on_duplicate is still the type's.
 create or replace function pgqueue._copy_request(
 	p_namespace text, p_task_id uuid, p_original jsonb, p_type pgqueue.task_type, p_new_type pgqueue.task_type,
 	p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz)
@@ -15,7 +15,7 @@ declare
 	v_item jsonb := p_original;
 	v_old constant jsonb := v_item -> 'payload';
 	v_edit record;
-	v_costs jsonb;
+	v_correction record;
 	y alias for p_type;
 	r pgqueue._request;
 begin
@@ -30,24 +30,14 @@ begin
 	v_item := v_item - array[
 		'on_duplicate', -- or the copy of a follower would overwrite its original
 		case when num_nonnulls(y.active_selector, y.active_key_template) > 0 then 'active_key' end,
-		case when y.fairness_key is not null and array[v_item ->> 'fairness_key'] = pgqueue._template_keys(y.fairness_key, v_old)
-			then 'fairness_key' end,
-		case when y.sequence_key is not null and array[v_item ->> 'sequence_key'] = pgqueue._template_keys(y.sequence_key, v_old)
-			then 'sequence_key' end,
 		case when p_options ? 'delay' then 'run_after' end,
 		case when p_options ? 'expires_after' then 'expires_at' end,
 		case when p_options ? 'expires_at' then 'expires_after' end];
-	if y.resource_keys is not null then
-		v_item := v_item || jsonb_build_object('resource_keys', nullif((v_item -> 'resource_keys')
-			- array(select k from unnest(y.resource_keys) t cross join lateral unnest(pgqueue._template_keys(t, v_old)) k), '[]'));
+	v_correction := pgqueue._on_corrected(v_item, v_old, y);
+	if (p_options ? 'resource_costs') is not true then
+		p_new_type.resource_costs := nullif(coalesce(p_new_type.resource_costs, '{}') || v_correction.costs, '{}');
 	end if;
-	if v_item ? 'resource_costs' and (p_options ? 'resource_costs') is not true then
-		-- The inherited costs are passed as defaults, which may name keys that the copy does not have.
-		v_costs := pgqueue._copied_costs(v_item -> 'resource_costs', v_old, y);
-		p_new_type.resource_costs := coalesce(p_new_type.resource_costs, '{}') || coalesce(v_costs, '{}');
-		v_item := v_item - 'resource_costs';
-	end if;
-	v_item := v_item || coalesce(p_options, '{}') || jsonb_build_object('payload', v_edit.payload, 'ordinal', 1);
+	v_item := v_item || v_correction.changes || coalesce(p_options, '{}') || jsonb_build_object('payload', v_edit.payload, 'ordinal', 1);
 	-- A key that the type requires of its producers is not required of a copy, which has no window key and may predate the declaration.
 	if num_nonnulls(v_item ->> 'window_key', p_new_type.window_selector, p_new_type.window_key_template) = 0 then
 		p_new_type.window_required := false;
@@ -62,7 +52,7 @@ begin
 	r := pgqueue._resolve(p_namespace, r, p_new_type);
 	if r.lock_key is not null and p_options ->> 'on_duplicate' is null
 			and (r.on_duplicate = 'LATEST' or p_original -> 'origin' ? 'latest') then
-		r.requested_at := (p_original #>> '{origin,requested_at}')::timestamptz;
+		r.requested_at := (p_original #>> '{origin,requested_at}')::timestamptz + {{ template "lead of a correction" }};
 	end if;
 	if (r.refusal).error_code is null and r.expires_at <= p_now then
 		r.refusal := pgqueue._error_receipt('PQ009',

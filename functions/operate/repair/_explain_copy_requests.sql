@@ -1,5 +1,5 @@
 -- Returns the columns of explain_copies that depend on the arguments of copy_task, once for each task. It takes no locks.
--- It follows the rules of _replace_original and _enqueue for keys, and TestRepairModel compares it with them.
+-- It follows the rules of copy_task and _enqueue for keys, and TestRepairModel compares it with them.
 create or replace function pgqueue._explain_copy_requests(
 	p_namespace text, p_task_ids uuid[], p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz,
 	out task_id uuid, out refusal text, out sequence_key text, out key_hashes uuid[], out holder_ids uuid[])

@@ -1,9 +1,8 @@
 -- Tells how copies would meet the other pending tasks that have their active keys. It takes no locks: _supersede decides later, under the
 -- key's lock. The arrays have an element for each original, and the result a row.
 -- p_latest: whether its copy is LATEST. p_times: the copy's requested_at, or null if it is to displace any payload.
--- p_correct: whether a copy displaces the payload of its READY original or of an earlier copy of that. In either case, it follows an
--- earlier copy that is running.
--- requested_at: the time to give the copy. It is just after that of such a payload, or of an original that is a follower.
+-- p_correct: whether a copy displaces the payload of an earlier copy of its original. In any case, it follows one that is running.
+-- requested_at: the time to give the copy. It is just after that of such a payload.
 -- holder_ids: the tasks that must end before the copy can replace its original, which are those ranked before any older payload.
 -- target_id: the READY task whose payload the copy would replace.
 create or replace function pgqueue._meet_holders(
@@ -24,8 +23,7 @@ begin
 		limit 1
 	) l on true
 	left join lateral (
-		select o.status = 'READY' as ready,
-			o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') and o.lock_key = r.lock_key as follows
+		select o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') and o.lock_key = r.lock_key as follows
 		from pgqueue.task_live o
 		where o.namespace = p_namespace and o.id = r.id
 		limit 1
@@ -45,10 +43,7 @@ begin
 			limit 1)
 		limit 1
 	) e on true
-	cross join lateral (
-		select greatest(r.requested_at, interval '1 microsecond'
-			+ coalesce(e.requested_at, case when t.ready and p_correct or t.follows then r.requested_at end)) as requested_at
-	) n
+	cross join lateral (select greatest(r.requested_at, e.requested_at + {{ template "lead of a correction" }})) n (requested_at)
 	cross join lateral (
 		-- The copy of a failure task must be a task of its own, which takes over the record.
 		select array_agg(b.id order by b.ordinal) as ids, array_agg(s.status = 'READY' order by b.ordinal) as ready,

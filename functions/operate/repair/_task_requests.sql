@@ -1,6 +1,7 @@
 -- Returns, for each task, its ID and a JSON request in the format of enqueue_many that would enqueue the task again. The rows are in input
 -- order, and unknown IDs are skipped. A request has run_after only if the task has never been claimed and is due after p_now.
--- Its origin has requested_at for any task, and latest only if the task itself shows that its request was LATEST.
+-- Its origin has requested_at for any task, and latest only if the task itself shows that its request was LATEST. It has
+-- discarded_at if a discard could no longer change the task, which lets replace_originals tell that none has come after the export.
 create or replace function pgqueue._task_requests(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns setof pgqueue.exported_task
 language plpgsql
@@ -22,6 +23,7 @@ begin
 			'expires_at', t.expires_at,
 			'on_duplicate', case when t.follows then 'LATEST' end,
 			'origin', jsonb_build_object('id', t.id, 'requested_at', t.payload_time,
+				'discarded_at', case when t.status = 'DISCARDED' and e.halts is not true then t.finished_at end,
 				'latest', case when t.follows or t.requested_at is not null then true end)))
 		-- The payload and metadata are added after jsonb_strip_nulls, which would also remove the nulls inside them.
 		|| jsonb_build_object('payload', t.payload)
@@ -30,12 +32,13 @@ begin
 	cross join lateral (
 		select o.id, o.name, o.queue, o.priority, o.max_attempts, o.status, o.lease_number, o.run_after, o.scheduled_at, o.active_key,
 			o.lock_key, o.resource_keys, o.fairness_key, o.sequence_key, o.policy, o.expires_at, o.payload, o.metadata, o.requested_at,
-			o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') as follows,
+			o.finished_at, o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') as follows,
 			{{ template "payload time" "o" }} as payload_time
 		from pgqueue.task o
 		where o.namespace = p_namespace and o.id = i.id
 		limit 1
 	) t
+	left join lateral {{ template "entry of" "i.id" }} e on true
 	order by i.ordinal;
 end
 $$;

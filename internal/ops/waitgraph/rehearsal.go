@@ -10,7 +10,7 @@ import (
 )
 
 // Rehearsal plays retries and replacements in memory, one call after another, to find those that a sequence refuses and the tasks that
-// move ahead. It follows the SQL functions _revive and _replace_original, and TestRepairModel compares it with them. A nil Rehearsal
+// move ahead. It follows the SQL functions _revive and _enqueue_copies, and TestRepairModel compares it with them. A nil Rehearsal
 // refuses and moves nothing.
 type Rehearsal struct {
 	graph     *Graph
