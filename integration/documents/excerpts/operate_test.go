@@ -4,6 +4,7 @@ package excerpts_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"testing"
 
@@ -43,6 +44,29 @@ func TestRepairs(t *testing.T) {
 		}
 		wantRows(t, pool, "select queue from pgqueue.task_view", "(mail)")
 		return err
+	})
+}
+
+func TestCancelByKey(t *testing.T) {
+	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, client *pgqueue.Client) error {
+		const send = "select pgqueue.enqueue('send_reminder', active_key => 'order:43', on_duplicate => 'LATEST');"
+		_, err := pool.Exec(ctx, send+"select pgqueue.claim(pgqueue.open_lease('w'));"+send)
+		must(t, err)
+		filter := pgqueue.TaskFilter{TaskName: "send_reminder", ActiveKey: "order:43"}
+		filter.Statuses = []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Running}
+		var page pgqueue.TaskPage
+		for more := true; more; more = page.NextID != nil {
+			if page, err = client.FindTasks(ctx, filter, 100, page.NextID); err != nil {
+				return err
+			}
+			for _, id := range page.TaskIDs {
+				if _, err := client.Cancel(ctx, id); err != nil && !errors.Is(err, pgqueue.ErrInvalidState) {
+					return err
+				}
+			}
+		}
+		wantRows(t, pool, "select count(*) from pgqueue.task_view where cancel_requested_at is not null", "(2)")
+		return nil
 	})
 }
 
