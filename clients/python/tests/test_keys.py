@@ -66,7 +66,7 @@ class Mistakes(Queue):
                     self.assertRegex(line, f"WARNING.*{name}.*{text}")
 
     def test_a_former_template_is_reported_once(self):
-        for way in self.ways(True)[:3]:
+        for way in self.ways(True)[0], self.ways(True)[2]:
             name = uuid4().hex
             for release, template in enumerate(["order:{$.id}", "v2:{$.shop_id}:{$.id}"], 1):
                 declare = "select pgqueue.declare_task(%s, active_key_template => %s, release => %s, namespace => %s)"

@@ -2,7 +2,7 @@
 create or replace function pgqueue._raise_warning(p_detail jsonb, p_duplicate boolean)
 returns void
 language plpgsql
-stable
+immutable
 as $$
 begin
 	if p_duplicate then
