@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager
 from importlib import import_module
 from typing import Any
 
-from . import django_guards
-from .django_reuse import lend_from_pools
-from .loans import check_free
+from .patches import django_guards
+from .patches.django_reuse import lend_from_pools
+from .patches.loans import check_free
 
 log = logging.getLogger("pgqueue")
 HAS_WRITTEN = """select exists (select from pg_catalog.pg_locks where pid = pg_backend_pid() and locktype = 'relation'

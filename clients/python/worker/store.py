@@ -16,7 +16,7 @@ from .database import Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
-from .loans import Loan, check_free, has_ended, lend
+from .patches.loans import Loan, check_free, has_ended, lend
 from .outcome import UnstorableResult, outcome
 from .times import interval
 

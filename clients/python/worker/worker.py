@@ -22,7 +22,7 @@ from .cleanup import close_connections, isolate_task
 from .config import Config
 from .connection import Connection
 from .database import Database
-from .django_guards import guarding
+from .patches.django_guards import guarding
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
 from .heartbeats import Heartbeats

@@ -13,7 +13,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from dataclasses import dataclass
-from functools import partial
 from time import monotonic
 from typing import Any
 
@@ -21,9 +20,9 @@ from django.db import connections
 
 from ..cleanup import own_connections
 from ..database import Database
-from ..django_reuse import is_alive, reset, session_settings
-from ..expiring import connection_factory
-from ..loans import has_ended, lend
+from ..patches.django_reuse import connect_through, is_alive, reset, session_settings, skip_backoff
+from ..patches.expiring import connection_factory
+from ..patches.loans import has_ended, lend
 
 log = logging.getLogger("pgqueue")
 
@@ -59,9 +58,9 @@ class Sessions:
         """Makes this thread's connections get their sessions here, once they need one."""
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
-                connection.get_new_connection = partial(self._from_pool, connection, connection.get_new_connection)
+                connect_through(connection, self._from_pool)
             else:
-                connection.get_new_connection = partial(self._take, connection, connection.get_new_connection)
+                connect_through(connection, self._take)
 
     def release(self) -> None:
         """Closes this thread's connections, and keeps the sessions that can be reused."""
@@ -123,8 +122,7 @@ class Sessions:
 
     def _from_pool(self, connection: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
         pool = connection.pool
-        if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
-            pool._check = partial(check_without_backoff, pool)
+        skip_backoff(pool)
         for _ in range(pool.max_size):
             if is_alive(self._db, session := connect(params)):
                 return session
@@ -135,12 +133,3 @@ class Sessions:
 
 def is_reusable(connection: Any) -> bool:
     return connection.vendor == "postgresql" and bool(connection.pool or connection.settings_dict["CONN_MAX_AGE"] != 0)
-
-
-def check_without_backoff(pool: Any, session: Any) -> None:
-    """The pool pauses twice as long after each dead session, so after a restart it would time out. Drop all at once."""
-    try:
-        pool.check_connection(session)
-    except Exception:
-        pool.check()
-        raise

@@ -16,9 +16,9 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
-from .database import Database
+from ..database import Database
 from .django_reuse import unpooled
-from .drivers import ABORTED
+from ..drivers import ABORTED
 
 _workers: list[Database] = []
 _lock = threading.Lock()

@@ -12,7 +12,7 @@ from functools import cache
 from importlib import import_module
 from typing import Any, NoReturn
 
-from ..drivers import ACTIVE
+from ...drivers import ACTIVE
 
 
 class Busy(RuntimeError):

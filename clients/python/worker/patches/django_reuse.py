@@ -4,11 +4,12 @@ import logging
 import os
 import threading
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
-from .connection import RESET
-from .database import Database
-from .drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
+from ..connection import RESET
+from ..database import Database
+from ..drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
 from .loans import has_ended, lend, unwrap
 from .loans.twin import discard
 
@@ -111,6 +112,25 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
         return connect(self, conn_params)
 
     return get_new_connection
+
+
+def connect_through(connection: Any, connect: Callable[[Any, Callable[[Any], Any], dict[str, Any]], Any]) -> None:
+    """Gets one connection's sessions from connect, which receives it, its engine's method and the parameters."""
+    connection.get_new_connection = partial(connect, connection, connection.get_new_connection)
+
+
+def skip_backoff(pool: Any) -> None:
+    if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
+        pool._check = partial(check_without_backoff, pool)
+
+
+def check_without_backoff(pool: Any, session: Any) -> None:
+    """The pool pauses twice as long after each dead session, so after a restart it would time out. Drop all at once."""
+    try:
+        pool.check_connection(session)
+    except Exception:
+        pool.check()
+        raise
 
 
 def unpooled(connection: Any) -> Any:
