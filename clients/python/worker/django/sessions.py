@@ -10,7 +10,7 @@ import math
 import os
 import threading
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from dataclasses import dataclass
 from time import monotonic
@@ -20,9 +20,10 @@ from django.db import connections
 
 from ..cleanup import own_connections
 from ..database import Database
-from ..patches.django_reuse import connect_through, is_alive, reset, session_settings, skip_backoff
+from ..patches.django_reuse import connect_through, connects_as_django, is_alive, reset, session_settings, skip_backoff
 from ..patches.expiring import connection_factory
 from ..patches.loans import has_ended, lend
+from ..task_connections import TaskConnections
 
 log = logging.getLogger("pgqueue")
 
@@ -47,7 +48,8 @@ class Sessions:
     def scope(self) -> Iterator[None]:
         self.attach()
         try:
-            yield
+            with TaskConnections(self.attach, self.release).scope():
+                yield
         finally:
             self.release()
 
@@ -59,12 +61,12 @@ class Sessions:
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
                 connect_through(connection, self._from_pool)
-            else:
+            elif connects_as_django(connection):  # a reset would undo what another engine does there
                 connect_through(connection, self._take)
 
-    def release(self) -> None:
-        """Closes this thread's connections, and keeps the sessions that can be reused."""
-        for connection in connections.all(initialized_only=True):
+    def release(self, found: Iterable[Any] | None = None) -> None:
+        """Closes these connections or this thread's, and keeps the sessions that can be reused."""
+        for connection in connections.all(initialized_only=True) if found is None else found:
             try:
                 self._keep(connection)
                 connection.close()

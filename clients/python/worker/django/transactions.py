@@ -17,9 +17,9 @@ from ..database import Database
 from ..drivers import Cursor
 from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
+from ..loop import in_thread, result_of
 from ..patches.django_commit import check_intact, checked_commit
 from ..patches.loans import check_free
-from ..loop import in_thread, result_of
 from ..store import COMPLETION_UNDONE, SETUP, DatabaseStore, Recorded
 from ..times import interval
 from ..values import loads

@@ -16,9 +16,10 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
+from ..connection import ROLLED_BACK
 from ..database import Database
-from .django_reuse import unpooled
 from ..drivers import ABORTED
+from .django_reuse import unpooled
 
 _workers: list[Database] = []
 _lock = threading.Lock()
@@ -114,12 +115,14 @@ def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> N
     def __exit__(self: Any, exc_type: object, exc_value: object, traceback: object) -> None:
         connection = transaction.get_connection(self.using)
         if not _workers or is_block_of(self, connection):
-            lost = has_failed_in_a_generator(connection)
+            lost = None if exc_type else unnoticed_failure(connection)
+            if lost and not connection.savepoint_ids:
+                connection.needs_rollback = True  # so that no on_commit callback runs
             leave(self, exc_type, exc_value, traceback)
             if not connection.in_atomic_block:
                 connection.pgqueue_closed_generator = False
-            if lost and exc_type is None:
-                raise refusal("the transaction was rolled back after an error in a generator that was being closed")
+            if lost:
+                raise refusal(lost)
         elif is_block_of(self, own := thread_connection(connection.alias)) and not is_in_a_query(own):
             started, _thread.start = _thread.start, False  # the collector has come to this thread's own block
             try:
@@ -138,10 +141,17 @@ def is_block_of(block: Any, connection: Any) -> bool:
     return began_on is None or began_on() is connection or block in getattr(connection, "atomic_blocks", [block])
 
 
-def has_failed_in_a_generator(connection: Any) -> bool:
-    """Python ignores the errors of a generator that it closes, and atomic() would then roll back without one."""
-    session = getattr(connection, "pgqueue_closed_generator", False) and connection.connection
-    return bool(session and session.info.transaction_status == ABORTED)
+def unnoticed_failure(connection: Any) -> str | None:
+    """Describes an error after which atomic() would roll back without one.
+
+    Python ignores the errors of a generator that it closes, such as another task's iterator() on this connection.
+    """
+    in_generator = getattr(connection, "pgqueue_closed_generator", False)
+    commits = bool(_workers) and not (connection.needs_rollback or connection.savepoint_ids)
+    session = connection.vendor == "postgresql" and (in_generator or commits) and connection.connection
+    if not session or session.info.transaction_status != ABORTED:
+        return None
+    return ROLLED_BACK + (" in a generator that was being closed" if in_generator else "")
 
 
 def is_in_a_query(connection: Any) -> bool:

@@ -14,7 +14,6 @@ from .loans import has_ended, lend, unwrap
 from .loans.twin import discard
 
 log = logging.getLogger("pgqueue")
-DJANGO_BACKEND = "django.db.backends.postgresql.base"
 _lock = threading.RLock()  # the garbage collector can connect while it is held
 
 
@@ -55,14 +54,29 @@ def reset(db: Database, session: Any, settings: dict[str, str]) -> bool:
     return run(db, session, "; ".join(statements), list(settings.values()))
 
 
+def is_djangos(function: Any) -> bool:
+    """A decorator's function has the module of what it wraps, and the globals of the decorator."""
+    while getattr(function, "__globals__", None) is globals():  # from lending()
+        function = function.pgqueue_extends
+    modules = getattr(function, "__module__", None), getattr(function, "__globals__", {}).get("__name__")
+    return all(str(module).startswith("django.") for module in modules)
+
+
+def connects_as_django(connection: Any) -> bool:
+    """Whether only Django's code opens its sessions. PostGIS's does too, and sets up nothing in the server."""
+    owners = map(vars, [connection, *type(connection).__mro__])
+    return all(is_djangos(owner["get_new_connection"]) for owner in owners if "get_new_connection" in owner)
+
+
 class LendingPool:
     """Makes Django's pool lend its sessions and reset them while a worker runs, to any thread: tasks can start some."""
 
     def __init__(self, connection: Any, worker_db: Callable[[], Database | None]) -> None:
         pool, self._pid, self._worker_db = connection.pool, os.getpid(), worker_db
         self._get, self._put, self._settings = pool.getconn, pool.putconn, session_settings(connection)
-        configure = connection._configure_connection
-        self._configure = None if configure.__module__ == DJANGO_BACKEND else configure
+        configure = getattr(pool, "_configure", None) or connection._configure_connection
+        parts = [getattr(connection, name) for name in dir(connection) if name.startswith("_configure_")]
+        self._configure = None if all(map(is_djangos, [configure, *parts])) else configure
         pool.getconn, pool.putconn, pool.pgqueue_lends = self.getconn, self.putconn, True
 
     def getconn(self, *args: object, **kwargs: object) -> Any:
@@ -111,6 +125,7 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
                 LendingPool(self, worker_db)
         return connect(self, conn_params)
 
+    vars(get_new_connection)["pgqueue_extends"] = connect
     return get_new_connection
 
 
@@ -133,7 +148,9 @@ def check_without_backoff(pool: Any, session: Any) -> None:
         raise
 
 
-def unpooled(connection: Any) -> Any:
+def unpooled(connection: Any, **changes: object) -> Any:
     """Returns a new Django connection to the same database, which connects on first use."""
     options = {name: value for name, value in connection.settings_dict["OPTIONS"].items() if name != "pool"}
-    return type(connection)(connection.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True}, connection.alias)
+    return type(connection)(
+        connection.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True, **changes}, connection.alias
+    )
