@@ -40,6 +40,8 @@ class Sessions:
     def __init__(self, db: Database) -> None:
         self._db, self._pid = db, os.getpid()
         self._aliases = [connection.alias for connection in connections.all() if is_reusable(connection)]
+        # A reset would undo what another engine sets up as it connects.
+        self._resettable = {alias for alias in self._aliases if connects_as_django(connections[alias])}
         self._idle: dict[str, list[Kept]] = defaultdict(list)  # by alias; the most recently used is last
         self._closed = False
         self._lock = threading.Lock()
@@ -61,7 +63,7 @@ class Sessions:
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
                 connect_through(connection, self._from_pool)
-            elif connects_as_django(connection):  # a reset would undo what another engine does there
+            elif connection.alias in self._resettable:
                 connect_through(connection, self._take)
 
     def release(self, found: Iterable[Any] | None = None) -> None:

@@ -71,6 +71,8 @@ class NameCheck:
                 for patched in self._unchecked.pop(library, []):
                     if missing := missing_names(patched):
                         report(patched, missing)
+        if "django" not in self._unchecked:  # its settings are final
+            self._unchecked.pop("django pool", None)
 
 
 def is_in_use(library: str) -> bool:
@@ -95,8 +97,8 @@ def missing_names(patched: Patched) -> list[str]:
 
 def mentions(owner: Any, name: str) -> bool:
     """An attribute of instances shows only in the code of their methods."""
-    members = [member for kind in owner.__mro__ for member in vars(kind).values()]
-    codes = [getattr(inspect.unwrap(member), "__code__", None) for member in members if inspect.isfunction(member)]
+    members = (member for kind in owner.__mro__ for member in list(vars(kind).values()))
+    codes = (getattr(inspect.unwrap(member), "__code__", None) for member in members if inspect.isfunction(member))
     return any(name in code.co_names or name in code.co_consts for code in codes if code)
 
 

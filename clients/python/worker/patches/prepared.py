@@ -18,7 +18,7 @@ class ReplacingCursor:
     __slots__ = ()
 
     def execute(self: Any, query: Any, *args: object, **kwargs: object) -> Any:
-        for name in prepared_names(query, self):
+        for name in () if isinstance(query, str) and not PREPARE.match(query) else prepared_names(query, self):
             psycopg = import_module("psycopg")
             with psycopg.ClientCursor(self.connection, row_factory=psycopg.rows.tuple_row) as cursor:
                 if cursor.execute(EXISTS, [name]).fetchall():
