@@ -13,6 +13,8 @@ the lock is busy for 7% of the time. */ -}}
 {{- /* While the peers poll, a task is recorded only this long after the last one, because enqueues read the row. */ -}}
 {{- $unrecorded := "least(p.patience / 2, interval '250 ms')" -}}
 {{- $shortestPause := "interval '5 ms'" -}}
+{{- /* Frequent tasks get a poll each, which costs no more than a notification each. Rare ones get three, so that they wait less. */ -}}
+{{- $pauseAfterGap := "interval '10 ms' + v_gap / 3" -}}
 {{- $lifetime := "interval '1 minute'" -}}
 -- Decides whether the peers of p_claim poll instead of being notified (see "Slow commits" in README.md). Returns the pause between the
 -- polls of their waiter, or null if they are notified. p_queue is their first queue, which has p_paces. p_commits: the result of
@@ -59,9 +61,8 @@ begin
 		return null;
 	end if;
 
-	-- About two polls per task, averaged with the earlier samples.
-	v_new.pause := least(greatest(v_gap / 2, {{ $shortestPause }}), {{ template "time to answer" }});
-	v_new.pause := (v_new.pause + coalesce(p.pause, v_new.pause)) / 2;
+	v_new.pause := greatest(least(v_gap, {{ $pauseAfterGap }}, {{ template "time to answer" }}), {{ $shortestPause }});
+	v_new.pause := (v_new.pause + coalesce(p.pause, v_new.pause)) / 2; -- the samples vary widely
 	v_new.peer_key := c.peer_key;
 	v_new.noted_at := case when v_new.patience >= {{ $leastPatience }} then c.now end;
 	if not pgqueue._set_pace(c.namespace, p_queue, v_new, c.now - {{ $lifetime }}, c.now + {{ $lifetime }}) then
