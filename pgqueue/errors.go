@@ -203,6 +203,7 @@ func addRemedy(err error, role, grant string) error {
 const (
 	grantProducer = "grant_producer"
 	grantAdmin    = "grant_admin"
+	ownerOnly     = "" // no grant covers the function
 )
 
 func grantAdvice(role, grant string) string {

@@ -109,7 +109,7 @@ func (w *Worker) warnIfStarted(taskName string) {
 // warnOfPrivilege logs, once for each grant, how to get the privilege that err lacks. The advice is not added to the error, because wrapping
 // the driver's error would break callers that use a type assertion on it.
 func (c *Client) warnOfPrivilege(ctx context.Context, err error, grant string) {
-	if server := serverError(err); server != nil && server.Code == codeNoPrivilege && c.firstWarning("", "privilege", grant) {
+	if server := serverError(err); server != nil && server.Code == codeNoPrivilege && grant != ownerOnly && c.firstWarning("", "privilege", grant) {
 		c.log.WarnContext(ctx, grantAdvice(c.db.Role, grant), "grant", grant, "error", err)
 	}
 }

@@ -40,3 +40,14 @@ func TestD19_CLIWarnsOfAnOmittedLimit(t *testing.T) {
 		}
 	}
 }
+
+// The last chunk has one task, whose share of the spread is below 1 ms.
+func TestD20_CLISpreadGetsNoWarning(t *testing.T) {
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	Exec(t, e.Pool, "select count(pgqueue.enqueue('t', delay => '1 day', namespace => $1::text)) from generate_series(1, 501)", e.NS)
+	p := s.Start(t, "", "run-now", "--status", "SCHEDULED", "--name", "t", "--spread", "500ms", "--yes")
+	if code := p.Wait(t); code != 0 || strings.Contains(p.Stderr.String(), "WARN") {
+		t.Errorf("exit code %d:\n%s", code, p.Stderr.String())
+	}
+}

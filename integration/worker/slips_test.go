@@ -194,6 +194,9 @@ func TestMissingPrivilegeNamesTheGrant(t *testing.T) {
 	log := &SyncBuffer{}
 	c, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: e.NS, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	NoError(t, err)
+	if err := c.SetAuditRetention(ctx, 24*time.Hour); err == nil || log.String() != "" {
+		t.Errorf("got %v and the log %q for a function that no grant covers", err, log.String())
+	}
 	for _, err := range []error{
 		c.Register(ctx, PlainJob), c.DeclareScope(ctx, pgqueue.ScopeOptions{Key: "k"}), ErrorOf(c.Cancel(ctx, pgqueue.TaskID{1})),
 		c.EndSchedule(ctx, "s"),

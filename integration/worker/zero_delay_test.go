@@ -93,3 +93,23 @@ func TestManualRunHasATime(t *testing.T) {
 		}
 	}
 }
+
+// If each request moved the task behind the backlog, a key that is enqueued often would never run.
+func TestF4_ZeroDelayKeepsADueTaskInPlace(t *testing.T) {
+	t.Parallel()
+	e, ctx := NewEnv(t), t.Context()
+	c := e.Client(t)
+	job := pgqueue.Define("latest", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: true})
+	first, err := job.Enqueue(ctx, c, 1, pgqueue.WithRunAfter(time.Unix(1, 0)))
+	NoError(t, err)
+	again := job.Request(1, pgqueue.WithDelay(0))
+	for way, send := range map[string]func() error{
+		"single": func() error { return ErrorOf(c.Enqueue(ctx, again)) },
+		"batch":  func() error { return ErrorOf(c.EnqueueMany(ctx, []pgqueue.Request{again}, pgqueue.BatchOptions{})) },
+	} {
+		NoError(t, send())
+		if due := Value[time.Time](t, e.Pool, "select run_after from pgqueue.task_view where id = $1", first.TaskID); !due.Equal(first.RunAfter) {
+			t.Errorf("%s: the task's start moved from %v to %v", way, first.RunAfter, due)
+		}
+	}
+}
