@@ -3,11 +3,11 @@
 import sys
 from unittest.mock import patch
 
-from django.db import connection, connections
+from django.db import connection, connections, transaction
 from django.test import TransactionTestCase
 from shop import leftovers, threads
 from shop.models import Order
-from support import drain, options, sql
+from support import drain, in_another_session, options, sql
 
 
 class SessionsOfThreads(TransactionTestCase):
@@ -31,6 +31,20 @@ class SessionsOfThreads(TransactionTestCase):
             connection.close()
             drain("--concurrency=4")
         self.assertEqual(sql("select count(*) from pgqueue.task where status = 'SUCCESSFUL'"), 8)
+
+    def test_closing_a_connection_ends_its_session_only_without_the_pool(self) -> None:
+        result = threads.count_backends.enqueue()
+        self.assertEqual(self.errors(result), [""])
+        self.assertEqual(result.return_value, 1 if connection.pool else 3)
+
+    def test_a_block_that_has_only_read_can_catch_a_lock_error(self) -> None:
+        Order.objects.create()
+        result = threads.skip_if_locked.enqueue()
+        with transaction.atomic():
+            Order.objects.select_for_update().get()
+            in_another_session(drain)
+        result.refresh()
+        self.assertEqual(result.return_value, "locked")
 
     def after(self, kind: str, close: bool) -> tuple[str, int]:
         """Returns the error and the rows of a task that follows a leftover in the project's executor."""

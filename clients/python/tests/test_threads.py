@@ -3,11 +3,12 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from unittest.mock import patch
 
 from asgiref.sync import sync_to_async
-from django.db import connections, transaction
+from django.db import DataError, connections, transaction
 
 import leftovers
 import worker as pgqueue
@@ -138,6 +139,34 @@ class Threads(Queue):
         with self.working(handler):
             for task_id in [self.enqueue("handler", max_attempts=1) for _ in range(2)]:
                 self.assertIsNone(self.result(task_id))
+
+    def test_thread_sensitive_calls_of_all_tasks_share_one_thread(self):
+        def handler(_):
+            threads.add(asyncio.run(sync_to_async(threading.current_thread)()))
+
+        threads = {asyncio.run(sync_to_async(threading.current_thread)())}
+        with self.working(handler):
+            for _ in range(2):
+                self.run_task("handler")
+        self.assertEqual(len(threads), 1)
+
+    def test_a_block_that_catches_an_error_fails_only_if_it_may_have_written(self):
+        def handler(task):
+            try:
+                with transaction.atomic(), connections["default"].cursor() as cursor:
+                    for statement in task.payload:
+                        cursor.execute(statement)
+                    with suppress(DataError):
+                        cursor.execute("select 1 / 0")
+            except transaction.TransactionManagementError:
+                return "failed"
+            return "ended"
+
+        reads = ["set local lock_timeout = '1s'", 'SELECT 1 AS "a" FROM "pg_class" LIMIT 1']
+        writes = ["create temp table lost ()"], ["SELECT pg_notify('lost', '')", *reads]
+        with self.working(handler):
+            outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
+        self.assertEqual(outcomes, ["ended", "ended", "failed", "failed"])
 
     def test_the_applications_executor_keeps_its_connections(self):
         def handler(_):

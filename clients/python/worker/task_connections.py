@@ -90,11 +90,15 @@ class TaskConnections:
         with _lock:
             return [connection for _, held in self._idle for connection in held.values()]
 
-    def orm_thread(self) -> ThreadPoolExecutor:
-        """In a thread that tasks share, one that waits for a row lock would keep its holder from committing."""
+    def orm_thread(self, shared: ThreadPoolExecutor) -> ThreadPoolExecutor:
+        """Code may rely on asgiref's one thread for its objects, and to run its calls one at a time.
+
+        A task leaves it once a transaction spans its calls: one that waits there for a lock would keep it from ending.
+        """
         with _lock:
-            self._orm_thread = self._orm_thread or ThreadPoolExecutor(1, "pgqueue-orm")
-            return self._orm_thread
+            if self._orm_thread is None and any(map(is_in_transaction, self.idle())):
+                self._orm_thread = ThreadPoolExecutor(1, "pgqueue-orm")
+            return self._orm_thread or shared
 
     def lend(self, executor: object, function: Callable[[], T]) -> T:
         """Calls function with the task's connections in place of this thread's."""
@@ -230,5 +234,9 @@ def track_cursors(connection: Any, **_: object) -> None:
 def is_in_use(connection: Any) -> bool:
     """Whether a later call of the task may depend on this very connection."""
     cursors = getattr(connection, "pgqueue_tracker", ())
-    busy = not connection.autocommit or any(not getattr(cursor, "closed", False) for cursor in cursors)
-    return connection.connection is not None and (connection.in_atomic_block or busy)
+    reading = connection.connection is not None and any(not getattr(cursor, "closed", False) for cursor in cursors)
+    return reading or is_in_transaction(connection)
+
+
+def is_in_transaction(connection: Any) -> bool:
+    return connection.connection is not None and (connection.in_atomic_block or not connection.autocommit)

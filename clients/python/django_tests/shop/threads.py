@@ -3,9 +3,10 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 from api import task
-from django.db import connections, transaction
+from django.db import OperationalError, connections, transaction
 
 from . import careless, leftovers
 from .models import Order
@@ -34,6 +35,21 @@ def closing_connections(function, *args):
         return function(*args)
     finally:
         connections.close_all()
+
+
+@task
+async def count_backends():
+    """Every call closes its connection."""
+    calls = (asyncio.to_thread(closing_connections, query.call, "select pg_backend_pid()") for _ in range(3))
+    return len({str(await call) for call in calls})
+
+
+@task
+def skip_if_locked():
+    with transaction.atomic(), suppress(OperationalError):
+        Order.objects.count()
+        return Order.objects.select_for_update(nowait=True).get().pk
+    return "locked"
 
 
 @task

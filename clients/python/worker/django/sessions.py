@@ -20,7 +20,15 @@ from django.db import connections
 
 from ..cleanup import own_connections
 from ..database import Database
-from ..patches.django_reuse import connect_through, connects_as_django, is_alive, reset, session_settings, skip_backoff
+from ..patches.django_reuse import (
+    before_close,
+    connect_through,
+    connects_as_django,
+    is_alive,
+    reset,
+    session_settings,
+    skip_backoff,
+)
 from ..patches.expiring import connection_factory
 from ..patches.loans import has_ended, lend
 from ..task_connections import TaskConnections
@@ -42,6 +50,7 @@ class Sessions:
         self._aliases = [connection.alias for connection in connections.all() if is_reusable(connection)]
         # A reset would undo what another engine sets up as it connects.
         self._resettable = {alias for alias in self._aliases if connects_as_django(connections[alias])}
+        self._pooled = {alias for alias in self._aliases if connections[alias].pool}
         self._idle: dict[str, list[Kept]] = defaultdict(list)  # by alias; the most recently used is last
         self._closed = False
         self._lock = threading.Lock()
@@ -65,6 +74,8 @@ class Sessions:
                 connect_through(connection, self._from_pool)
             elif connection.alias in self._resettable:
                 connect_through(connection, self._take)
+                if connection.alias in self._pooled:  # it stands in for one of the pool, which close() gives back
+                    before_close(connection, self._keep)
 
     def release(self, found: Iterable[Any] | None = None) -> None:
         """Closes these connections or this thread's, and keeps the sessions that can be reused."""
@@ -114,6 +125,8 @@ class Sessions:
     def _keep(self, connection: Any) -> None:
         kept, loan = vars(connection).pop("pgqueue_kept", (None, None))
         if kept is None or loan.session is not connection.connection or connection.in_atomic_block:
+            return
+        if os.getpid() != self._pid:  # a task has forked, and nothing would reuse the session
             return
         connection.connection = None
         settings = session_settings(connection)

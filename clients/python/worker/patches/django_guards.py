@@ -6,6 +6,7 @@ The guards extend Django's classes, and act only while a worker is running.
 """
 
 import gc
+import re
 import sys
 import threading
 import weakref
@@ -24,6 +25,8 @@ from .django_reuse import unpooled
 _workers: list[Database] = []
 _lock = threading.Lock()
 _spares: dict[str, Any] = {}  # by alias, the connections for code that the garbage collector runs
+# The ORM's queries, and commands that store nothing. Another SELECT may call a function that writes.
+READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
 
 # The collector calls these with "start" or "stop", and a new dict. They are C functions, because a Python function
 # would run pending signal handlers, and lose their exceptions.
@@ -103,13 +106,37 @@ def with_lock_timeout(execute: Callable[..., object], sql: str, params: object, 
         return execute(sql, params, many, context)
 
 
+class Statements:
+    """An execute wrapper that tells whether a transaction has lost nothing, and its caller has seen why it failed.
+
+    That is so after select_for_update(nowait=True) has found a row locked.
+    """
+
+    wrote = failed = False
+
+    def __call__(self, execute: Callable[..., object], sql: str, params: object, many: bool, context: Any) -> object:
+        self.failed = True
+        result = execute(sql, params, many, context)
+        self.failed, self.wrote = False, self.wrote or not (isinstance(sql, str) and READ.match(sql))
+        return result
+
+
+def watch_statements(connection: Any) -> None:
+    if not hasattr(connection, "pgqueue_statements"):
+        connection.pgqueue_statements = Statements()
+        connection.execute_wrappers.insert(0, connection.pgqueue_statements)  # execute_wrapper() removes the last one
+    connection.pgqueue_statements.wrote = connection.pgqueue_statements.failed = False
+
+
 def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> None:
     enter, leave = transaction.Atomic.__enter__, transaction.Atomic.__exit__
     refusal = transaction.TransactionManagementError
 
     def __enter__(self: Any) -> None:
         if _workers:
-            self.pgqueue_began_on = weakref.ref(transaction.get_connection(self.using))
+            self.pgqueue_began_on = weakref.ref(connection := transaction.get_connection(self.using))
+            if connection.vendor == "postgresql" and not connection.in_atomic_block:
+                watch_statements(connection)
         enter(self)
 
     def __exit__(self: Any, exc_type: object, exc_value: object, traceback: object) -> None:
@@ -151,7 +178,10 @@ def unnoticed_failure(connection: Any) -> str | None:
     session = connection.vendor == "postgresql" and (in_generator or commits) and connection.connection
     if not session or session.info.transaction_status != ABORTED:
         return None
-    return ROLLED_BACK + (" in a generator that was being closed" if in_generator else "")
+    if in_generator:
+        return ROLLED_BACK + " in a generator that was being closed"
+    statements = getattr(connection, "pgqueue_statements", None)
+    return None if statements and statements.failed and not statements.wrote else ROLLED_BACK
 
 
 def is_in_a_query(connection: Any) -> bool:

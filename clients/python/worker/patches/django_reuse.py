@@ -134,6 +134,15 @@ def connect_through(connection: Any, connect: Callable[[Any, Callable[[Any], Any
     connection.get_new_connection = partial(connect, connection, connection.get_new_connection)
 
 
+def before_close(connection: Any, function: Callable[[Any], None]) -> None:
+    def close() -> None:
+        connection.validate_thread_sharing()
+        function(connection)
+        original()
+
+    original, connection.close = connection.close, close
+
+
 def skip_backoff(pool: Any) -> None:
     if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
         pool._check = partial(check_without_backoff, pool)

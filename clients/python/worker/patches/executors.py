@@ -53,7 +53,7 @@ def extend_submit(kind: Any, sync_to_async: Any) -> None:
         owner = current_owner()
         if executor is sync_to_async.single_thread_executor:  # the async ORM under asyncio.run()
             owner = owner or (loop_owner() if worker_db() else None)
-            return (owner.orm_thread(), owner.lend) if owner else (executor, None)
+            return (owner.orm_thread(executor), owner.lend) if owner else (executor, None)
         if owner is None or isinstance(executor, pickling):
             return executor, None
         if (context := contexts.get(None)) and executor is executors.get(context):  # an async handler's own thread
