@@ -16,6 +16,7 @@ from .database import Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
+from .notices import warn_once
 from .outcome import UnstorableResult, outcome
 from .patches.loans import Loan, check_free, has_ended, lend
 from .times import interval
@@ -56,7 +57,7 @@ class DatabaseStore:
     """Uses the worker's own connections, so no call waits for a pool of the application."""
 
     def __init__(self, db: Database, lease: Lease, row: Any) -> None:
-        self._db, self._lease, self._id = db, lease, row.id
+        self._db, self._lease, self._id, self._name = db, lease, row.id, row.name
         self._key: dict[str, object] = {"task_id": row.id, "lease_number": row.lease_number}
         self._reason: Stopped | None = None
         self._stopped = threading.Event()
@@ -134,6 +135,10 @@ class DatabaseStore:
 
     def execute(self, cursor: Cursor, function: str, args: dict[str, object]) -> None:
         cursor.execute(*self._db.statement(function, self._key | args))
+        if not self.in_transaction():
+            info = getattr(getattr(cursor, "connection", None), "info", None)
+            if getattr(info, "transaction_status", None) == IDLE:
+                warn_once(self._name, f"{function} got a cursor outside a transaction, so no rollback undoes it")
 
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
         key = {"task_id": self._id} if function == "list_children" else self._key
