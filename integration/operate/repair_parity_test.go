@@ -229,6 +229,23 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 				q.t.Errorf("the sequence keys are %q, want %q", got, want)
 			}
 		},
+		"the failure task that it waited for is pruned": func(q importEnv) {
+			Exec(q.t, q.Pool, `select pgqueue.declare_task('undo', namespace => $1::text),
+				pgqueue.declare_task('send', on_failure => 'undo', namespace => $1::text)`, q.NS)
+			q.failVersions(1, "")
+			q.run(corrected(q.run("", export+" --name send")), replaceLines)
+			for _, undo := range q.ClaimAllDue(q.t) {
+				q.Complete(q.t, q.Pool, undo)
+			}
+			q.Wake(q.t)
+			q.failAll()
+			q.ArchiveAll(q.t)
+			Exec(q.t, q.Pool, "select pgqueue.prune('0', '1 day', namespace => $1::text)", q.NS)
+			if n := Value[int](q.t, q.Pool, "select count(*) from pgqueue.task where namespace = $1::text and status = 'SUCCESSFUL'", q.NS); n != 0 {
+				q.t.Fatal("the first failure task is not pruned")
+			}
+			q.run(q.run("", export+" --name send --status FAILED"), replaceLines)
+		},
 		"too many lines": func(q importEnv) {
 			q.says(1, "line 250001: --replace-originals takes at most 250000 tasks and 256 MiB", strings.Repeat("{}\n", 250_001), replaceLines)
 		},
