@@ -75,7 +75,7 @@ func TestD1_SpawnChildrenAppliesDeclaration(t *testing.T) {
 }
 
 // D1: only the functions listed in this test insert tasks. If you add another, cover it in the D1 tests above. TestQ14_CopyTask covers
-// copy_task.
+// copy_task, and replace_originals shares its implementation.
 func TestD1_OnlyKnownFunctionsInsertTasks(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)
@@ -89,9 +89,10 @@ func TestD1_OnlyKnownFunctionsInsertTasks(t *testing.T) {
 	got = Value[[]string](t, e.Pool, `
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
-		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_' and p.prosrc ~ '\m(_enqueue|_create_tasks|_batch)\M'`)
-	want := strings.Fields(`copy_task enqueue enqueue_arrays enqueue_many enqueue_unique open_group run_schedule_now spawn_children
-		try_enqueue try_enqueue_unique`)
+		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_'
+			and p.prosrc ~ '\m(_enqueue|_enqueue_copies|_create_tasks|_batch)\M'`)
+	want := strings.Fields(`copy_task enqueue enqueue_arrays enqueue_many enqueue_unique open_group replace_originals run_schedule_now
+		spawn_children try_enqueue try_enqueue_unique`)
 	if !slices.Equal(got, want) {
 		t.Errorf("tasks are enqueued by %v, want %v", got, want)
 	}
