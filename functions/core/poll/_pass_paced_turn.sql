@@ -1,7 +1,7 @@
 {{- /* Each new turn is a write, so it lasts for at least two tasks. */ -}}
 {{- $shortestTurn := "greatest(interval '250 ms', 4 * p_pause)" -}}
 {{- /* The chance that a poll is a standby worker's last. */ -}}
-{{- $lastPoll := 0.05 -}}
+{{- $lastPoll := "0.05" -}}
 {{- /* A full waiter relies on the standby workers, and one of schema 35 does not poll to check on them. */ -}}
 {{- $waiterIsFull := `(select l.poll_state from pgqueue.lease l
 			where l.namespace = v_namespace and l.id between w.lease_id and w.lease_id order by l.id desc limit 1) = 'busy'` -}}

@@ -1,15 +1,15 @@
 {{- /* A test that finds the lock busy multiplies the patience by $busy for each transaction, and any other by $free. The two balance if
 the lock is busy for 7% of the time. */ -}}
 {{- $busy := 8 -}}
-{{- $free := 0.85 -}}
+{{- $free := "0.85" -}}
 {{- /* The factor if notifications come faster than polls would. Polling then saves calls, however fast the commits are. */ -}}
-{{- $dense := 1.5 -}}
+{{- $dense := "1.5" -}}
 {{- /* It takes three transactions to get from the least patience to polling, so that a chance collision changes nothing. */ -}}
 {{- $leastPatience := "interval '1.5 ms'" -}}
 {{- $pollingPatience := "interval '100 ms'" -}}
 {{- $mostPatience := "interval '4 seconds'" -}}
 {{- /* Polling uses up this share of its duration in patience, so that it ends if it is no longer needed. */ -}}
-{{- $wear := 0.02 -}}
+{{- $wear := "0.02" -}}
 {{- /* While the peers poll, a task is recorded only this long after the last one, because enqueues read the row. */ -}}
 {{- $unrecorded := "least(p.patience / 2, interval '250 ms')" -}}
 {{- $shortestPause := "interval '5 ms'" -}}

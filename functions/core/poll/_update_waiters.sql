@@ -49,17 +49,16 @@ begin
 		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_queue and v_queue
 		order by q.name desc limit 1;
 		w := pgqueue._waiter_of(v_waiters, c.peer_key);
-		if {{ template "is paced" }} and v_first_queue is not null then -- the earlier queues are full for these peers
-			v_first_queue := null;
-			v_watch := null;
-		end if;
 		if v_watches is not null and v_first_queue is null then
 			v_watch := pgqueue._watch_of(v_watches, c.peer_key);
 		end if;
 
 		-- 1. Decide whether the peers poll instead of being notified. If so, only their first queue has a turn.
 		if w.polling or p_routine is not true and (v_paces is not null or c.poll_state = 'waiting' and random() < {{ $sampled }}) then
-			if v_first_queue is null and c.poll_state = 'waiting' and p_state <> 'away' and (p_routine or w.polling) is not true then
+			if {{ template "is paced" }} and v_first_queue is not null then -- the earlier queues are full for these peers
+				v_first_queue := null;
+				v_watch := pgqueue._watch_of(v_watches, c.peer_key);
+			elsif v_first_queue is null and c.poll_state = 'waiting' and p_state <> 'away' and (p_routine or w.polling) is not true then
 				v_commits := pgqueue._notifying_commits(); -- a notification may have caused this poll
 			end if;
 			if v_first_queue is null and (w.polling or v_paces is not null or v_commits > 0) then
