@@ -22,7 +22,6 @@ from .errors import Stopped
 from .fields import TaskFields
 from .loop import in_thread
 from .request import Request
-from .task_connections import as_task
 from .times import Duration
 from .unawaited import Unawaited, must_await
 
@@ -156,7 +155,7 @@ class AsyncCursor:
     async def run_sync(self, function: Callable[..., T], *args: object) -> T:
         """Calls function(cursor, *args) in a thread, with the driver's own cursor."""
         async with self._lock:
-            return await in_thread(lambda: as_task(lambda: function(self._cursor, *args)), self._interrupt)
+            return await in_thread(lambda: function(self._cursor, *args), self._interrupt)
 
 
 class AsyncChildren:

@@ -2,23 +2,32 @@
 
 import logging
 import sys
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from importlib import import_module
 from typing import Any
 
-from .patches import django_guards, executors
-from .patches.django_reuse import lend_from_pools
-from .patches.loans import check_free
-from .task_connections import close_each, current, current_owner, thread_connections, uses_django
+from . import django_guards
+from .django_reuse import lend_from_pools
+from .loans import check_free
 
 log = logging.getLogger("pgqueue")
 HAS_WRITTEN = """select exists (select from pg_catalog.pg_locks where pid = pg_backend_pid() and locktype = 'relation'
     and mode not in ('AccessShareLock', 'RowShareLock'))"""  # a row lock alone also assigns a transaction ID
 
 
-def connected(connections: Iterable[Any]) -> list[Any]:
-    return [connection for connection in connections if connection.vendor == "postgresql" and connection.connection]
+def uses_django() -> bool:
+    return hasattr(sys.modules.get("django.db"), "connections") and sys.modules["django.conf"].settings.configured
+
+
+def open_connections() -> list[Any]:
+    """Returns those of this thread to PostgreSQL."""
+    if not uses_django():
+        return []
+    connections = sys.modules["django.db"].connections
+    # all() would load every backend before Django 4.1, also one whose driver is missing.
+    found = filter(None, (getattr(connections._connections, alias, None) for alias in connections))
+    return [connection for connection in found if connection.vendor == "postgresql" and connection.connection]
 
 
 def isolate_task() -> None:
@@ -28,21 +37,19 @@ def isolate_task() -> None:
             connections = sys.modules["django.db"].connections
             django_guards.install(connections)
             lend_from_pools(connections, django_guards.worker_db)
-            executors.install()
     except Exception:
         log.exception("preparing Django's connections failed")
 
 
 def accept_open_blocks() -> None:
     """A receiver of task_started can enter atomic(), and one of task_finished leave it."""
-    for connection in connected(thread_connections().values()):
+    for connection in open_connections():
         connection.pgqueue_accepted = connection.in_atomic_block
 
 
 def uncommitted_writes() -> Exception | None:
-    """Returns an error if closing the task's connections would roll back writes, after the handler has returned."""
-    owner = current_owner()
-    for connection in connected([*thread_connections().values(), *(owner.idle() if owner else [])]):
+    """Returns an error if closing this thread's connections would roll back writes, after the handler has returned."""
+    for connection in open_connections():
         if connection.in_atomic_block and not getattr(connection, "pgqueue_accepted", False):
             try:
                 check_free(connection.connection, 0)
@@ -57,7 +64,14 @@ def uncommitted_writes() -> Exception | None:
 
 
 def close_connections() -> None:
-    close_each(thread_connections().values())
+    try:
+        for connection in open_connections():
+            if getattr(connection, "pool", None) and not hasattr(connection.connection, "pgqueue_loan"):
+                connection.connection.close()  # Django was set up during this task, so the pool has not lent it
+        if uses_django():
+            sys.modules["django.db"].connections.close_all()
+    except Exception:
+        log.exception("closing Django's connections failed")
 
 
 @asynccontextmanager
@@ -79,17 +93,12 @@ async def own_connections(
             raise error
 
     asgiref = import_module("asgiref.sync")
-    async with asgiref.ThreadSensitiveContext() as context:
-        last = close
+    async with asgiref.ThreadSensitiveContext():
         try:
             if prepare:
                 await asgiref.sync_to_async(prepare)()
             yield
-            last = check_and_close
-        finally:
-            # From now on, calls in this thread borrow their connections, except for the one that has no task.
-            context.pgqueue_closed, token = True, current.set(None)
-            try:
-                await asgiref.sync_to_async(last)()
-            finally:
-                current.reset(token)
+        except BaseException:
+            await asgiref.sync_to_async(close)()
+            raise
+        await asgiref.sync_to_async(check_and_close)()

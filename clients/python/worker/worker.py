@@ -22,6 +22,7 @@ from .cleanup import close_connections, isolate_task
 from .config import Config
 from .connection import Connection
 from .database import Database
+from .django_guards import guarding
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
 from .heartbeats import Heartbeats
@@ -29,11 +30,8 @@ from .lease import Lease
 from .listener import Listener
 from .loop import Lifespan, Loop, in_thread, start_thread
 from .maintenance import JOBS, Maintenance
-from .patches.django_guards import guarding
-from .patches.names import NameCheck
 from .store import DatabaseStore
 from .task import Handler, Hook, Task
-from .task_connections import TaskConnections
 
 log = logging.getLogger("pgqueue")
 
@@ -87,7 +85,6 @@ class Worker:
         self._report_wait_at = math.inf  # when to warn that the last of them keep the other slots idle
         self._vitals = Vitals(config)
         self._active = False
-        self._names = NameCheck()
 
     def health(self) -> Health:
         """Reports the worker's state without calling the database. Any thread may call it."""
@@ -146,7 +143,6 @@ class Worker:
         """Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler."""
         self._pid = os.getpid()
         process.watch_forks()
-        self._names.run()
         with ExitStack() as stack:
             stack.enter_context(guarding(self._db))
             stack.callback(lambda: self._loop.close(self._time_to_close()))
@@ -405,7 +401,6 @@ class Worker:
             for earlier in itertools.takewhile(lambda other: other is not task, self._running()):
                 if earlier.id == task.id and not earlier.returned:
                     task._follow(earlier)
-            self._names.run()
             isolate_task()
             with closing(store), self._task_scope(task):
                 if recorded := task.run(handler, self._hooks):
@@ -431,8 +426,7 @@ class Worker:
     def _task_scope(self, task: Task) -> Iterator[None]:
         """Surrounds a run and its outcome, in the task's thread."""
         try:
-            with TaskConnections().scope():
-                yield
+            yield
         finally:
             close_connections()
 

@@ -10,9 +10,10 @@ import math
 import os
 import threading
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from time import monotonic
 from typing import Any
 
@@ -20,18 +21,9 @@ from django.db import connections
 
 from ..cleanup import own_connections
 from ..database import Database
-from ..patches.django_reuse import (
-    before_close,
-    connect_through,
-    connects_as_django,
-    is_alive,
-    reset,
-    session_settings,
-    skip_backoff,
-)
-from ..patches.expiring import connection_factory
-from ..patches.loans import has_ended, lend
-from ..task_connections import TaskConnections
+from ..django_reuse import is_alive, reset, session_settings
+from ..expiring import connection_factory
+from ..loans import has_ended, lend
 
 log = logging.getLogger("pgqueue")
 
@@ -48,9 +40,6 @@ class Sessions:
     def __init__(self, db: Database) -> None:
         self._db, self._pid = db, os.getpid()
         self._aliases = [connection.alias for connection in connections.all() if is_reusable(connection)]
-        # A reset would undo what another engine sets up as it connects.
-        self._resettable = {alias for alias in self._aliases if connects_as_django(connections[alias])}
-        self._pooled = {alias for alias in self._aliases if connections[alias].pool}
         self._idle: dict[str, list[Kept]] = defaultdict(list)  # by alias; the most recently used is last
         self._closed = False
         self._lock = threading.Lock()
@@ -59,8 +48,7 @@ class Sessions:
     def scope(self) -> Iterator[None]:
         self.attach()
         try:
-            with TaskConnections(self.attach, self.release).scope():
-                yield
+            yield
         finally:
             self.release()
 
@@ -71,15 +59,13 @@ class Sessions:
         """Makes this thread's connections get their sessions here, once they need one."""
         for connection in (connections[alias] for alias in self._aliases):
             if connection.pool:
-                connect_through(connection, self._from_pool)
-            elif connection.alias in self._resettable:
-                connect_through(connection, self._take)
-                if connection.alias in self._pooled:  # it stands in for one of the pool, which close() gives back
-                    before_close(connection, self._keep)
+                connection.get_new_connection = partial(self._from_pool, connection, connection.get_new_connection)
+            else:
+                connection.get_new_connection = partial(self._take, connection, connection.get_new_connection)
 
-    def release(self, found: Iterable[Any] | None = None) -> None:
-        """Closes these connections or this thread's, and keeps the sessions that can be reused."""
-        for connection in connections.all(initialized_only=True) if found is None else found:
+    def release(self) -> None:
+        """Closes this thread's connections, and keeps the sessions that can be reused."""
+        for connection in connections.all(initialized_only=True):
             try:
                 self._keep(connection)
                 connection.close()
@@ -126,8 +112,6 @@ class Sessions:
         kept, loan = vars(connection).pop("pgqueue_kept", (None, None))
         if kept is None or loan.session is not connection.connection or connection.in_atomic_block:
             return
-        if os.getpid() != self._pid:  # a task has forked, and nothing would reuse the session
-            return
         connection.connection = None
         settings = session_settings(connection)
         if has_ended(loan) and monotonic() < kept.close_at and reset(self._db, kept.session, settings):
@@ -139,7 +123,8 @@ class Sessions:
 
     def _from_pool(self, connection: Any, connect: Callable[[Any], Any], params: dict[str, Any]) -> Any:
         pool = connection.pool
-        skip_backoff(pool)
+        if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
+            pool._check = partial(check_without_backoff, pool)
         for _ in range(pool.max_size):
             if is_alive(self._db, session := connect(params)):
                 return session
@@ -150,3 +135,12 @@ class Sessions:
 
 def is_reusable(connection: Any) -> bool:
     return connection.vendor == "postgresql" and bool(connection.pool or connection.settings_dict["CONN_MAX_AGE"] != 0)
+
+
+def check_without_backoff(pool: Any, session: Any) -> None:
+    """The pool pauses twice as long after each dead session, so after a restart it would time out. Drop all at once."""
+    try:
+        pool.check_connection(session)
+    except Exception:
+        pool.check()
+        raise

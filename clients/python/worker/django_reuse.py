@@ -4,16 +4,16 @@ import logging
 import os
 import threading
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
-from ..connection import RESET
-from ..database import Database
-from ..drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
+from .connection import RESET
+from .database import Database
+from .drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
 from .loans import has_ended, lend, unwrap
 from .loans.twin import discard
 
 log = logging.getLogger("pgqueue")
+DJANGO_BACKEND = "django.db.backends.postgresql.base"
 _lock = threading.RLock()  # the garbage collector can connect while it is held
 
 
@@ -54,29 +54,14 @@ def reset(db: Database, session: Any, settings: dict[str, str]) -> bool:
     return run(db, session, "; ".join(statements), list(settings.values()))
 
 
-def is_djangos(function: Any) -> bool:
-    """A decorator's function has the module of what it wraps, and the globals of the decorator."""
-    while getattr(function, "__globals__", None) is globals():  # from lending()
-        function = function.pgqueue_extends
-    modules = getattr(function, "__module__", None), getattr(function, "__globals__", {}).get("__name__")
-    return all(str(module).startswith("django.") for module in modules)
-
-
-def connects_as_django(connection: Any) -> bool:
-    """Whether only Django's code opens its sessions. PostGIS's does too, and sets up nothing in the server."""
-    owners = map(vars, [connection, *type(connection).__mro__])
-    return all(is_djangos(owner["get_new_connection"]) for owner in owners if "get_new_connection" in owner)
-
-
 class LendingPool:
     """Makes Django's pool lend its sessions and reset them while a worker runs, to any thread: tasks can start some."""
 
     def __init__(self, connection: Any, worker_db: Callable[[], Database | None]) -> None:
         pool, self._pid, self._worker_db = connection.pool, os.getpid(), worker_db
         self._get, self._put, self._settings = pool.getconn, pool.putconn, session_settings(connection)
-        configure = getattr(pool, "_configure", None) or connection._configure_connection
-        parts = [getattr(connection, name) for name in dir(connection) if name.startswith("_configure_")]
-        self._configure = None if all(map(is_djangos, [configure, *parts])) else configure
+        configure = connection._configure_connection
+        self._configure = None if configure.__module__ == DJANGO_BACKEND else configure
         pool.getconn, pool.putconn, pool.pgqueue_lends = self.getconn, self.putconn, True
 
     def getconn(self, *args: object, **kwargs: object) -> Any:
@@ -125,41 +110,10 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
                 LendingPool(self, worker_db)
         return connect(self, conn_params)
 
-    vars(get_new_connection)["pgqueue_extends"] = connect
     return get_new_connection
 
 
-def connect_through(connection: Any, connect: Callable[[Any, Callable[[Any], Any], dict[str, Any]], Any]) -> None:
-    """Gets one connection's sessions from connect, which receives it, its engine's method and the parameters."""
-    connection.get_new_connection = partial(connect, connection, connection.get_new_connection)
-
-
-def before_close(connection: Any, function: Callable[[Any], None]) -> None:
-    def close() -> None:
-        connection.validate_thread_sharing()
-        function(connection)
-        original()
-
-    original, connection.close = connection.close, close
-
-
-def skip_backoff(pool: Any) -> None:
-    if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
-        pool._check = partial(check_without_backoff, pool)
-
-
-def check_without_backoff(pool: Any, session: Any) -> None:
-    """The pool pauses twice as long after each dead session, so after a restart it would time out. Drop all at once."""
-    try:
-        pool.check_connection(session)
-    except Exception:
-        pool.check()
-        raise
-
-
-def unpooled(connection: Any, **changes: object) -> Any:
+def unpooled(connection: Any) -> Any:
     """Returns a new Django connection to the same database, which connects on first use."""
     options = {name: value for name, value in connection.settings_dict["OPTIONS"].items() if name != "pool"}
-    return type(connection)(
-        connection.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True, **changes}, connection.alias
-    )
+    return type(connection)(connection.settings_dict | {"OPTIONS": options, "AUTOCOMMIT": True}, connection.alias)
