@@ -105,6 +105,9 @@ func TestN2_RoundTrips(t *testing.T) {
 		"select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text))" + claim,
 		"select pgqueue.explain_copies(task_ids, resolve => true, options => jsonb_build_object('delay', '1 hour'))" + found,
 		"select pgqueue.explain_edits(task_ids, '1')" + found,
+		batch("'queue', 'repair'"),
+		`select pgqueue.replace_originals(jsonb_agg(e.request))
+		from pgqueue.find_tasks(queue => 'repair', max_tasks => 2000, time_limit => '1 minute') f, pgqueue.export_tasks(f.task_ids, origins => 'all') e`,
 		"select pgqueue.archive_step()", "select pgqueue.wake_step()",
 	} {
 		commands = 0

@@ -97,7 +97,7 @@ func (h *parityHistory) run(t *testing.T, cli CLIEnv, e *Env) string {
 		id = Value[uuid.UUID](t, h.Pool, `select id from pgqueue.task_view
 			where namespace = $1::text and name = 'send' and (payload ->> 'tokens')::integer = $2`, h.NS, round+10)
 		h.record()
-		for _, task := range append(h.undoing, h.claim("undo")...) {
+		for _, task := range append(h.undoing, h.claimType("undo")...) {
 			h.Complete(t, h.Pool, task)
 		}
 		h.undoing = nil
@@ -107,10 +107,10 @@ func (h *parityHistory) run(t *testing.T, cli CLIEnv, e *Env) string {
 	return strings.Join(h.log, "\n")
 }
 
-func (h *parityHistory) claim(name string) []gen.ClaimedTask {
-	lease := Value[uuid.UUID](h.t, h.Pool, "select pgqueue.open_lease('w', '1 hour', task_names => array[$2::text], namespace => $1::text)",
-		h.NS, name)
-	return h.ClaimMany(h.t, h.Pool, lease, 10)
+func (q importEnv) claimType(name string) []gen.ClaimedTask {
+	lease := Value[uuid.UUID](q.t, q.Pool, "select pgqueue.open_lease('w', '1 hour', task_names => array[$2::text], namespace => $1::text)",
+		q.NS, name)
+	return q.ClaimMany(q.t, q.Pool, lease, 10)
 }
 
 // end gives the task a random status, if it can start.
@@ -120,7 +120,7 @@ func (h *parityHistory) end(id uuid.UUID) {
 	if how == "cancelled" {
 		h.Cancel(h.t, id)
 	} else if how != "ready" {
-		for _, task := range h.claim("send") {
+		for _, task := range h.claimType("send") {
 			switch how {
 			case "failed":
 				h.Fail(h.t, h.Pool, task, gen.TaskStatusFailed)
@@ -135,7 +135,7 @@ func (h *parityHistory) end(id uuid.UUID) {
 		}
 	}
 	if h.random.IntN(2) == 0 {
-		h.undoing = h.claim("undo")
+		h.undoing = h.claimType("undo")
 	}
 	if h.random.IntN(3) == 0 {
 		h.ArchiveAll(h.t)
@@ -170,6 +170,11 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 			q.send(version+1, inOrder)
 		}
 		return strings.SplitAfter(corrected(q.run("", export)), "\n")
+	}
+	failWithUndo := func(q importEnv) {
+		Exec(q.t, q.Pool, `select pgqueue.declare_task('undo', max_attempts => 1, namespace => $1::text),
+			pgqueue.declare_task('send', on_failure => 'undo', namespace => $1::text)`, q.NS)
+		q.failVersions(1, "")
 	}
 	for name, test := range map[string]func(importEnv){
 		"cancelled after the export": func(q importEnv) {
@@ -219,6 +224,28 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 				q.t.Errorf("%d tasks start, want the first", len(due))
 			}
 		},
+		"a failure task that fails discards no item with dependencies": func(q importEnv) {
+			failWithUndo(q)
+			q.send(2, "")
+			items := `[` + strings.TrimSpace(corrected(q.run("", export+" --name send --status READY"))) + `,` +
+				strings.Replace(corrected(q.run("", export+" --name send --status FAILED")), "{", `{"after": [1], `, 1) + `]`
+			Exec(q.t, q.Pool, "select pgqueue.replace_originals($2::text::jsonb, $1::text)", q.NS, items)
+			undo := q.claimType("undo")
+			q.wantRuns("2EUR")
+			q.Fail(q.t, q.Pool, undo[0], gen.TaskStatusFailed)
+			q.Wake(q.t)
+			q.wantRuns("1EUR")
+		},
+		"a replacement passes on its wait for the failure task": func(q importEnv) {
+			failWithUndo(q)
+			undo := q.claimType("undo")
+			q.run(corrected(q.run("", export+" --name send")), replaceLines)
+			q.run(strings.Replace(q.run("", export+" --name send --status READY"), "EUR", "GBP", 1), replaceLines)
+			q.wantRuns("")
+			q.Complete(q.t, q.Pool, undo[0])
+			q.Wake(q.t)
+			q.wantRuns("1GBP")
+		},
 		"a plain import derives keys too": func(q importEnv) {
 			Exec(q.t, q.Pool, "select pgqueue.declare_task('send', sequence_key => 'unit:{$.unit}', namespace => $1::text)", q.NS)
 			q.send(1, "")
@@ -230,9 +257,7 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 			}
 		},
 		"the failure task that it waited for is pruned": func(q importEnv) {
-			Exec(q.t, q.Pool, `select pgqueue.declare_task('undo', namespace => $1::text),
-				pgqueue.declare_task('send', on_failure => 'undo', namespace => $1::text)`, q.NS)
-			q.failVersions(1, "")
+			failWithUndo(q)
 			q.run(corrected(q.run("", export+" --name send")), replaceLines)
 			for _, undo := range q.ClaimAllDue(q.t) {
 				q.Complete(q.t, q.Pool, undo)

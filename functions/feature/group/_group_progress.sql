@@ -1,3 +1,6 @@
+{{- /* The joined_at of a member that need only end, even if the others must succeed: the failure task that a replacement waits for. */ -}}
+{{- define "need only end" }}timestamptz 'infinity'{{ end -}}
+
 -- Reads a group's progress from a single snapshot.
 -- pending: whether any member has not finished.
 -- failed_id: of the members that ended without success, the one that joined first. It is null if there is none.
@@ -12,7 +15,8 @@ stable
 as $$
 begin
 	select count(*) filter (where k.state = 'UNTRACKED') > 100 or count(*) filter (where s.state = 'PENDING') > 0,
-		(array_agg(m.task_id order by m.joined_at, m.task_id) filter (where s.state = 'FAILED'))[1]
+		(array_agg(m.task_id order by m.joined_at, m.task_id)
+			filter (where s.state = 'FAILED' and m.joined_at < {{ template "need only end" }}))[1]
 	into pending, failed_id
 	from (values ('PENDING', 1), ('FAILED', 1), ('UNTRACKED', 101)) k (state, max_rows)
 	cross join lateral (

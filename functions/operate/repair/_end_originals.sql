@@ -11,26 +11,29 @@ language plpgsql
 volatile
 as $$
 declare
-	v_original record;
-	v_ids uuid[] := '{}'::uuid[];
+	v_finished uuid[];
+	v_ids uuid[];
 	v_task pgqueue._ended_task;
 	v_ended pgqueue._ended_task[];
 begin
-	for v_original in
-		select distinct on (i.id) i.id, i.copy_id, t.status <> 'DISCARDED' or e.halts as discards
+	select array_agg(r.id order by r.id), array_agg(r.copy_id order by r.id),
+		array_agg(r.id order by r.id) filter (where r.status <> 'READY'),
+		coalesce(array_agg(r.id order by r.id) filter (where r.status <> 'DISCARDED' or r.halts), '{}')
+	into p_task_ids, p_copy_ids, v_finished, v_ids
+	from (
+		select distinct on (i.id) i.id, i.copy_id, t.status, e.halts
 		from unnest(p_task_ids, p_copy_ids) with ordinality i (id, copy_id, ordinal)
 		cross join lateral (
 			select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = i.id and {{ template "replaceable" }} limit 1
 		) t
 		left join lateral {{ template "entry of" "i.id" }} e on true
 		order by i.id, i.ordinal
-	loop
-		perform pgqueue._reopen(p_namespace, v_original.id, '{READY,FAILED,LOST,DISCARDED}');
-		update pgqueue.task_live t set replaced_by = v_original.copy_id where t.namespace = p_namespace and t.id = v_original.id;
-		if v_original.discards then
-			v_ids := array_append(v_ids, v_original.id);
-		end if;
-	end loop;
+	) r;
+	perform pgqueue._reopen(p_namespace, i, '{FAILED,LOST,DISCARDED}') from unnest(v_finished) i;
+	update pgqueue.task_live t set replaced_by = i.copy_id
+	from unnest(p_task_ids, p_copy_ids) i (id, copy_id)
+	cross join lateral (select o.ctid as row_id from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) l
+	where t.namespace = p_namespace and t.ctid = l.row_id;
 	for v_task in
 		select u.*
 		from pgqueue._end_tasks(p_namespace, v_ids, array_fill('DISCARDED'::pgqueue.task_status, array[cardinality(v_ids)]), p_now) e

@@ -55,23 +55,26 @@ begin
 	end if;
 	perform pgqueue._on_enqueued(p_namespace, receipts, null, p_items);
 
-	-- 3. Link the tasks.
+	-- 3. Link the tasks. The IDs are equal if LATEST has replaced the original's payload.
+	-- Above READ COMMITTED, copy_task misses an identical call that committed after this transaction's snapshot. ON CONFLICT then makes the
+	-- insert raise a serialization failure, which the caller can retry, instead of a unique violation.
+	insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at, generation)
+	select p_namespace, c.original_id, coalesce(p_hash, int4send(c.ordinal)), c.task_id, p_now,
+		case when c.disposition = 'REPLACED' then c.new_id end
+	from rows from (unnest(p_task_ids), unnest(v_ids), unnest(receipts)) c (original_id, new_id)
+	where c.task_id <> c.original_id and c.disposition <> 'REUSED'
+	on conflict do nothing;
 	foreach v_copy in array receipts loop
 		v_task_id := p_task_ids[v_copy.ordinal];
-		continue when (v_copy.task_id <> v_task_id) is not true; -- the IDs are equal if LATEST has replaced the original's payload
+		continue when (v_copy.task_id <> v_task_id) is not true;
 		if p_replace and v_copy.task_id <> v_ids[v_copy.ordinal] then
 			update pgqueue.task_live t set replaced_by = v_copy.task_id, superseded_by = case when p_join_groups then v_copy.task_id end
 			where t.namespace = p_namespace and t.id = v_task_id and t.replaced_by = v_ids[v_copy.ordinal];
 		end if;
 		continue when v_copy.disposition = 'REUSED';
-		-- Above READ COMMITTED, copy_task misses an identical call that committed after this transaction's snapshot. ON CONFLICT then makes
-		-- the insert raise a serialization failure, which the caller can retry, instead of a unique violation.
-		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at, generation)
-		values (p_namespace, v_task_id, coalesce(p_hash, int4send(v_copy.ordinal)), v_copy.task_id, p_now,
-			case when v_copy.disposition = 'REPLACED' then v_ids[v_copy.ordinal] end)
-		on conflict do nothing;
 		if v_failures[v_copy.ordinal] is not null then
-			v_members := array_append(v_members, row(v_copy.task_id, p_now, v_failures[v_copy.ordinal])::pgqueue._membership);
+			v_members := array_append(v_members,
+				row(v_copy.task_id, {{ template "need only end" }}, v_failures[v_copy.ordinal])::pgqueue._membership);
 		end if;
 		v_waits := case when v_kept[v_copy.ordinal] and v_copy.disposition = 'CREATED'
 			then pgqueue._take_position(p_namespace, v_task_id, v_copy.task_id, v_keys[v_copy.ordinal]) end;

@@ -18,14 +18,8 @@ begin
 			(select 'signals' from pgqueue.signal g
 				where g.namespace = p_namespace and g.task_id = i.id and g.generation = t.generation limit 1),
 			case when s.groups > 0 then 'children' end,
-			-- The failure task that a replacement has waited for does not count. Once it is pruned, only its name tells what it was.
 			(select 'members' from pgqueue.group_member g
-				where g.namespace = p_namespace and g.group_id between i.id and i.id
-					and (pgqueue._find_wait(t.waits, 'group') is not null or (
-						select true from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = g.task_id limit 1
-					) is null and (g.name = (
-						select y.on_failure::text from pgqueue.task_type y where y.namespace = p_namespace and y.name = t.name limit 1
-					)) is not true)
+				where g.namespace = p_namespace and g.group_id between i.id and i.id and g.joined_at < {{ template "need only end" }}
 				order by g.group_id limit 1),
 			case when m.groups > 0 then 'memberships' end,
 			f.state,
