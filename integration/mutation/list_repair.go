@@ -38,6 +38,16 @@ var repairs = []Mutation{
 		Tests: "TestQ51_",
 	},
 	{
+		Name:  "replacement that overtakes the failure task",
+		Edits: []Edit{{"_failure_tasks_to_await", "coalesce(t.failure_task_id, m.task_id)", "t.failure_task_id"}},
+		Tests: "TestQ51_ReplaceOriginals",
+	},
+	{
+		Name:  "correction that ties with its original",
+		Edits: []Edit{{"_copy_request", "::timestamptz + interval '1 microsecond'", "::timestamptz"}},
+		Tests: "TestQ52_CorrectionWinsInEveryRound",
+	},
+	{
 		Name:  "claims ignore pauses",
 		Edits: []Edit{{"_on_claimed", "if c.screened and cardinality(c.tasks) > 0 then", "if false then"}},
 		Tests: "TestQ15_",
