@@ -6187,8 +6187,8 @@ type ReapLostParams struct {
 
 // ReapLost calls pgqueue.reap_lost.
 //
-// Reclaims tasks from expired leases and closes those sessions. A task becomes READY and keeps its active key if it has
-// attempts left, and otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled, has expired, or is
+// Reclaims tasks from expired leases and closes those leases. A task becomes READY and keeps its active key if it has attempts
+// left, and otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled, has expired, or is
 // superseded by a LATEST follower.
 //
 // Tasks involved in repeated crashes are retried in progressively smaller sets, and a last attempt after a crash runs without

@@ -2471,7 +2471,7 @@ create function pgqueue.queue_activity(
 -- pending tasks, but no archived ones.
 create function pgqueue.queue_stats(namespace text default null) returns setof pgqueue.queue_stat;
 
--- Reclaims tasks from expired leases and closes those sessions. A task becomes READY and keeps its active key if it has attempts left, and
+-- Reclaims tasks from expired leases and closes those leases. A task becomes READY and keeps its active key if it has attempts left, and
 -- otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled, has expired, or is superseded by a LATEST
 -- follower.
 create function pgqueue.reap_lost(
