@@ -9,9 +9,11 @@ import (
 	"encoding/json"
 	"errors"
 	"log"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -33,6 +35,7 @@ type recipe struct {
 
 var recipes = map[string]recipe{
 	"webhook":      {setUpWebhook, deliverWebhooks},
+	"subscribers":  {setUpSubscribers, sendSignups},
 	"events":       {setUpEvents, publishEvents},
 	"compensation": {setUpOrders, placeOrders},
 	"fan-out":      {setUpReports, requestReport},
@@ -52,7 +55,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) == 0 || args[0] != "work" && recipes[args[0]].produce == nil {
-		return errors.New("usage: recipes work [--slow] | webhook | events | compensation | fan-out | expiry | batching | back-off | tenants")
+		return errors.New("usage: recipes work [--slow] | " + strings.Join(slices.Sorted(maps.Keys(recipes)), " | "))
 	}
 	var config pgqueue.Config
 	if slices.Contains(args, "--slow") {

@@ -23,6 +23,8 @@ var schema string
 var results = map[string]struct{ query, rows string }{
 	// One event is delivered twice.
 	"webhook": {"select order_id, amount from payments", "(42,990)"},
+	// One event is sent twice.
+	"subscribers": {"select user_id, amount from accounts full join credits using (user_id)", "(7,10)"},
 	"events": {
 		"select customer, string_agg(kind, '/' order by id) from applied_events group by customer order by customer",
 		"(1,opened/upgraded/closed) (2,opened/closed)",
@@ -65,13 +67,33 @@ func TestRecipes(t *testing.T) {
 			}
 			must(t, recipe.produce(ctx))
 			must(t, waitUntilIdle(ctx))
-			var rows string
-			must(t, pool.QueryRow(ctx, "select array_to_string(array(select r::text from ("+want.query+") r), ' ')").Scan(&rows))
-			if rows != want.rows {
-				t.Errorf("got the rows %s, want %s", rows, want.rows)
-			}
+			wantRows(t, want.query, want.rows)
 		})
 	}
+}
+
+func wantRows(t *testing.T, query, want string) {
+	t.Helper()
+	var rows string
+	must(t, pool.QueryRow(t.Context(), "select array_to_string(array(select r::text from ("+query+") r), ' ')").Scan(&rows))
+	if rows != want {
+		t.Errorf("got the rows %s, want %s", rows, want)
+	}
+}
+
+// connectToNewDatabase points pool and client at a database with the recipes' tables.
+func connectToNewDatabase(t *testing.T) {
+	t.Helper()
+	t.Setenv("DATABASE_URL", pgqueuetest.URL(t))
+	must(t, connect(t.Context(), pgqueue.Config{Logger: slog.New(slog.NewTextHandler(checkedLog{t}, nil))}))
+	t.Cleanup(pool.Close)
+	execute(t, schema)
+}
+
+func execute(t *testing.T, statements string) {
+	t.Helper()
+	_, err := pool.Exec(t.Context(), statements)
+	must(t, err)
 }
 
 // startWorker runs the recipes' worker on a new database until the test ends. The returned context ends if the worker stops early.
@@ -79,11 +101,7 @@ func startWorker(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
-	t.Setenv("DATABASE_URL", pgqueuetest.URL(t))
-	must(t, connect(ctx, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(checkedLog{t}, nil))}))
-	t.Cleanup(pool.Close)
-	_, err := pool.Exec(ctx, schema)
-	must(t, err)
+	connectToNewDatabase(t)
 	worker, err := newWorker(ctx)
 	must(t, err)
 	stopped := make(chan error, 1)

@@ -3,6 +3,11 @@
 -- Webhook
 create table payments (order_id integer, amount integer);
 
+-- One event, several subscribers
+create table users (id integer primary key);
+create table accounts (user_id integer);
+create table credits (user_id integer, amount integer);
+
 -- Ordered events
 create table applied_events (id bigint generated always as identity, customer integer, kind text);
 
