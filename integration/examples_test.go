@@ -14,6 +14,7 @@ import (
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/mistake"
 )
 
 // languagesEnv names an environment variable. If it is "all", the tests also run the examples whose language runtimes may not be installed,
@@ -185,10 +186,8 @@ func (s exampleEnv) example(t *testing.T, command string, args ...string) *Proce
 	s.Bin = words[0]
 	p := s.Start(t, "", append(words[1:], args...)...)
 	t.Cleanup(func() {
-		for _, slip := range []string{"it omits", "in place of a transaction", "below 1 ms", "after Run", "option is zero"} {
-			if strings.Contains(p.Stderr.String(), slip) {
-				t.Errorf("%s gets a warning with %q:\n%s", command, slip, &p.Stderr)
-			}
+		if text := mistake.Warning.FindString(p.Stderr.String()); text != "" {
+			t.Errorf("%s gets a warning with %q:\n%s", command, text, &p.Stderr)
 		}
 	})
 	return p

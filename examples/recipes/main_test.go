@@ -7,10 +7,10 @@ import (
 	_ "embed"
 	"log/slog"
 	"os"
-	"regexp"
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/mistake"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
@@ -113,14 +113,11 @@ func startWorker(t *testing.T) context.Context {
 	return ctx
 }
 
-// slip matches the client's warnings of mistakes in a program.
-var slip = regexp.MustCompile(`it omits|in place of a transaction|below 1 ms|after Run|option is zero`)
-
-// checkedLog is a log that fails the test if a recipe makes such a mistake.
+// checkedLog is a log that fails the test if the client warns of a mistake in a recipe.
 type checkedLog struct{ t *testing.T }
 
 func (l checkedLog) Write(line []byte) (int, error) {
-	if slip.Match(line) {
+	if mistake.Warning.Match(line) {
 		l.t.Errorf("a recipe gets a warning: %s", line)
 	}
 	return os.Stderr.Write(line)

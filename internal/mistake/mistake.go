@@ -1,0 +1,7 @@
+// Package mistake lets tests check that the example programs get none of the warnings that report a mistake in a program.
+package mistake
+
+import "regexp"
+
+// Warning matches the text of those warnings.
+var Warning = regexp.MustCompile(`it omits|in place of a transaction|below 1 ms|after Run|option is zero`)
