@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,7 +29,9 @@ type MaintainerConfig struct {
 // It opens no lease, so it does not count as a worker. Its database role needs the privileges that the SQL function pgqueue.grant_worker
 // grants.
 type Maintainer struct {
-	worker *Worker // never opens a lease or claims tasks; the Maintainer only runs its maintenance jobs
+	client      *Client
+	maintenance *maintenance
+	running     atomic.Bool
 
 	mu sync.Mutex
 	// failing holds the error of each job whose last run failed. It is nil until Run has started the jobs.
@@ -36,41 +40,39 @@ type Maintainer struct {
 
 // NewMaintainer creates a maintainer. Start it with [Maintainer.Run].
 func NewMaintainer(client *Client, config MaintainerConfig) *Maintainer {
-	w := NewWorker(client, WorkerConfig{Name: processName(), NoPruning: config.NoPruning, Logger: config.Logger})
-	w.log = w.config.Logger.With("namespace", client.namespace)
-	return &Maintainer{worker: w}
+	log := cmp.Or(config.Logger, client.log).With("namespace", client.namespace)
+	return &Maintainer{client: client, maintenance: newMaintenance(client.namespace, log, config.NoPruning)}
 }
 
 // Run does maintenance until ctx is cancelled, and then returns nil. It returns an error only if it cannot start. Later failures are logged
 // and retried.
 func (m *Maintainer) Run(ctx context.Context) error {
-	w := m.worker
-	if w.running.Swap(true) {
+	if m.running.Swap(true) {
 		return errors.New("pgqueue: the maintainer is already running")
 	}
-	defer w.running.Store(false)
-	db, release, err := w.client.db.ForWorker(ctx)
+	defer m.running.Store(false)
+	db, release, err := m.client.db.ForWorker(ctx)
 	if err == nil {
 		defer release()
-		w.db, w.outages = db, newOutageMonitor(w)
+		m.maintenance.db = db
 		first, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 		// Run one job now, so that Run returns an error if the role lacks a privilege.
-		_, err = w.reap(first)
+		_, err = m.maintenance.reap(first)
 		cancel()
 	}
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
-		return addRemedy(err, w.client.db.Role, "grant_worker")
+		return addRemedy(err, m.client.db.Role, "grant_worker")
 	}
 
 	m.setFailing(make(map[string]error))
 	defer m.setFailing(nil)
-	w.log.Info("maintenance started", "version", version())
+	m.maintenance.log.Info("maintenance started", "version", version())
 	var jobs sync.WaitGroup
-	jobs.Go(func() { w.outages.watch(ctx) })
-	for _, c := range w.maintenanceJobs() {
-		jobs.Go(func() { w.runPeriodically(ctx, m.recordingFailures(c)) })
+	jobs.Go(func() { m.maintenance.outages.watch(ctx, db) })
+	for _, c := range m.maintenance.jobs() {
+		jobs.Go(func() { m.maintenance.runPeriodically(ctx, m.recordingFailures(c)) })
 	}
 	jobs.Wait()
 	return nil
@@ -108,7 +110,7 @@ func (m *Maintainer) Check() error {
 		return errors.New("maintenance is not running")
 	} else if len(m.failing) == 0 {
 		return nil
-	} else if m.worker.outages.outage.Load() {
+	} else if m.maintenance.outages.outage.Load() {
 		return errors.New("the database is unavailable")
 	}
 	jobs := slices.Sorted(maps.Keys(m.failing))

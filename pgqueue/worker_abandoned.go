@@ -45,24 +45,24 @@ func (w *Worker) beforeCommit(tx gen.DB) gen.DB {
 // endAbandoned terminates the sessions whose open transaction belongs to a lost lease, and reports whether there were any. The SQL function
 // reap_lost also tries to terminate them, but it runs as the schema's owner, which may lack the privilege. endAbandoned uses the worker's
 // own database role instead. It logs errors rather than returning them.
-func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
+func (m *maintenance) endAbandoned(ctx context.Context) (ended bool) {
 	const waitMilliseconds = 500
-	// On Citus, w.db may be routed to another node, while handlers open their transactions on the coordinator, so check both servers.
-	// Unrouted returns nil if w.db is not routed.
-	for _, server := range []*conn.DB{w.db, w.db.Unrouted()} {
+	// On Citus, m.db may be routed to another node, while handlers open their transactions on the coordinator, so check both servers.
+	// Unrouted returns nil if m.db is not routed.
+	for _, server := range []*conn.DB{m.db, m.db.Unrouted()} {
 		if server == nil {
 			continue
 		}
 		pids, err := callFor(ctx, server, conn.Worker, func(db gen.DB) ([]int, error) {
 			db = filtered{db, "pg_catalog.pg_terminate_backend(r, $%d::bigint)", waitMilliseconds}
-			return gen.ListAbandonedSessions(ctx, db, gen.ListAbandonedSessionsParams{Namespace: &w.client.namespace})
+			return gen.ListAbandonedSessions(ctx, db, gen.ListAbandonedSessionsParams{Namespace: &m.namespace})
 		})
 		switch {
 		case len(pids) > 0:
-			w.log.Warn("terminated the open transactions of a worker that has lost its lease", "pids", pids)
+			m.log.Warn("terminated the open transactions of a worker that has lost its lease", "pids", pids)
 			ended = true
 		case err != nil && !conn.Unavailable(err): // the worker's other calls already log an outage
-			w.warn("terminate the open transactions of a lost worker", err)
+			m.outages.warn("terminate the open transactions of a lost worker", err)
 		}
 	}
 	return ended

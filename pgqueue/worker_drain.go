@@ -82,14 +82,14 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 // timeout returns the timeout for a round of maintenance. The timeout doubles after each failure, up to maintenanceTimeout, because the
 // failures may be due to a slow server.
 func (d *drainer) timeout() time.Duration {
-	return min(d.w.roundTimeout()<<min(d.failures, 6), maintenanceTimeout)
+	return min(d.w.maintenance.roundTimeout<<min(d.failures, 6), maintenanceTimeout)
 }
 
 // step does a round of maintenance, and reports whether the drain has work left.
 func (d *drainer) step(ctx context.Context) (more bool, err error) {
 	w := d.w
-	w.maintaining.Lock()
-	defer w.maintaining.Unlock()
+	w.maintenance.running.Lock()
+	defer w.maintenance.running.Unlock()
 	ctx, cancel := d.w.db.WithTimeout(ctx, d.timeout())
 	defer cancel()
 	if more, err = d.reclaimAndSchedule(ctx); more || err != nil {
@@ -108,8 +108,8 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 // work.
 func (d *drainer) reclaimAndSchedule(ctx context.Context) (more bool, err error) {
 	w := d.w
-	more, reapErr := w.reap(ctx)
-	more = more || reapErr == nil && w.endAbandoned(ctx)
+	more, reapErr := w.maintenance.reap(ctx)
+	more = more || reapErr == nil && w.maintenance.endAbandoned(ctx)
 	afterSchedules, err := callFor(ctx, w.db, conn.Maintenance, func(db gen.DB) (time.Duration, error) {
 		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
 	})

@@ -11,9 +11,6 @@ import (
 // A slow server gets longer; see conn.DB.WithTimeout.
 func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
-// roundTimeout is the shortest timeout for a round of maintenance, whose work does not shrink with the lease.
-func (w *Worker) roundTimeout() time.Duration { return max(w.callTimeout(), time.Second) }
-
 // claimTimeout is the timeout for one claim. The worker also counts as unhealthy once its claims have been failing for this long.
 func (w *Worker) claimTimeout() time.Duration { return 3 * w.callTimeout() }
 

@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -17,25 +18,25 @@ type failedCall struct {
 // outageMonitor logs a worker's failed database calls. One failure does not prove an outage: the call may have timed out waiting for a
 // lock, lost its connection or hit a connection limit. So the monitor pings the server, and logs an outage only if the ping fails too.
 type outageMonitor struct {
-	w      *Worker
+	log    *slog.Logger
 	failed chan failedCall
 	outage atomic.Bool
 }
 
-func newOutageMonitor(w *Worker) *outageMonitor {
+func newOutageMonitor(log *slog.Logger) *outageMonitor {
 	const maxQueuedFailures = 16
-	return &outageMonitor{w: w, failed: make(chan failedCall, maxQueuedFailures)}
+	return &outageMonitor{log: log, failed: make(chan failedCall, maxQueuedFailures)}
 }
 
-// warn logs the error of a database call that the worker made. what names the call. An error that suggests an outage goes to the
-// outageMonitor instead, which decides what to log. warn does not block.
-func (w *Worker) warn(what string, err error) {
+// warn logs the error of a database call that the worker made. what names the call. An error that suggests an outage goes to watch
+// instead, which decides what to log. warn does not block.
+func (m *outageMonitor) warn(what string, err error) {
 	if !conn.Unavailable(err) {
-		w.log.Warn(what, "error", err)
+		m.log.Warn(what, "error", err)
 		return
 	}
 	select {
-	case w.outages.failed <- failedCall{what, err}:
+	case m.failed <- failedCall{what, err}:
 	default: // the channel is full, so the monitor is already checking the server; drop this failure
 	}
 }
@@ -46,8 +47,8 @@ const repeatWindow = time.Minute
 
 // watch pings the server after each failed call, until ctx ends. If the ping fails, watch logs an outage, waits until the server replies,
 // and drops the failed calls that were queued in m.failed meanwhile. If the ping succeeds, watch logs the failed call.
-func (m *outageMonitor) watch(ctx context.Context) {
-	outage := &conn.Outage{Log: m.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
+func (m *outageMonitor) watch(ctx context.Context, db *conn.DB) {
+	outage := &conn.Outage{Log: m.log, Lost: "database unavailable, retrying", Back: "database available again"}
 	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
 	for {
 		var call failedCall
@@ -56,7 +57,7 @@ func (m *outageMonitor) watch(ctx context.Context) {
 			return
 		case call = <-m.failed:
 		}
-		if m.awaitServer(ctx, outage) {
+		if m.awaitServer(ctx, db, outage) {
 			clear(lastFailed)
 			for len(m.failed) > 0 {
 				<-m.failed
@@ -65,10 +66,10 @@ func (m *outageMonitor) watch(ctx context.Context) {
 		}
 		// Warn only about a repeated failure, because the worker retries its calls, and the first retry usually succeeds.
 		if time.Since(lastFailed[call.what]) < repeatWindow && time.Since(lastLogged[call.what]) > repeatWindow {
-			m.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
+			m.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
 			lastLogged[call.what] = time.Now()
 		} else {
-			m.w.log.Debug("a call failed", "call", call.what, "error", call.err)
+			m.log.Debug("a call failed", "call", call.what, "error", call.err)
 		}
 		lastFailed[call.what] = time.Now()
 	}
@@ -76,11 +77,11 @@ func (m *outageMonitor) watch(ctx context.Context) {
 
 // awaitServer pings the server until the server replies or ctx ends. m.outage is true from the first failed ping until awaitServer returns.
 // The start and end of an outage are logged. The result is false only if the first ping succeeded.
-func (m *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
+func (m *outageMonitor) awaitServer(ctx context.Context, db *conn.DB, outage *conn.Outage) (failed bool) {
 	defer m.outage.Store(false)
 	for failures := 1; ; failures++ {
 		start := time.Now()
-		err := m.w.db.Ping(ctx)
+		err := db.Ping(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return true
@@ -90,6 +91,6 @@ func (m *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (f
 		}
 		m.outage.Store(true)
 		outage.Fail(start, err)
-		m.w.db.Backoff(ctx, min(failures, 4))
+		db.Backoff(ctx, min(failures, 4))
 	}
 }

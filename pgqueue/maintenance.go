@@ -5,11 +5,39 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
+
+// maintenance runs the periodic jobs of a namespace, for a [Worker] or a [Maintainer]. This file calls both "worker".
+type maintenance struct {
+	namespace    string
+	log          *slog.Logger
+	outages      *outageMonitor
+	reapInterval time.Duration
+	roundTimeout time.Duration // the shortest timeout for a run of a job
+	noPruning    bool
+	reclaimed    signal // tasks of expired leases can be claimed again; nil if nobody claims
+
+	db    *conn.DB // set by each Run
+	board *jobBoard
+	// running is read-locked while a job runs. With ExitWhenEmpty, the check for remaining work (drainer.step) write-locks it, so that the
+	// check does not miss work that such a job is about to commit.
+	running sync.RWMutex
+}
+
+// newMaintenance returns the maintenance of a worker with the default configuration.
+func newMaintenance(namespace string, log *slog.Logger, noPruning bool) *maintenance {
+	m := &maintenance{
+		namespace: namespace, log: log, outages: newOutageMonitor(log),
+		reapInterval: defaultReapInterval, roundTimeout: maxCallTimeout, noPruning: noPruning,
+	}
+	m.board = newJobBoard(func() conn.Lag { return m.db.SuspectedLag() })
+	return m
+}
 
 // maintenanceJob is a periodic maintenance job for the worker's whole namespace. The database lets one worker at a time run it, and the
 // others stand by (see the SQL function run_job).
@@ -29,27 +57,24 @@ const (
 	wakeInterval       = time.Second
 )
 
-func (w *Worker) maintenanceJobs() []maintenanceJob {
-	watch := w.sharedJob("watch", wakeInterval)
-	watch.standBy = w.jobs.awaitWatch
+func (m *maintenance) jobs() []maintenanceJob {
+	watch := m.sharedJob("watch", wakeInterval)
+	watch.standBy = m.board.awaitWatch
 	all := []maintenanceJob{
-		watch, w.sharedJob("reap", w.config.ReapInterval), w.sharedJob("schedules", wakeInterval), w.sharedJob("wake", wakeInterval),
-		w.sharedJob("archive", archiveInterval), w.findingJob("abandoned", w.reapAbandoned),
+		watch, m.sharedJob("reap", m.reapInterval), m.sharedJob("schedules", wakeInterval), m.sharedJob("wake", wakeInterval),
+		m.sharedJob("archive", archiveInterval), m.findingJob("abandoned", m.reapAbandoned),
 	}
-	if !w.config.NoPruning {
-		all = append(all, w.sharedJob("prune", pruneInterval))
-	}
-	if w.taskNames != nil {
-		all = append(all, w.findingJob("unhandled", w.unhandledTasksLogger()))
+	if !m.noPruning {
+		all = append(all, m.sharedJob("prune", pruneInterval))
 	}
 	return all
 }
 
 // sharedJob returns the job of run_job that has this name.
-func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
-	p := gen.RunJobParams{Runner: w.jobs.runner, Job: name, Namespace: &w.client.namespace}
+func (m *maintenance) sharedJob(name string, interval time.Duration) maintenanceJob {
+	p := gen.RunJobParams{Runner: m.board.runner, Job: name, Namespace: &m.namespace}
 	standBy := func(ctx context.Context) {
-		w.jobs.await(ctx, name)
+		m.board.await(ctx, name)
 		sleep(ctx, rand.N(maxStagger(interval)+1))
 	}
 	if name == "reap" && interval != defaultReapInterval {
@@ -61,12 +86,12 @@ func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 		purpose = conn.Worker // it is too quick to need a connection of its own
 	}
 	return maintenanceJob{name: name, interval: interval, standBy: standBy, do: func(ctx context.Context) (*time.Duration, error) {
-		result, err := callFor(ctx, w.db, purpose, func(db gen.DB) (gen.JobRun, error) { return gen.RunJob(ctx, db, p) })
+		result, err := callFor(ctx, m.db, purpose, func(db gen.DB) (gen.JobRun, error) { return gen.RunJob(ctx, db, p) })
 		if err != nil {
 			return nil, err
 		}
-		w.jobs.report(w.logWarnings(result.Overdue))
-		w.reportReaped(ctx, Reaped{Requeued: result.Requeued, Lost: result.Lost, Discarded: result.Discarded})
+		m.board.report(m.logWarnings(result.Overdue))
+		m.reportReaped(ctx, Reaped{Requeued: result.Requeued, Lost: result.Lost, Discarded: result.Discarded})
 		if result.NextRun == nil && p.Every != nil {
 			return new(jitter(interval)), nil
 		}
@@ -75,10 +100,10 @@ func (w *Worker) sharedJob(name string, interval time.Duration) maintenanceJob {
 }
 
 // logWarnings logs the warnings that run_job has listed among the overdue jobs, and returns the other elements.
-func (w *Worker) logWarnings(overdue []string) (jobs []string) {
+func (m *maintenance) logWarnings(overdue []string) (jobs []string) {
 	for _, element := range overdue {
 		if warning, ok := strings.CutPrefix(element, "warning:"); ok {
-			w.log.Warn("maintenance has found a problem", "problem", warning)
+			m.log.Warn("maintenance has found a problem", "problem", warning)
 		} else {
 			jobs = append(jobs, element)
 		}
@@ -91,17 +116,17 @@ func (w *Worker) logWarnings(overdue []string) (jobs []string) {
 func maxStagger(interval time.Duration) time.Duration { return interval / 20 }
 
 // findingJob returns a job that every worker runs for itself, but only while the job "reap" finds a reason to, and at most as often.
-func (w *Worker) findingJob(name string, look func(ctx context.Context) error) maintenanceJob {
+func (m *maintenance) findingJob(name string, look func(ctx context.Context) error) maintenanceJob {
 	var next time.Time
 	return maintenanceJob{
-		name: name, interval: w.config.ReapInterval,
+		name: name, interval: m.reapInterval,
 		do: func(ctx context.Context) (*time.Duration, error) {
-			next = time.Now().Add(jitter(w.config.ReapInterval))
+			next = time.Now().Add(jitter(m.reapInterval))
 			return nil, look(ctx)
 		},
 		standBy: func(ctx context.Context) {
 			sleep(ctx, time.Until(next))
-			w.jobs.await(ctx, name)
+			m.board.await(ctx, name)
 		},
 	}
 }
@@ -113,8 +138,8 @@ func (w *Worker) findingJob(name string, look func(ctx context.Context) error) m
 //
 // The first run waits for a random part of the interval, including the job's stagger. Otherwise workers for many namespaces, which start
 // together and share a pool, would all need a connection at the same time.
-func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
-	baseTimeout := min(max(c.interval, w.roundTimeout()), maintenanceTimeout)
+func (m *maintenance) runPeriodically(ctx context.Context, c maintenanceJob) {
+	baseTimeout := min(max(c.interval, m.roundTimeout), maintenanceTimeout)
 	limit := baseTimeout
 	sleep(ctx, rand.N(c.interval-maxStagger(c.interval)))
 	for pause := (*time.Duration)(nil); ; {
@@ -127,33 +152,33 @@ func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
 			return
 		}
 		var err error
-		w.maintaining.RLock()
-		jobCtx, cancel := w.db.WithTimeout(ctx, limit)
+		m.running.RLock()
+		jobCtx, cancel := m.db.WithTimeout(ctx, limit)
 		pause, err = c.do(jobCtx)
-		w.maintaining.RUnlock()
+		m.running.RUnlock()
 		if limit = min(2*limit, maintenanceTimeout); jobCtx.Err() == nil {
 			limit = baseTimeout
 		}
 		cancel()
 		if err != nil {
-			pause = new(jitter(c.interval + w.db.Lag().Patience()))
+			pause = new(jitter(c.interval + m.db.Lag().Patience()))
 			if ctx.Err() == nil {
-				w.warn(c.name, err)
+				m.outages.warn(c.name, err)
 			}
 		}
 	}
 }
 
 // reap reclaims one batch of tasks from expired leases, whichever worker runs that job, and reports whether there were any.
-func (w *Worker) reap(ctx context.Context) (more bool, err error) {
-	reaped, err := callFor(ctx, w.db, conn.Maintenance, func(db gen.DB) (Reaped, error) {
-		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace, TimeLimit: new(time.Second)})
+func (m *maintenance) reap(ctx context.Context) (more bool, err error) {
+	reaped, err := callFor(ctx, m.db, conn.Maintenance, func(db gen.DB) (Reaped, error) {
+		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &m.namespace, TimeLimit: new(time.Second)})
 	})
-	return w.reportReaped(ctx, reaped), err
+	return m.reportReaped(ctx, reaped), err
 }
 
 // reportReaped logs the tasks that the worker has reclaimed, claims again if there were any, and reports whether there were.
-func (w *Worker) reportReaped(ctx context.Context, reaped Reaped) bool {
+func (m *maintenance) reportReaped(ctx context.Context, reaped Reaped) bool {
 	if reaped.Requeued+reaped.Lost+reaped.Discarded == 0 {
 		return false
 	}
@@ -161,37 +186,15 @@ func (w *Worker) reportReaped(ctx context.Context, reaped Reaped) bool {
 	if reaped.Lost > 0 {
 		level, what = slog.LevelError, what+"; those without an attempt left are LOST (pgqueue tasks --status LOST)"
 	}
-	w.log.Log(ctx, level, what, "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
-	w.claimNow.notify()
+	m.log.Log(ctx, level, what, "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+	m.reclaimed.notify()
 	return true
 }
 
 // reapAbandoned terminates the transactions that lost workers have left open, and reclaims the tasks that those had locked.
-func (w *Worker) reapAbandoned(ctx context.Context) (err error) {
-	if w.endAbandoned(ctx) {
-		_, err = w.reap(ctx)
+func (m *maintenance) reapAbandoned(ctx context.Context) (err error) {
+	if m.endAbandoned(ctx) {
+		_, err = m.reap(ctx)
 	}
 	return err
-}
-
-// unhandledTasksLogger returns a function that warns about tasks that wait in this worker's queues, but for which this worker has no
-// handler. It warns once per task type and queue.
-func (w *Worker) unhandledTasksLogger() func(ctx context.Context) error {
-	logged := make(map[gen.UnhandledType]bool)
-	return func(ctx context.Context) error {
-		held := w.leases.forClaims()
-		if held == nil || w.db.Lag() > 0 { // on a slow server, the tasks of all types wait
-			return nil
-		}
-		types, err := workerCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {
-			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: held.id, Namespace: &w.client.namespace})
-		})
-		for _, t := range types {
-			if !logged[t] {
-				logged[t] = true
-				w.log.Warn("tasks of this type wait for another worker: this one has no handler for them", "name", t.TaskName, "queue", t.Queue)
-			}
-		}
-		return err
-	}
 }

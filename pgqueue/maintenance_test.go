@@ -21,8 +21,8 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 func followThePause(t *testing.T) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
-		all := w.maintenanceJobs()
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
+		all := m.jobs()
 		schedules := all[slices.IndexFunc(all, func(c maintenanceJob) bool { return c.name == "schedules" })]
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -37,8 +37,8 @@ func followThePause(t *testing.T) {
 			}
 			return &want[len(pauses)-1], nil
 		}
-		w.jobs.report([]string{"schedules"})
-		w.runPeriodically(ctx, schedules)
+		m.board.report([]string{"schedules"})
+		m.runPeriodically(ctx, schedules)
 		if pauses[0] > time.Second || !slices.Equal(pauses[1:], want) {
 			t.Errorf("paused %v, want at most a second and then %v", pauses, want)
 		}
@@ -49,22 +49,22 @@ func followThePause(t *testing.T) {
 func TestM8_WorkerStandsBy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		calls := make(chan string, 100)
-		for _, job := range w.maintenanceJobs() {
+		for _, job := range m.jobs() {
 			job.do = func(context.Context) (*time.Duration, error) {
 				calls <- job.name
-				w.jobs.report(nil)
+				m.board.report(nil)
 				return nil, nil
 			}
-			go w.runPeriodically(ctx, job)
+			go m.runPeriodically(ctx, job)
 		}
 		// after lets time pass in steps of 2 seconds, with a poll that reports the jobs before each, and returns the calls meanwhile.
 		after := func(polls int, overdue ...string) (names []string) {
 			for range polls {
-				w.jobs.report(overdue)
+				m.board.report(overdue)
 				time.Sleep(2 * time.Second)
 			}
 			for synctest.Wait(); len(calls) > 0; {
@@ -89,11 +89,11 @@ func TestM8_WorkerStandsBy(t *testing.T) {
 func TestM8_MaintenanceWaitsForSlowServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWorker(&Client{log: slog.Default()}, WorkerConfig{})
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		var waits []time.Duration
-		job := w.sharedJob("wake", wakeInterval)
+		job := m.sharedJob("wake", wakeInterval)
 		job.do = func(ctx context.Context) (*time.Duration, error) {
 			start := time.Now()
 			<-ctx.Done()
@@ -102,8 +102,8 @@ func TestM8_MaintenanceWaitsForSlowServer(t *testing.T) {
 			}
 			return new(time.Second), nil
 		}
-		w.jobs.report([]string{"wake"})
-		w.runPeriodically(ctx, job)
+		m.board.report([]string{"wake"})
+		m.runPeriodically(ctx, job)
 		if want := []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute}; !slices.Equal(waits, want) {
 			t.Errorf("the runs timed out after %v, want %v", waits, want)
 		}
