@@ -127,7 +127,7 @@ func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 }
 
 func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
-	lift, err := script{}.render("lift timeouts")
+	lift, err := liftTimeouts()
 	if err != nil {
 		return false, err
 	}

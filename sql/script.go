@@ -30,6 +30,7 @@ type script struct {
 	Migrations string
 	Signatures []signature
 	After      []afterStep
+	Warned     bool // the caller of the uninstall script has already searched for functions that use the schema
 }
 
 // Number returns the number of the first pending migration.

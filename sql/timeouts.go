@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,6 +17,9 @@ const (
 		"or turn them off for this role"
 )
 
+// liftTimeouts returns the statements that lift the role's limits for the current transaction.
+var liftTimeouts = sync.OnceValues(func() (string, error) { return script{}.render("lift timeouts") })
+
 // withReadTx runs work in a READ COMMITTED transaction with its own search path, lock timeout and idle timeout.
 func withReadTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
 	return withSettings(ctx, conn, "set local idle_in_transaction_session_timeout = '30s'", work)
@@ -23,7 +27,7 @@ func withReadTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error)
 
 // withMigrationTx is like withReadTx, but also lifts the role's limits on the duration of statements and transactions.
 func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
-	lift, err := script{}.render("lift timeouts")
+	lift, err := liftTimeouts()
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func UninstallScript() (string, error) { return script{}.render("uninstall.sql")
 // sessions hold locks that block the removal, Uninstall retries until ctx is done. It reports those sessions to notify, or to slog if
 // notify is nil. It likewise reports your functions and triggers that fail until the schema is installed again; see [UninstallWarnings].
 func Uninstall(ctx context.Context, conn *pgx.Conn, notify func(text string)) (left []string, err error) {
-	text, err := UninstallScript()
+	text, err := script{Warned: true}.render("uninstall.sql")
 	if err != nil {
 		return nil, err
 	}

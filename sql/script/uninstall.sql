@@ -16,10 +16,12 @@ begin
 	if v_message is not null then
 		raise exception '%', v_message using hint = 'Drop them first.';
 	end if;
+{{- if not .Warned }}
 	for v_message in {{ template "callers" }}
 	loop
 		raise warning '%', v_message;
 	end loop;
+{{- end }}
 	if exists (select from pg_extension e where e.extname = 'pgqueue') then
 		drop extension pgqueue;
 	else

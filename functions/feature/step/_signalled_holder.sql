@@ -8,15 +8,11 @@ stable
 as $$
 begin
 	return (
-		select h.id
+		select b.id
 		from pgqueue.unique_lock l
-		cross join lateral unnest(l.task_id || l.beside) with ordinality h (id, ordinal)
-		cross join lateral (
-			select o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = h.id limit 1
-		) t
-		where l.namespace = p_namespace and l.key = p_key
-			and (t.status = 'RUNNING' or t.status = 'READY' and not pgqueue._past_expiry(t.expires_at, p_now))
-		order by h.ordinal
+		cross join lateral {{ template "pending tasks of key" "l.task_id || l.beside" }}
+			and l.namespace = p_namespace and l.key = p_key and (s.status = 'RUNNING' or not pgqueue._past_expiry(s.expires_at, p_now))
+		order by b.ordinal
 		limit 1);
 end
 $$;
