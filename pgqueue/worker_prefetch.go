@@ -5,7 +5,7 @@ import "time"
 const (
 	// prefetchTarget is the time within which all tasks of one claim should have started, measured from when the claim returns. If they
 	// take longer, the prefetch size is halved. The target is short because a prefetched task waits for a slot in this worker even if
-	// another worker is idle.
+	// another worker is idle. Up to initialPrefetch tasks may take as long as longRun.
 	prefetchTarget = 20 * time.Millisecond
 	// initialPrefetch is the prefetch size when prefetching begins. The size then doubles while tasks start quickly, up to maxPrefetch.
 	initialPrefetch = 50
@@ -54,12 +54,16 @@ func (a *prefetcher) nextSize(more bool) int {
 	a.sawFreeSlot()
 	claiming, took := a.claimEnd.Sub(a.claimStart), a.slotFreed.Sub(a.claimEnd)
 	a.claimStart = time.Now()
+	target := prefetchTarget
+	if a.size <= initialPrefetch {
+		target = longRun // slots become idle during each claim, so making a small claim smaller would cost much throughput
+	}
 	switch {
 	case !more || took >= prefetchTimeout:
 		a.size = 0
-	case took > prefetchTarget || claiming > prefetchTimeout:
+	case took > target || claiming > prefetchTimeout:
 		a.size /= 2
-	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
+	case took < target/2 && claiming < prefetchTimeout/2:
 		a.size = min(max(2*a.size, initialPrefetch), maxPrefetch)
 	}
 	// Limit the size so that the prefetched tasks are expected to use at most half of maxPrefetchBytes. Exceeding maxPrefetchBytes wastes

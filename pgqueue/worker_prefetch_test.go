@@ -21,6 +21,19 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 	})
 }
 
+// With tasks of about 15 ms, a claim of 30 takes 45 ms to start. Halving it would leave the slots idle during four times as many claims.
+func TestSmallPrefetchMayWaitLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ms = time.Millisecond
+		for handlers, want := range map[time.Duration]int{15 * ms: 60, 45 * ms: 30, 60 * ms: 15, 100 * ms: 0} {
+			a := prefetcher{size: 30, claimStart: time.Now().Add(-ms - handlers), claimEnd: time.Now().Add(-handlers)}
+			if got := a.nextSize(true); got != want {
+				t.Errorf("after handlers of %s, it prefetches %d tasks, want %d", handlers, got, want)
+			}
+		}
+	})
+}
+
 func TestPrefetchIgnoresTimeSpentOnBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a prefetcher
