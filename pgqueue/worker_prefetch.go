@@ -55,7 +55,7 @@ func (a *prefetcher) nextSize(more bool) int {
 	claiming, took := a.claimEnd.Sub(a.claimStart), a.slotFreed.Sub(a.claimEnd)
 	a.claimStart = time.Now()
 	target := prefetchTarget
-	if a.size <= initialPrefetch {
+	if a.size > 0 && a.size <= initialPrefetch {
 		target = longRun // slots become idle during each claim, so making a small claim smaller would cost much throughput
 	}
 	switch {
