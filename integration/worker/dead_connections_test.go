@@ -123,3 +123,44 @@ func awaitSuccess(t *testing.T, h *ClientEnv, id pgqueue.TaskID) {
 		return err
 	})
 }
+
+// A worker that gets no further connection, as behind a full session pooler, writes an outcome on the one that it has for claims.
+func TestWorkerOutcomeWithoutNewConnections(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h, network := NewClientEnv(t, pgtest.Private()), &LossyNetwork{}
+	// Frequent maintenance keeps the worker from counting as idle, in which case it would use that connection anyway.
+	worker := h.WithLossyNetwork(t, network).NewWorker(WithShortLease, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 20 * time.Millisecond })
+	finish := make(chan struct{})
+	pgqueue.Handle(worker, PlainJob, func(context.Context, *pgqueue.Task[Job]) error {
+		<-finish
+		return nil
+	})
+	StartWorker(t, worker)
+	id := h.EnqueueJob(t, 1)
+	h.AwaitStatus(t, id, pgqueue.Running)
+
+	const sessionsCalling = "from pg_catalog.pg_stat_activity where datname = current_database() and query like '%pgqueue.' || $1::text || '(%'"
+	Eventually(t, func() bool { return Value[bool](t, h.Admin, "select count(*) > 0 "+sessionsCalling, "run_job") },
+		func() string { return "maintenance has no connection" })
+	setFull := func(full bool) {
+		network.Mu.Lock()
+		defer network.Mu.Unlock()
+		network.Full = full
+	}
+	setFull(true)
+	defer setFull(false)
+	var forClaims []int32
+	Eventually(t, func() bool {
+		forClaims = Value[[]int32](t, h.Admin, "select array_agg(pid) "+sessionsCalling, "poll")
+		return forClaims != nil
+	}, func() string { return "the worker does not poll" })
+	Eventually(t, func() bool {
+		const terminate = "select count(pg_catalog.pg_terminate_backend(pid, 5000)) " + sessionsCalling + " and pid <> all ($2)"
+		return Value[int](t, h.Admin, terminate, "run_job", forClaims) == 0
+	}, func() string { return "maintenance keeps finding a connection" })
+	close(finish)
+	if task := h.AwaitStatus(t, id, pgqueue.Successful); task.LeaseNumber != 1 {
+		t.Errorf("the task ran %d times", task.LeaseNumber)
+	}
+}
