@@ -3,6 +3,8 @@
 import gc
 import random
 import sys
+from subprocess import TimeoutExpired
+from time import monotonic
 from typing import Any
 from unittest.mock import patch
 
@@ -17,7 +19,26 @@ WORKER = """from django.core.management import execute_from_command_line as run
 import django, logging
 django.setup()
 logging.disable()
-run(["manage.py", "pgqueue_worker", "--drain", "--concurrency=10", "-v0"])"""
+run(["manage.py", "pgqueue_worker", "--concurrency=10", "-v0"])"""
+RESTART = """select count(pg_terminate_backend(pid, 60000)) from pg_stat_activity
+    where datname = current_database() and backend_type = 'client backend' and pid <> pg_backend_pid()"""
+
+
+def enqueue_somewhere(task: Any, draw: random.Random) -> None:
+    """Half of the tasks use a thread of asyncio or asgiref."""
+    route, async_route = draw.choice(list(leftovers.ROUTES)), draw.choice(list(leftovers.ASYNC_ROUTES))
+    if isinstance(task, int):
+        own, other = (
+            [careless.write],
+            [(careless.write_in_thread, route), (careless.write_in_thread_async, async_route)],
+        )
+        args = [task]
+    else:
+        own = [careless.leave, careless.leave_async]
+        other = [(careless.leave_in_thread, route), (careless.leave_in_thread_async, async_route)]
+        args = task
+    function, *more = draw.choice(other) if draw.random() < 0.5 else [draw.choice(own)]
+    function.enqueue(*args, *more)
 
 
 class SessionsAndLeftovers(TransactionTestCase):
@@ -29,18 +50,25 @@ class SessionsAndLeftovers(TransactionTestCase):
         Order.objects.create(pk=-1)
         careless.collect_quickly.enqueue()
         draw = random.Random(leftovers.SEED)
-        for task in leftovers.mix(careless.KINDS):
-            if isinstance(task, int):
-                careless.write.enqueue(task)
-            else:
-                draw.choice([careless.leave, careless.leave_async]).enqueue(*task)
+        seed, tasks = f"with PGQUEUE_TEST_SEED={leftovers.SEED}", leftovers.mix(careless.KINDS)
         worker = start(self, "-c", WORKER, CONN_MAX_AGE=str(self.max_age))
-        seed = f"with PGQUEUE_TEST_SEED={leftovers.SEED}"
+        for half in tasks[: len(tasks) // 2], tasks[len(tasks) // 2 :]:
+            with transaction.atomic():
+                for task in half:
+                    enqueue_somewhere(task, draw)
+            deadline = monotonic() + 300
+            while sql("select count(*) from pgqueue.task where status in ('READY', 'RUNNING')"):
+                self.assertRaises(TimeoutExpired, worker.wait, 0.05)
+                self.assertLess(monotonic(), deadline, seed)
+            sql(RESTART)
+            connection.close()
+            connection.close_pool()  # the test's own, whose other sessions have ended too
+        worker.terminate()
         self.assertEqual(worker.wait(timeout=300), 0, seed)
         errors = """select string_agg(distinct a.error, '; ') from pgqueue.task t, pgqueue.list_attempts(t.id) a
             where a.error_type not like '%.Failed'"""
         self.assertIsNone(sql(errors), seed)
-        successful = "select count(*) from pgqueue.task where name like '%.write' and status = 'SUCCESSFUL'"
+        successful = "select count(*) from pgqueue.task where name like '%.write%' and status = 'SUCCESSFUL'"
         self.assertEqual(sql(successful), leftovers.TASKS, seed)
         self.assertEqual(Order.objects.filter(pk__gte=0).count(), leftovers.TASKS, seed)
 
@@ -68,8 +96,10 @@ class SessionsAndLeftovers(TransactionTestCase):
         return sorted(Order.objects.values_list("pk", flat=True))
 
     def test_a_rollback_is_no_success(self) -> None:
-        late, undone = self.outcomes(careless.fail_before_commit.enqueue(), careless.undo_completion.enqueue())
-        self.assertIn("rolled back after an earlier error", late)
+        tasks = careless.undo_completion, careless.fail_before_commit, careless.fail_in_commit, careless.ignore_an_error
+        undone, *aborted = self.outcomes(*(task.enqueue() for task in tasks))
+        for error in aborted:
+            self.assertIn("rolled back after an earlier error", error)
         self.assertIn("rolled back the completion", undone)
         self.assertEqual(self.orders(), [])
 

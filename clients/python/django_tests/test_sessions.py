@@ -1,12 +1,16 @@
 """The database sessions that tasks get."""
 
+from functools import wraps
 from typing import Any
 from unittest.mock import patch
 
 from django.db import connection, connections
+from django.db.backends.postgresql.base import DatabaseWrapper
 from django.db.backends.signals import connection_created
 from django.test import TransactionTestCase
+from django.utils.asyncio import async_unsafe
 from shop.tasks import query, query_async
+from shop.threads import query_in_thread
 from support import connect, drain
 
 PID = "select pg_backend_pid()"
@@ -42,6 +46,26 @@ class Sessions(TransactionTestCase):
             results += task.enqueue(first, *dirty, "select pg_advisory_lock_shared(2)::text"), task.enqueue(look)
         self.assertEqual(set(self.work(*results)[1::2]), {"UTC on t 0"})
 
+    def test_every_task_gets_its_engines_setup(self) -> None:
+        def get_new_connection(self: Any, params: Any) -> Any:
+            session = original(self, params)
+            session.cursor().execute("set app.engine = 'on'")
+            session.commit()
+            return session
+
+        original, show = DatabaseWrapper.get_new_connection, "select current_setting('app.engine', true)"
+        for decorate in async_unsafe, wraps(original):  # each makes it resemble Django's own
+            with patch.object(DatabaseWrapper, "get_new_connection", decorate(get_new_connection)):
+                results = [task.enqueue(show) for task in (query, query_async, query_in_thread) * 2]
+                self.assertEqual(self.work(*results), ["on"] * 6)
+
+    def test_another_engine_of_django_reuses_its_sessions(self) -> None:
+        source = "def get_new_connection(self, params): return original(self, params)"
+        postgis = {"__name__": "django.contrib.gis.db.backends.postgis.base"}  # importing it needs GDAL
+        exec(source, postgis := postgis | {"original": DatabaseWrapper.get_new_connection})
+        with patch.object(DatabaseWrapper, "get_new_connection", postgis["get_new_connection"]):
+            self.assertLessEqual(len(set(self.work(*(query.enqueue(PID) for _ in range(10))))), 4)
+
     def test_dead_sessions_cost_no_attempt(self) -> None:
         end = f"""select count(pg_terminate_backend(pid, 60000)) from pg_stat_activity
             where datname = '{connections["other"].settings_dict["NAME"]}' and backend_type = 'client backend'"""
@@ -50,3 +74,15 @@ class Sessions(TransactionTestCase):
             query.enqueue(PID, using="other"), query.enqueue(end), query.enqueue(PID, using="other")
         )
         self.assertNotEqual(before, after)
+
+    def test_health_checks_drop_dead_sessions_in_time(self) -> None:
+        """A pool's own pauses between ten dead sessions would add up to more than its timeout."""
+        other = connections["other"]
+        pool = {"pool": {"min_size": 10}} if other.pool else {}
+        other.close()
+        other.close_pool()
+        with patch.dict(other.settings_dict, OPTIONS=other.settings_dict["OPTIONS"] | pool, CONN_HEALTH_CHECKS=True):
+            if pool:
+                self.addCleanup(other.close_pool)
+                other.pool.open(wait=True)
+            self.test_dead_sessions_cost_no_attempt()

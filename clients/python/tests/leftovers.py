@@ -1,11 +1,15 @@
 """What a handler can leave on a connection of either driver. The tests of the Django backend use it too."""
 
+import asyncio
 import gc
 import os
 import random
 import threading
 from collections import deque
+from concurrent.futures import Future
 from contextlib import suppress
+
+from asgiref.sync import async_to_sync, sync_to_async
 
 TASKS = 2000 if os.environ.get("PGQUEUE_TEST_LONG") == "1" else 150  # that write
 SEED = int(os.environ.get("PGQUEUE_TEST_SEED", 1))
@@ -115,3 +119,42 @@ def callback(cursor):
 def of_driver(name):
     kinds = [plain_cursor, connection_of_cursor, connection, named_cursor, thread]
     return {kind.__name__: kind for kind in kinds + ([copy, stream, pipeline, callback] if name == "psycopg" else [])}
+
+
+async def to_thread(function):
+    return await asyncio.to_thread(function)
+
+
+async def default_executor(function):
+    return await asyncio.get_running_loop().run_in_executor(None, function)
+
+
+async def any_thread(function):
+    return await sync_to_async(function, thread_sensitive=False)()
+
+
+async def orm_thread(function):
+    return await sync_to_async(function)()
+
+
+def in_own_thread(function):
+    async def run():
+        try:
+            future.set_result(await orm_thread(function))
+        except Exception as error:
+            future.set_exception(error)
+
+    future = Future()
+    (own := threading.Thread(target=asyncio.run, args=[run()])).start()
+    own.join()
+    return future.result()
+
+
+# The ways in which a coroutine, or a plain function, reaches a thread of asyncio or asgiref. None closes a connection.
+ASYNC_ROUTES = {route.__name__: route for route in (to_thread, default_executor, any_thread, orm_thread)}
+ROUTES = {
+    "run orm_thread": lambda function: asyncio.run(orm_thread(function)),
+    "run to_thread": lambda function: asyncio.run(to_thread(function)),
+    "async_to_sync any_thread": lambda function: async_to_sync(any_thread)(function),
+    "own thread": in_own_thread,
+}

@@ -6,7 +6,9 @@ import logging
 import sys
 import threading
 import warnings
-from contextlib import suppress
+import weakref
+from contextlib import ExitStack, suppress
+from importlib import import_module
 from unittest.mock import patch
 
 import django.db.transaction
@@ -155,6 +157,24 @@ class Leftovers(Writes):
             pids = {pid for _ in range(20) for pid in self.result(self.enqueue("local"))}
         self.assertLess(len(pids), 10)
 
+    def test_a_statement_is_prepared_once_for_each_connection_or_backend(self):
+        def prepare(task):
+            with task.transaction() as cursor:
+                if (connection := cursor.connection) not in connections:
+                    cursor.execute(sql.SQL("PREPARE {} AS select 1").format(sql.Identifier("A b")))
+                    connection.cursor().execute(" prepare Two (int) as select $1; prepare three as select 3")
+                    connections.add(connection)
+                if (pid := fetch(cursor, PID)) not in backends:
+                    cursor.execute("prepare four as select 4")
+                    backends.add(pid)
+                return [fetch(cursor, f"execute {name}") for name in ('"A b"', "two(2)", "three", "four")]
+
+        sql, connections, backends = import_module(f"{self.driver}.sql"), weakref.WeakSet(), set()
+        with self.working(prepare):
+            for _ in range(20):
+                self.assertEqual(self.result(self.enqueue("prepare", max_attempts=1)), [1, 2, 3, 4])
+        self.assertLess(len(backends), 10)
+
     def test_a_tracer_sees_the_queries_and_keeps_the_connection(self):
         def traced(task):
             with task.transaction() as cursor:
@@ -254,9 +274,10 @@ class DjangoPool(Writes):
             return fetch(django.db.connections["pooled"].cursor(), "select current_setting('app.setup')")
 
         configure_django()
-        self.addCleanup(django.db.connections["pooled"].close_pool)
-        with (
-            patch.object(type(django.db.connections["pooled"]), "_configure_connection", configure),
-            self.working(read),
-        ):
-            self.assertEqual([self.result(self.enqueue("read", max_attempts=1)) for _ in range(2)], ["on", "on"])
+        for method in "_configure_connection", "_configure_role":
+            django.db.connections["pooled"].close_pool()  # it would keep the original method
+            with ExitStack() as stack:
+                stack.callback(django.db.connections["pooled"].close_pool)
+                stack.enter_context(patch.object(type(django.db.connections["pooled"]), method, configure))
+                stack.enter_context(self.working(read))
+                self.assertEqual([self.result(self.enqueue("read", max_attempts=1)) for _ in range(2)], ["on", "on"])

@@ -1,5 +1,6 @@
 """Prepares and closes the connections that Django opens for a task's thread, as Django does around a request."""
 
+import asyncio
 import logging
 import sys
 from collections.abc import AsyncIterator, Callable
@@ -7,27 +8,20 @@ from contextlib import asynccontextmanager
 from importlib import import_module
 from typing import Any
 
-from . import django_guards
-from .django_reuse import lend_from_pools
-from .loans import check_free
+from .django_connections import close_connection, connected, thread_connections, uses_django
+from .patches import django_guards, executors
+from .patches.django_reuse import lend_from_pools
+from .patches.loans import check_free
+from .shared_threads import current_owner
 
 log = logging.getLogger("pgqueue")
 HAS_WRITTEN = """select exists (select from pg_catalog.pg_locks where pid = pg_backend_pid() and locktype = 'relation'
     and mode not in ('AccessShareLock', 'RowShareLock'))"""  # a row lock alone also assigns a transaction ID
 
 
-def uses_django() -> bool:
-    return hasattr(sys.modules.get("django.db"), "connections") and sys.modules["django.conf"].settings.configured
-
-
 def open_connections() -> list[Any]:
     """Returns those of this thread to PostgreSQL."""
-    if not uses_django():
-        return []
-    connections = sys.modules["django.db"].connections
-    # all() would load every backend before Django 4.1, also one whose driver is missing.
-    found = filter(None, (getattr(connections._connections, alias, None) for alias in connections))
-    return [connection for connection in found if connection.vendor == "postgresql" and connection.connection]
+    return connected(thread_connections().values())
 
 
 def isolate_task() -> None:
@@ -37,6 +31,7 @@ def isolate_task() -> None:
             connections = sys.modules["django.db"].connections
             django_guards.install(connections)
             lend_from_pools(connections, django_guards.worker_db)
+            executors.wrap_orm_executor()
     except Exception:
         log.exception("preparing Django's connections failed")
 
@@ -48,8 +43,14 @@ def accept_open_blocks() -> None:
 
 
 def uncommitted_writes() -> Exception | None:
-    """Returns an error if closing this thread's connections would roll back writes, after the handler has returned."""
-    for connection in open_connections():
+    """Returns an error if closing the task's connections would roll back writes, after the handler has returned."""
+    owner = current_owner()
+    error = owner.threads.check_open_blocks(owner, lost_writes) if owner else None
+    return lost_writes(open_connections()) or error
+
+
+def lost_writes(connections: list[Any]) -> Exception | None:
+    for connection in connections:
         if connection.in_atomic_block and not getattr(connection, "pgqueue_accepted", False):
             try:
                 check_free(connection.connection, 0)
@@ -64,14 +65,8 @@ def uncommitted_writes() -> Exception | None:
 
 
 def close_connections() -> None:
-    try:
-        for connection in open_connections():
-            if getattr(connection, "pool", None) and not hasattr(connection.connection, "pgqueue_loan"):
-                connection.connection.close()  # Django was set up during this task, so the pool has not lent it
-        if uses_django():
-            sys.modules["django.db"].connections.close_all()
-    except Exception:
-        log.exception("closing Django's connections failed")
+    for connection in thread_connections().values():
+        close_connection(connection)
 
 
 @asynccontextmanager
@@ -87,18 +82,23 @@ async def own_connections(
         return
 
     def check_and_close() -> None:
-        error = uncommitted_writes()
+        error = lost_writes(open_connections())
         close()
         if error:
             raise error
 
+    executors.wrap_default_executor(asyncio.get_running_loop())
     asgiref = import_module("asgiref.sync")
-    async with asgiref.ThreadSensitiveContext():
-        try:
-            if prepare:
-                await asgiref.sync_to_async(prepare)()
-            yield
-        except BaseException:
-            await asgiref.sync_to_async(close)()
-            raise
-        await asgiref.sync_to_async(check_and_close)()
+    context = asgiref.ThreadSensitiveContext()
+    try:
+        async with context:
+            try:
+                if prepare:
+                    await asgiref.sync_to_async(prepare)()
+                yield
+            except BaseException:
+                await asgiref.sync_to_async(close)()
+                raise
+            await asgiref.sync_to_async(check_and_close)()
+    finally:
+        executors.serve_late_calls(context)

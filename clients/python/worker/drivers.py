@@ -8,7 +8,7 @@ from importlib.util import find_spec
 from typing import Any, Literal, TypeAlias
 
 from .arguments import invalid
-from .expiring import connection_factory
+from .patches.expiring import connection_factory
 
 DriverName = Literal["psycopg", "psycopg2"]
 Cursor: TypeAlias = Any  # of the worker's driver

@@ -14,7 +14,7 @@ from .lag import patience
 
 log = logging.getLogger("pgqueue")
 
-JOBS = ("reap", "schedules", "wake", "prune", "watch")  # prune also archives
+JOBS = ("reap", "schedules", "wake", "archive", "prune", "watch")
 STALE = 1.5  # seconds after the last report of overdue jobs, when a poll asks for the next
 UNWATCHED = 2.5  # seconds after it, when the job watch asks because no poll has
 

@@ -16,9 +16,9 @@ from .database import Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
-from .loans import Loan, check_free, has_ended, lend
 from .notices import warn_once
 from .outcome import UnstorableResult, outcome
+from .patches.loans import Loan, check_free, has_ended, lend
 from .times import interval
 
 log = logging.getLogger("pgqueue")

@@ -22,7 +22,6 @@ from .cleanup import close_connections, isolate_task
 from .config import Config
 from .connection import Connection
 from .database import Database
-from .django_guards import guarding
 from .errors import Cancelled, LeaseLost, Shutdown, Snooze, Timeout, is_transient, schema_advice, sqlstate
 from .health import Health, Vitals, serve
 from .heartbeats import Heartbeats
@@ -30,6 +29,9 @@ from .lease import Lease
 from .listener import Listener
 from .loop import Lifespan, Loop, in_thread, start_thread
 from .maintenance import JOBS, Maintenance
+from .patches.django_guards import guarding
+from .patches.names import NameCheck
+from .shared_threads import SharedThreads
 from .store import DatabaseStore
 from .task import Handler, Hook, Task
 
@@ -85,6 +87,8 @@ class Worker:
         self._report_wait_at = math.inf  # when to warn that the last of them keep the other slots idle
         self._vitals = Vitals(config)
         self._active = False
+        self._names = NameCheck()
+        self._threads = SharedThreads(self._db)
 
     def health(self) -> Health:
         """Reports the worker's state without calling the database. Any thread may call it."""
@@ -143,8 +147,10 @@ class Worker:
         """Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler."""
         self._pid = os.getpid()
         process.watch_forks()
+        self._names.run()
         with ExitStack() as stack:
             stack.enter_context(guarding(self._db))
+            stack.enter_context(self._threads.running())
             stack.callback(lambda: self._loop.close(self._time_to_close()))
             if self._lifespan:
                 stack.enter_context(self._loop.within(self._lifespan, self._await_start, self._time_to_close))
@@ -401,8 +407,9 @@ class Worker:
             for earlier in itertools.takewhile(lambda other: other is not task, self._running()):
                 if earlier.id == task.id and not earlier.returned:
                     task._follow(earlier)
+            self._names.run()
             isolate_task()
-            with closing(store), self._task_scope(task):
+            with closing(store), self._threads.task_scope(), self._task_scope(task):
                 if recorded := task.run(handler, self._hooks):
                     ordinary = recorded[0] == "SUCCESSFUL" and task._is_ordinary()
                     self._report(task, *recorded)

@@ -73,8 +73,7 @@ def leave(kind, way):
 @task
 async def leave_async(kind, way):
     def spoil():
-        with closing(connections["default"]):
-            connection.cursor().execute("set default_transaction_read_only = on")
+        connection.cursor().execute("set default_transaction_read_only = on")
 
     async def later():
         await asyncio.sleep(0)  # until the handler has ended
@@ -86,16 +85,37 @@ async def leave_async(kind, way):
 
 
 @task
-def write(pk):
-    def create(_=None):
-        connection.cursor().execute("do $$ begin raise notice 'for any callback'; end $$")
-        Order.objects.create(pk=pk)
-        leftovers.disturb()
+def leave_in_thread(kind, way, route):
+    leftovers.leave(leftovers.ROUTES[route](lambda: KINDS[kind](connection.cursor())), way)
 
+
+@task
+async def leave_in_thread_async(kind, way, route):
+    leftovers.leave(await leftovers.ASYNC_ROUTES[route](lambda: KINDS[kind](connection.cursor())), way)
+
+
+def create(pk):
+    connection.cursor().execute("do $$ begin raise notice 'for any callback'; end $$")
+    Order.objects.create(pk=pk)
+    leftovers.disturb()
+
+
+@task
+def write(pk):
     if pk % 2:
-        current_task().steps.transaction("create", create)
+        current_task().steps.transaction("create", lambda _: create(pk))
     else:
-        transaction.atomic(create)()
+        transaction.atomic(create)(pk)
+
+
+@task
+def write_in_thread(pk, route):
+    leftovers.ROUTES[route](lambda: transaction.atomic(create)(pk))
+
+
+@task
+async def write_in_thread_async(pk, route):
+    await leftovers.ASYNC_ROUTES[route](lambda: transaction.atomic(create)(pk))
 
 
 @task
@@ -132,6 +152,29 @@ def fail_before_commit():
     with current_task().transaction():
         Order.objects.create()
         connection.run_on_commit = Callbacks()
+
+
+@task
+def fail_in_commit():
+    """Likewise, after atomic() has decided to commit."""
+
+    def commit():
+        with suppress(Exception):
+            connection.connection.cursor().execute("select 1 / 0")
+        original()
+
+    with current_task().transaction():
+        Order.objects.create()
+        original, connections["default"].commit = connection.commit, commit
+
+
+@task
+def ignore_an_error():
+    with transaction.atomic():
+        Order.objects.create()
+        transaction.on_commit(Order.objects.create)
+        with suppress(Exception):
+            connection.cursor().execute("select 1 / 0")
 
 
 @task

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.db import connections
 
-from .. import django_reuse
+from ..patches import django_reuse
 
 NOT_FOR_LIBPQ = "autocommit", "connection_factory", "context", "cursor_factory", "prepare_threshold", "row_factory"
 

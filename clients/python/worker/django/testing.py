@@ -12,6 +12,7 @@ from ..errors import QueueError, Stopped, is_bad_value, translate
 from ..lease import COLUMNS
 from ..loop import Loop
 from ..outcome import UnstorableResult, outcome
+from ..patches.django_commit import check_intact, is_broken
 from ..session import fetch
 from ..store import Recorded
 from ..task import Task
@@ -19,7 +20,7 @@ from .backend import PgqueueBackend, get_backend
 from .compat import TaskResult
 from .results import read_attempts
 from .runner import Runner
-from .transactions import check_intact, check_outermost, is_broken, run_callbacks, take_callbacks
+from .transactions import check_outermost, run_callbacks, take_callbacks
 
 __all__ = ["pending_tasks", "run_tasks"]
 

@@ -8,18 +8,19 @@ from contextlib import asynccontextmanager, contextmanager
 from contextvars import copy_context
 from typing import Any
 
-from asgiref.sync import SyncToAsync, ThreadSensitiveContext
 from django.db import Error, connections, transaction
-from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..aio import InThread
-from ..connection import ROLLED_BACK, Connection
+from ..connection import Connection
 from ..database import Database
-from ..drivers import ABORTED, Cursor
+from ..drivers import Cursor
 from ..errors import InvalidArgumentError, Snooze, is_transient
 from ..lease import Lease
-from ..loans import check_free
 from ..loop import in_thread, result_of
+from ..patches.django_commit import check_intact, checked_commit
+from ..patches.django_commit import is_broken as is_broken
+from ..patches.executors import sensitive_calls_in
+from ..patches.loans import check_free
 from ..store import COMPLETION_UNDONE, SETUP, DatabaseStore, Recorded
 from ..times import interval
 from ..values import loads
@@ -109,37 +110,13 @@ class AtomicStore(DatabaseStore):
                 db.close()
 
 
-@contextmanager
-def checked_commit(db: Any, connection: Connection) -> Iterator[None]:
-    """Makes atomic() notice a commit that rolls back. It acts last, after what libraries do before a commit."""
-    commit = db._commit
-    is_extended = commit.__module__ != BaseDatabaseWrapper.__module__  # so it must be the one that commits
-
-    def checked() -> None:
-        try:
-            check_intact(db)
-            if not is_extended:
-                with db.wrap_database_errors:
-                    connection.commit()  # the server checks, in case of a query from another thread
-        except RuntimeError:
-            db._rollback()
-            raise
-        commit()
-
-    db._commit = checked
-    try:
-        yield
-    finally:
-        db._commit = commit
-
-
 @asynccontextmanager
 async def orm_thread(database: str, sessions: Sessions) -> AsyncIterator[InThread]:
     """Gives a coroutine's transaction a thread and a connection, so that concurrent branches stay out of it.
 
     The connection is not from the pool: tasks that hold one of those could all be waiting for a second.
     """
-    executor, context = ThreadPoolExecutor(1), ThreadSensitiveContext()  # type: ignore[no-untyped-call]
+    executor = ThreadPoolExecutor(1)
 
     async def run(function: Callable[[], Any]) -> Any:
         return await in_thread(lambda: result_of(executor.submit(copy_context().run, function)))
@@ -148,13 +125,11 @@ async def orm_thread(database: str, sessions: Sessions) -> AsyncIterator[InThrea
         connections[database] = unpooled(database)
         sessions.attach()
 
-    SyncToAsync.context_to_thread_executor[context] = executor
-    token = SyncToAsync.thread_sensitive_context.set(context)  # entering a nested context would have no effect
     try:
-        await run(connect)
-        yield run
+        with sensitive_calls_in(executor):
+            await run(connect)
+            yield run
     finally:
-        SyncToAsync.thread_sensitive_context.reset(token)
         try:
             await run(sessions.release)
         finally:
@@ -165,15 +140,6 @@ def check_outermost(db: Any) -> None:
     """Inside another transaction, a step would count as done before it has committed."""
     if not db.get_autocommit() and not (db.atomic_blocks and db.atomic_blocks[-1]._from_testcase):
         raise InvalidArgumentError("a transaction of the task cannot start inside atomic(), or without AUTOCOMMIT")
-
-
-def is_broken(db: Any) -> bool:
-    return bool(db.needs_rollback or db.connection.info.transaction_status == ABORTED)
-
-
-def check_intact(db: Any) -> None:
-    if is_broken(db):  # atomic() would roll back without an error
-        raise RuntimeError(ROLLED_BACK)
 
 
 def take_callbacks(db: Any, start: int = 0) -> Callbacks:

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 from .counted import CountedLoan
 from .twin import Busy, TwinLoan, exclusive
 
-__all__ = ["Loan", "check_free", "has_ended", "lend"]
+__all__ = ["Busy", "Loan", "check_free", "close_if_free", "has_ended", "lend"]
 
 
 class Loan(Protocol):
@@ -49,6 +49,13 @@ def check_free(session: Any, patience: float) -> None:
     if is_psycopg3(session := unwrap(session)[-1]):
         with exclusive(session, patience):
             pass
+
+
+def close_if_free(session: Any) -> None:
+    """Like check_free, and closes the session before a query can start. psycopg2's own close() waits for a query."""
+    if is_psycopg3(session := unwrap(session)[-1]):
+        with exclusive(session, 0):
+            session.close()
 
 
 def has_ended(loan: Loan) -> bool:

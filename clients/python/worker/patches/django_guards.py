@@ -6,6 +6,7 @@ The guards extend Django's classes, and act only while a worker is running.
 """
 
 import gc
+import re
 import sys
 import threading
 import weakref
@@ -16,13 +17,16 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
-from .database import Database
+from ..connection import ROLLED_BACK
+from ..database import Database
+from ..drivers import ABORTED
 from .django_reuse import unpooled
-from .drivers import ABORTED
 
 _workers: list[Database] = []
 _lock = threading.Lock()
 _spares: dict[str, Any] = {}  # by alias, the connections for code that the garbage collector runs
+# The ORM's queries, and commands that store nothing. Another SELECT may call a function that writes.
+READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
 
 # The collector calls these with "start" or "stop", and a new dict. They are C functions, because a Python function
 # would run pending signal handlers, and lose their exceptions.
@@ -66,7 +70,10 @@ def install(connections: Any) -> None:
 def close_spares() -> None:
     for alias in list(_spares):
         if not is_collecting() and (spare := _spares.pop(alias, None)):
-            spare.close()
+            if is_collecting():  # a collection has just started, and may be using it
+                _spares.setdefault(alias, spare)
+            else:
+                spare.close()
 
 
 def guard_lookup(handler: Any) -> None:
@@ -102,24 +109,50 @@ def with_lock_timeout(execute: Callable[..., object], sql: str, params: object, 
         return execute(sql, params, many, context)
 
 
+class Statements:
+    """An execute wrapper that tells whether a transaction has lost nothing, and its caller has seen why it failed.
+
+    That is so after select_for_update(nowait=True) has found a row locked.
+    """
+
+    wrote = failed = False
+
+    def __call__(self, execute: Callable[..., object], sql: str, params: object, many: bool, context: Any) -> object:
+        self.failed = True
+        result = execute(sql, params, many, context)
+        self.failed, self.wrote = False, self.wrote or not (isinstance(sql, str) and READ.match(sql))
+        return result
+
+
+def watch_statements(connection: Any) -> None:
+    if not hasattr(connection, "pgqueue_statements"):
+        connection.pgqueue_statements = Statements()
+        connection.execute_wrappers.insert(0, connection.pgqueue_statements)  # execute_wrapper() removes the last one
+    connection.pgqueue_statements.wrote = connection.pgqueue_statements.failed = False
+
+
 def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> None:
     enter, leave = transaction.Atomic.__enter__, transaction.Atomic.__exit__
     refusal = transaction.TransactionManagementError
 
     def __enter__(self: Any) -> None:
         if _workers:
-            self.pgqueue_began_on = weakref.ref(transaction.get_connection(self.using))
+            self.pgqueue_began_on = weakref.ref(connection := transaction.get_connection(self.using))
+            if connection.vendor == "postgresql" and not connection.in_atomic_block:
+                watch_statements(connection)
         enter(self)
 
     def __exit__(self: Any, exc_type: object, exc_value: object, traceback: object) -> None:
         connection = transaction.get_connection(self.using)
         if not _workers or is_block_of(self, connection):
-            lost = has_failed_in_a_generator(connection)
+            lost = None if exc_type else unnoticed_failure(connection)
+            if lost and not connection.savepoint_ids:
+                connection.needs_rollback = True  # so that no on_commit callback runs
             leave(self, exc_type, exc_value, traceback)
             if not connection.in_atomic_block:
                 connection.pgqueue_closed_generator = False
-            if lost and exc_type is None:
-                raise refusal("the transaction was rolled back after an error in a generator that was being closed")
+            if lost:
+                raise refusal(lost)
         elif is_block_of(self, own := thread_connection(connection.alias)) and not is_in_a_query(own):
             started, _thread.start = _thread.start, False  # the collector has come to this thread's own block
             try:
@@ -140,8 +173,22 @@ def is_block_of(block: Any, connection: Any) -> bool:
 
 def has_failed_in_a_generator(connection: Any) -> bool:
     """Python ignores the errors of a generator that it closes, and atomic() would then roll back without one."""
-    session = getattr(connection, "pgqueue_closed_generator", False) and connection.connection
+    return getattr(connection, "pgqueue_closed_generator", False) and is_aborted(connection)
+
+
+def is_aborted(connection: Any) -> bool:
+    session = connection.vendor == "postgresql" and connection.connection
     return bool(session and session.info.transaction_status == ABORTED)
+
+
+def unnoticed_failure(connection: Any) -> str | None:
+    """Describes an error after which atomic() would roll back silently, such as that of another task's iterator()."""
+    if has_failed_in_a_generator(connection):
+        return ROLLED_BACK + " in a generator that was being closed"
+    if not _workers or connection.needs_rollback or connection.savepoint_ids or not is_aborted(connection):
+        return None
+    statements = getattr(connection, "pgqueue_statements", None)
+    return None if statements and statements.failed and not statements.wrote else ROLLED_BACK
 
 
 def is_in_a_query(connection: Any) -> bool:

@@ -12,7 +12,8 @@ from functools import cache
 from importlib import import_module
 from typing import Any, NoReturn
 
-from ..drivers import ACTIVE
+from ...drivers import ACTIVE
+from ..prepared import cursor_factory
 
 
 class Busy(RuntimeError):
@@ -26,6 +27,7 @@ class TwinLoan:
         for name, value in vars(self._original).items():
             if name != "lock":
                 vars(self._twin)[name] = value.copy() if isinstance(value, list | deque) else value  # such as callbacks
+        self._twin.cursor_factory = cursor_factory(self._twin.cursor_factory)
         self.session: Any = self._twin
         if self._proxies:
             self._proxies[-1].__wrapped__ = self._twin

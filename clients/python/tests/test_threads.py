@@ -1,0 +1,266 @@
+"""L42: Django's connections in the threads of asyncio and asgiref belong to one task."""
+
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from functools import partial
+from itertools import product
+from unittest.mock import patch
+
+from asgiref.sync import sync_to_async
+from django.db import DataError, connections, transaction
+
+import leftovers
+import worker as pgqueue
+from fixtures import PATIENCE, Queue, configure_django
+from worker.loop import in_thread
+from worker.shared_threads import EXECUTOR_SIZE
+
+WAITING = "select count(*) from pg_locks where locktype = 'advisory' and objid = %s and not granted"
+
+
+def fetch(sql="select pg_backend_pid()", alias="default"):
+    with connections[alias].cursor() as cursor:
+        cursor.execute(sql)
+        return cursor.fetchone()[0]
+
+
+def rows():
+    """Like QuerySet.iterator()."""
+    with connections["default"].chunked_cursor() as cursor:
+        cursor.execute("select generate_series(1, 3)")
+        while row := cursor.fetchone():
+            yield row[0]
+
+
+class Threads(Queue):
+    def setUp(self):
+        super().setUp()
+        configure_django()
+        self.addCleanup(connections["pooled"].close_pool)
+        self.without_garbage_collection()
+        self.workers = []
+
+    def run_task(self, name, payload=None):
+        """Also waits until the task has released its connections."""
+        task_id = self.enqueue(name, payload, max_attempts=1)
+        self.eventually(lambda: self.has_ended(task_id) and not any(worker._running() for worker in self.workers))
+        return self.result(task_id)
+
+    def has_ended(self, task_id):
+        """Unlike result(), it lets handlers use the test's connection meanwhile."""
+        return not self.state(task_id).startswith(("READY", "RUNNING"))
+
+    @contextmanager
+    def working(self, *handlers):
+        with super().working(*handlers) as worker:
+            self.workers = [worker]
+            yield worker
+
+    def alive(self, pids):
+        return self.value("select count(*) from pg_stat_activity where pid = any(%s)", list(pids))
+
+    def test_no_task_gets_the_state_or_the_dead_session_of_another(self):
+        def use(alias):
+            before = fetch("select coalesce(current_setting('app.left', true), '')", alias)
+            fetch("select set_config('app.left', 'behind', false)", alias)
+            return before, fetch(alias=alias)
+
+        def plain(task):
+            return leftovers.ROUTES[task.payload[0]](partial(use, task.payload[1]))
+
+        async def coroutine(task):
+            return await leftovers.ASYNC_ROUTES[task.payload[0]](partial(use, task.payload[1]))
+
+        routes = [("plain", route) for route in leftovers.ROUTES] + [("coroutine", r) for r in leftovers.ASYNC_ROUTES]
+        with self.working(plain, coroutine):
+            for (name, route), alias in product(routes, ["default", "pooled"]):
+                with self.subTest(name=name, route=route, alias=alias):
+                    runs = [self.run_task(name, [route, alias]) for _ in range(2)]
+                    self.value("select pg_terminate_backend(%s)", pid := runs[-1][1])
+                    self.eventually(lambda pid=pid: not self.alive([pid]))
+                    runs.append(self.run_task(name, [route, alias]))
+                    self.assertEqual([left for left, _ in runs], [""] * 3)
+
+    def test_tasks_reuse_the_sessions_of_shared_threads(self):
+        def closing(alias):
+            try:
+                return fetch(alias=alias)
+            finally:
+                connections[alias].close()
+
+        async def fan_out(_):
+            calls = [partial(fetch), partial(closing, "pooled")] * 20
+            return list(set(await asyncio.gather(*map(asyncio.to_thread, calls))))
+
+        def orm(_):
+            return [asyncio.run(sync_to_async(closing)("pooled")) for _ in range(3)]
+
+        self.settings["concurrency"] = 1
+        with self.working(orm):
+            pids = {pid for _ in range(3) for pid in self.run_task("orm")}
+        self.assertEqual(len(pids), 1)
+        with self.working(fan_out):
+            pids |= {pid for _ in range(5) for pid in self.run_task("fan_out")}
+        self.assertLessEqual(len(pids), 2 + EXECUTOR_SIZE)
+        connections["pooled"].close_pool()
+        self.eventually(lambda: not self.alive(pids))
+
+    def test_the_applications_loop_keeps_its_own_connections(self):
+        async def handler(_):
+            return await asyncio.to_thread(fetch)
+
+        async def main():
+            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+            worker = pgqueue.Worker(self.config(), {"handler": handler})
+            self.workers = [worker]
+            running, before = asyncio.create_task(worker.run_async()), await asyncio.to_thread(fetch)
+            with ThreadPoolExecutor(1) as thread:
+                pids = [await asyncio.wrap_future(thread.submit(self.run_task, "handler")) for _ in range(2)]
+            worker.stop()
+            await running
+            self.assertEqual(await asyncio.to_thread(fetch), before)
+            await asyncio.to_thread(connections.close_all)
+            return {before, *pids}
+
+        self.assertEqual(len(pids := asyncio.run(main())), 2)
+        self.eventually(lambda: not self.alive(pids))
+
+    def test_a_task_keeps_its_connection_from_call_to_call(self):
+        async def handler(_):
+            pids, iterator = {await asyncio.to_thread(fetch) for _ in range(20)}, rows()
+            return len(pids), [await asyncio.to_thread(next, iterator, None) for _ in range(4)]
+
+        with self.working(handler):
+            self.assertEqual(self.run_task("handler"), [1, [1, 2, 3, None]])
+
+    def test_a_call_takes_over_another_tasks_session_unless_that_is_in_use(self):
+        async def first(task):
+            iterator = rows() if task.payload else iter([1, 2, 3])
+            pid = await asyncio.to_thread(lambda: next(iterator) and fetch())
+            other = self.enqueue("second")
+            await in_thread(lambda: self.eventually(lambda: self.has_ended(other)))
+            return pid == pids.pop(), await asyncio.to_thread(list, iterator)
+
+        async def second(_):
+            pids.append(await asyncio.to_thread(fetch))
+
+        pids = []
+        with patch("worker.shared_threads.MAX_HELD", 1), self.working(first, second):
+            self.assertEqual([self.run_task("first", reads) for reads in (0, 1)], [[True, [2, 3]], [False, [2, 3]]])
+
+    def test_a_call_that_outlives_its_task_keeps_its_connection_until_it_returns(self):
+        def slow():
+            with transaction.atomic("pooled"):
+                pid = fetch(alias="pooled")
+                started.set()
+                ended.wait(PATIENCE)
+                same.append(fetch(alias="pooled") == pid)
+
+        async def abandon(_):
+            call = asyncio.create_task(asyncio.to_thread(slow))
+            await in_thread(lambda: started.wait(PATIENCE))
+            call.cancel()
+
+        def later(_):
+            return fetch("select 1", "pooled")
+
+        started, ended, same = threading.Event(), threading.Event(), []
+        with self.working(abandon, later):
+            self.run_task("abandon")
+            ended.set()
+            self.assertEqual((self.run_task("later"), same), (1, [True]))
+
+    def test_a_coroutine_that_outlives_its_handler_keeps_no_connection(self):
+        async def later():
+            await asyncio.to_thread(ended.wait, PATIENCE)
+            for route in leftovers.orm_thread, leftovers.to_thread:
+                await route(partial(fetch, f"select pg_advisory_lock({key})::text", "pooled"))
+            done.set()
+            await asyncio.Event().wait()
+
+        async def handler(_):
+            background.append(asyncio.create_task(later()))
+
+        key, ended, done, background = self.value("select pg_backend_pid()"), threading.Event(), threading.Event(), []
+        with self.working(handler):
+            self.run_task("handler")
+            ended.set()
+            self.assertTrue(done.wait(PATIENCE))
+            self.assertEqual(self.value("select count(*) from pg_locks where objid = %s", key), 0)
+
+    def test_closing_a_connection_frees_nothing_that_a_thread_is_using(self):
+        def wait(cursor):
+            with suppress(Exception):
+                cursor.execute("select pg_advisory_xact_lock(%s)", [key])
+
+        def handler(_):
+            cursor = connections["default"].cursor()
+            sessions.append(cursor.connection)
+            threads.append(threading.Thread(target=wait, args=[cursor.cursor]))
+            threads[0].start()
+            self.eventually(lambda: self.value(WAITING, key))
+
+        key, sessions, threads = self.value("select pg_backend_pid()"), [], []
+        self.value("select pg_advisory_lock(%s)", key)
+        self.addCleanup(self.value, "select pg_advisory_unlock(%s)", key)
+        with self.working(handler):
+            self.run_task("handler")
+        threads[0].join(PATIENCE)
+        self.assertEqual((threads[0].is_alive(), sessions[0].closed), (False, True))
+        self.assertIsNotNone(sessions[0].pgconn.pgconn_ptr)
+
+    def test_a_task_that_waits_for_a_lock_does_not_block_its_holder(self):
+        async def hold():
+            block = transaction.atomic()
+            await sync_to_async(block.__enter__)()
+            await sync_to_async(fetch)(f"select pg_advisory_xact_lock({key})")
+            await asyncio.to_thread(self.eventually, lambda: released.is_set() or self.value(WAITING, key))
+            released.set()
+            await sync_to_async(block.__exit__)(None, None, None)
+
+        def handler(_):
+            asyncio.run(hold())
+
+        key, released = self.value("select pg_backend_pid()"), threading.Event()
+        with self.working(handler):
+            for _ in range(2):
+                self.enqueue("handler", max_attempts=1)
+            self.assertEqual([self.outcome() for _ in range(2)], [("SUCCESSFUL", None)] * 2)
+
+    def test_thread_sensitive_calls_of_all_tasks_share_one_thread(self):
+        def handler(_):
+            threads.add(asyncio.run(sync_to_async(threading.current_thread)()))
+
+        threads = {asyncio.run(sync_to_async(threading.current_thread)())}
+        with self.working(handler):
+            for _ in range(2):
+                self.run_task("handler")
+        self.assertEqual(len(threads), 1)
+
+    def test_a_block_that_catches_an_error_fails_only_if_it_may_have_written(self):
+        def handler(task):
+            try:
+                with transaction.atomic(), connections["default"].cursor() as cursor:
+                    for statement in task.payload:
+                        cursor.execute(statement)
+                    with suppress(DataError):
+                        cursor.execute("select 1 / 0")
+            except transaction.TransactionManagementError:
+                return "failed"
+            return "ended"
+
+        reads = ["set local lock_timeout = '1s'", 'SELECT 1 AS "a" FROM "pg_class" LIMIT 1']
+        writes = ["create temp table lost ()"], ["SELECT pg_notify('lost', '')", *reads]
+        with self.working(handler):
+            outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
+        self.assertEqual(outcomes, ["ended", "ended", "failed", "failed"])
+
+    def test_the_applications_executor_keeps_its_connections(self):
+        def handler(_):
+            return executor.submit(fetch).result()
+
+        with ThreadPoolExecutor(1) as executor, self.working(handler):
+            self.assertEqual({self.run_task("handler") for _ in range(2)}, {executor.submit(fetch).result()})
+            executor.submit(connections.close_all)

@@ -1,0 +1,230 @@
+"""Keeps Django's connections apart in the threads of asyncio and asgiref, which serve one task after another.
+
+A call in such a thread gets its task's connections in place of the thread's. They are released when the task ends, or
+when a call of another task needs room. Whoever uses or releases them first takes them under the lock, so no two
+threads have them at once. This module does not import Django.
+"""
+
+import asyncio
+import os
+import sys
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+from weakref import WeakKeyDictionary, WeakSet, ref
+
+from .database import Database
+from .django_connections import ByAlias, close_connection, connected, replace_connections
+from .kept_sessions import KeptSessions
+from .patches.django_reuse import before_close, connect_through, connects_as_django, unpooled
+
+T = TypeVar("T")
+# The limits for each kind of call. Beyond the first, a call takes the place of another task's additional connections,
+# and beyond the second also of its only ones. Changing places on every call would be several times as slow.
+EXECUTOR_SIZE = min(32, (os.cpu_count() or 1) + 4)  # asyncio's
+MAX_HELD = max(16, EXECUTOR_SIZE)
+
+
+@dataclass(eq=False)
+class Owner:
+    """A task, or an event loop whose task is unknown. The latter counts as ended."""
+
+    threads: "SharedThreads"
+    ended: bool = False
+    orm_thread: Executor | None = None
+
+
+@dataclass(eq=False)
+class Held:
+    """The connections for one call at a time."""
+
+    owner: ref[Owner]
+    sensitive: bool  # for asgiref's thread-sensitive calls
+    connections: ByAlias = field(default_factory=dict)
+    busy: bool = True
+
+    def any(self, test: Callable[[Any], bool]) -> bool:
+        return any(map(test, self.connections.values()))
+
+
+_current: ContextVar[Owner | None] = ContextVar("pgqueue.owner", default=None)
+_workers: list["SharedThreads"] = []
+
+
+class SharedThreads:
+    def __init__(self, db: Database) -> None:
+        self._db, self._lock = db, threading.Lock()
+        self._held: list[Held] = []  # the most recently used is last
+        self.loops: WeakKeyDictionary[asyncio.AbstractEventLoop, Owner] = WeakKeyDictionary()
+        self._resettable: dict[str, bool | None] = {}  # by alias
+        self.pid: int | None = None  # while the worker runs
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        self._sessions, self.pid = KeptSessions(self._db, trusts_resets=True), os.getpid()
+        _workers.append(self)
+        try:
+            yield
+        finally:
+            _workers.remove(self)
+            self.pid = None
+            self._sessions.close()
+            self._release(lambda _: True)
+
+    @contextmanager
+    def task_scope(self) -> Iterator[None]:
+        token = _current.set(owner := Owner(self))
+        try:
+            yield
+        finally:
+            _current.reset(token)
+            owner.ended = True
+            self._release(lambda held: held.owner() in (owner, None))
+
+    def submit(self, owner: Owner, executor: Executor, sensitive: bool, function: Callable[[], T]) -> Future[T]:
+        """A task leaves asgiref's one thread once a transaction spans its calls.
+
+        Otherwise a call that waits there for one of its locks would keep it from ending.
+        """
+        if sensitive:
+            with self._lock:
+                if owner.orm_thread is None and any(held.any(is_in_transaction) for held in self._idle(owner, True)):
+                    owner.orm_thread = ThreadPoolExecutor(1)
+            executor = owner.orm_thread or executor
+        return executor.submit(self._call, owner, sensitive, function)
+
+    def check_open_blocks(self, owner: Owner, check: Callable[[list[Any]], T | None]) -> T | None:
+        """Returns what check finds on the connections with an atomic() that a call has left open. Releases them."""
+        found = None
+        while self._held and (held := self._pop(lambda held: held.owner() is owner and held.any(is_in_a_block))):
+            found = check(connected(held.connections.values())) or found
+            self._sessions.release(held.connections.values())
+        return found
+
+    def _call(self, owner: Owner, sensitive: bool, function: Callable[[], T]) -> T:
+        late, held = owner.ended, self._take(owner, sensitive)
+        threads_own = replace_connections(held.connections)
+        try:
+            if not held.connections:
+                self._prepare(sensitive)
+            return function()
+        finally:
+            held.connections = replace_connections(threads_own)
+            self._put(held, owner, late)
+
+    def _idle(self, owner: Owner, sensitive: bool) -> list[Held]:
+        return [held for held in self._held if held.owner() is owner and held.sensitive == sensitive and not held.busy]
+
+    def _take(self, owner: Owner, sensitive: bool) -> Held:
+        with self._lock:
+            if idle := self._idle(owner, sensitive):
+                idle[-1].busy = True
+                return idle[-1]
+            replaced = replaceable([held for held in self._held if held.sensitive == sensitive])
+            if replaced:
+                self._held.remove(replaced)
+            self._held.append(new := Held(ref(owner), sensitive))
+        if replaced:
+            self._sessions.release(replaced.connections.values())
+        return new
+
+    def _put(self, held: Held, owner: Owner, late: bool) -> None:
+        """A late call has started after its task's end. What it still uses is released once its owner is garbage."""
+        for connection in held.connections.values():
+            if not connection.allow_thread_sharing:
+                connection.inc_thread_sharing()
+            if connection.connection and getattr(connection, "pool", None) and not is_in_use(connection):
+                close_connection(connection)  # other threads may be waiting for it
+        with self._lock:
+            self._held.remove(held)
+            if self.pid and (not owner.ended or (late and held.any(is_in_use))):
+                held.busy = False
+                self._held.append(held)
+                return
+        self._sessions.release(held.connections.values())
+
+    def _pop(self, matches: Callable[[Held], bool]) -> Held | None:
+        with self._lock:
+            for held in self._held:
+                if not held.busy and matches(held):
+                    self._held.remove(held)
+                    return held
+        return None
+
+    def _release(self, matches: Callable[[Held], bool]) -> None:
+        while self._held and (held := self._pop(matches)):
+            self._sessions.release(held.connections.values())
+
+    def _prepare(self, sensitive: bool) -> None:
+        """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
+
+        Thread-sensitive calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
+        """
+        connections = sys.modules["django.db"].connections
+        for alias in connections:
+            if alias not in self._resettable:
+                self._resettable[alias] = is_resettable(connections, alias)
+            if (resettable := self._resettable[alias]) is None:
+                continue
+            connection = connections[alias]
+            if avoids_pool := sensitive and getattr(connection, "pool", None):
+                autocommit = connection.settings_dict["AUTOCOMMIT"]
+                connection = connections[alias] = unpooled(connection, AUTOCOMMIT=autocommit)
+            connection.pgqueue_tracker = CursorTracker()
+            connection.execute_wrappers.append(connection.pgqueue_tracker)
+            if resettable and not getattr(connection, "pool", None):
+                connect_through(connection, self._sessions.take)
+                if avoids_pool:
+                    before_close(connection, self._sessions.keep)
+
+
+def is_resettable(connections: Any, alias: str) -> bool | None:
+    """Returns None for a database whose driver is missing, which a task that does not use it must not notice."""
+    try:
+        getattr(connection := connections[alias], "pool", None)  # it needs psycopg_pool
+        return connection.vendor == "postgresql" and connects_as_django(connection)
+    except sys.modules["django.core.exceptions"].ImproperlyConfigured:
+        return None
+
+
+def replaceable(peers: list[Held]) -> Held | None:
+    counts = Counter(held.owner() for held in peers)
+    additional = [held for held in peers if counts[held.owner()] > 1] if len(peers) >= EXECUTOR_SIZE else []
+    candidates = additional + (peers if len(peers) >= MAX_HELD else [])
+    return next((held for held in candidates if not (held.busy or held.any(is_in_use))), None)
+
+
+def current_owner() -> Owner | None:
+    """A thread that a task has started does not know that task, so its event loop stands in for it."""
+    owner, loop = _current.get(), asyncio._get_running_loop()
+    if owner is None and loop and threading.current_thread() is not threading.main_thread():
+        for threads in _workers[:1]:
+            owner = threads.loops.setdefault(loop, Owner(threads, ended=True))
+    return owner if owner and owner.threads.pid == os.getpid() else None  # after a fork, the sessions are the parent's
+
+
+class CursorTracker(WeakSet[Any]):
+    """An execute wrapper that remembers the cursors. A task can pass one, or an iterator(), from call to call."""
+
+    def __call__(self, execute: Callable[..., object], sql: str, params: object, many: bool, context: Any) -> object:
+        self.add(context["cursor"])
+        return execute(sql, params, many, context)
+
+
+def is_in_use(connection: Any) -> bool:
+    """Whether a later call of the task may depend on this very session."""
+    cursors = getattr(connection, "pgqueue_tracker", ()) if connection.connection else ()
+    return is_in_transaction(connection) or any(not getattr(cursor, "closed", False) for cursor in cursors)
+
+
+def is_in_a_block(connection: Any) -> bool:
+    return bool(connection.in_atomic_block)
+
+
+def is_in_transaction(connection: Any) -> bool:
+    return connection.connection is not None and (connection.in_atomic_block or not connection.autocommit)
