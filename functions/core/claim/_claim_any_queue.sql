@@ -19,7 +19,7 @@ begin
 		continue when c.queue_limits ? v_queue and v_queue = any (c.queues); -- the claim has already taken what it may from this queue
 		v_found := pgqueue._claim_queue(c.namespace, v_queue, c.lease_id, c.task_names, c.suspect_floor,
 			least(c.remaining, (c.queue_limits -> v_queue)::integer), c.now, c.ranges,
-			current_setting('transaction_isolation') <> 'read committed', c.queues);
+			current_setting('transaction_isolation') in ('repeatable read', 'serializable'), c.queues);
 		if v_found.tasks is not null then
 			v_served := v_queue;
 		end if;

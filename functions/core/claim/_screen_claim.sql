@@ -57,7 +57,7 @@ begin
 		end if;
 		exit when c.remaining <= c.stop_at;
 		p_found := pgqueue._claim_queue(c.namespace, p_queue, c.lease_id, c.task_names, c.suspect_floor, v_wanted, c.now, c.ranges,
-			current_setting('transaction_isolation') <> 'read committed', c.queues);
+			current_setting('transaction_isolation') in ('repeatable read', 'serializable'), c.queues);
 	end loop;
 	if p_queue = any (c.notify) then -- workers that claim from all queues do not listen for the queue's name
 		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, '*', c.now, c.now) q);

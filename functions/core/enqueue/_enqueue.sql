@@ -41,7 +41,7 @@ declare
 	v_also_waits_for text[];
 begin
 	-- 1. Resolve the request, and take its window key.
-	if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
+	if not p_guarded and (p_wait is false or current_setting('transaction_isolation') in ('repeatable read', 'serializable')
 			or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
 		return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
 	elsif r.group_id is null and r.resolved is null then

@@ -38,7 +38,7 @@ declare
 	v_reconsider constant boolean := p_waking and p.ranges is not null and p.version % 4 = 1; -- finding old snapshots is slow
 	v_costly boolean;
 begin
-	if current_setting('transaction_isolation') <> 'read committed' then
+	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- At stricter isolation levels, the snapshot can be much older than p_now. A position built from it could miss tasks that were
 		-- committed in between.
 		return;

@@ -14,7 +14,7 @@ declare
 	v_backlog boolean;
 	v_position pgqueue.claim_position;
 begin
-	if current_setting('transaction_isolation') <> 'read committed' then
+	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		return null; -- see _save_position
 	end if;
 	select f.expired into v_backlog
