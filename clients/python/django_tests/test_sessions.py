@@ -9,6 +9,7 @@ from django.db.backends.postgresql.base import DatabaseWrapper
 from django.db.backends.signals import connection_created
 from django.test import TransactionTestCase
 from django.utils.asyncio import async_unsafe
+from pgqueue.cleanup import isolate_task
 from shop.tasks import query, query_async
 from shop.threads import query_in_thread
 from support import connect, drain
@@ -18,6 +19,9 @@ PID = "select pg_backend_pid()"
 
 class Sessions(TransactionTestCase):
     databases = frozenset({"default", "other"})
+
+    def setUp(self) -> None:
+        isolate_task()  # or undoing a test's patch of the engine would also undo the worker's
 
     def work(self, *results: Any, max_age: float | None = 600) -> list[Any]:
         ages = {} if connection.pool else {"CONN_MAX_AGE": max_age}
