@@ -232,6 +232,9 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 			Exec(q.t, q.Pool, "select pgqueue.replace_originals($2::text::jsonb, $1::text)", q.NS, items)
 			undo := q.claimType("undo")
 			q.wantRuns("2EUR")
+			if preview := q.run("", "cancel --dry-run --name undo"); strings.Contains(preview, "will be discarded") {
+				q.t.Errorf("the preview says that the replacement needs the failure task to succeed:\n%s", preview)
+			}
 			q.Fail(q.t, q.Pool, undo[0], gen.TaskStatusFailed)
 			q.Wake(q.t)
 			q.wantRuns("1EUR")
@@ -242,9 +245,11 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 			q.run(corrected(q.run("", export+" --name send")), replaceLines)
 			q.run(strings.Replace(q.run("", export+" --name send --status READY"), "EUR", "GBP", 1), replaceLines)
 			q.wantRuns("")
+			q.run("", `copy --yes --name send --status READY --merge {"unit":"CHF"}`)
+			q.wantRuns("")
 			q.Complete(q.t, q.Pool, undo[0])
 			q.Wake(q.t)
-			q.wantRuns("1GBP")
+			q.wantRuns("1CHF")
 		},
 		"a plain import derives keys too": func(q importEnv) {
 			Exec(q.t, q.Pool, "select pgqueue.declare_task('send', sequence_key => 'unit:{$.unit}', namespace => $1::text)", q.NS)

@@ -13,7 +13,7 @@ begin
 	end if;
 	select array_agg(row(e.task_id, e.awaited_id, e.kind, case
 		when pgqueue._group_wait(e.task_id, 'open') = any (t.waits) then 'SEAL'
-		when pgqueue._group_wait(e.task_id, 'success') = any (t.waits) then 'SUCCESS'
+		when pgqueue._group_wait(e.task_id, 'success') = any (t.waits) then e.until
 		when pgqueue._group_wait(e.task_id, 'end') = any (t.waits) then 'END' end, e.group_id)::pgqueue.wait_edge)
 	into v_edges
 	from unnest(v_edges) e

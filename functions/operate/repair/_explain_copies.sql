@@ -9,7 +9,8 @@ stable
 as $$
 begin
 	return query
-	select i.id, coalesce(pgqueue._find_wait(t.waits, 'group'), pgqueue._find_wait(t.waits, 'member')) is not null,
+	select i.id,
+		coalesce(pgqueue._find_wait(t.waits, 'group'), pgqueue._find_wait(t.waits, 'member')) is not null and w.members is not false,
 		pgqueue._past_expiry(t.expires_at, p_now), t.replaceable, m.parents > 0 or f.state is not null,
 		(select y.on_failure::text from pgqueue.task_type y
 			where t.undone and y.namespace = p_namespace and y.name = t.name and y.on_failure_discarded limit 1),
@@ -18,9 +19,7 @@ begin
 			(select 'signals' from pgqueue.signal g
 				where g.namespace = p_namespace and g.task_id = i.id and g.generation = t.generation limit 1),
 			case when s.groups > 0 then 'children' end,
-			(select 'members' from pgqueue.group_member g
-				where g.namespace = p_namespace and g.group_id between i.id and i.id and g.joined_at < {{ template "need only end" }}
-				order by g.group_id limit 1),
+			case when w.members then 'members' end,
 			case when m.groups > 0 then 'memberships' end,
 			f.state,
 			(select 'window key' from pgqueue.unique_window w
@@ -42,6 +41,16 @@ begin
 	cross join lateral (
 		select count(*) as steps, count(o.group_id) as groups from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id
 	) s
+	cross join lateral (
+		-- False if its only member is the failure task that a replacement waits for, because a further replacement takes over that wait.
+		select bool_or(g.joined_at < {{ template "need only end" }}) as members
+		from (
+			select o.joined_at from pgqueue.group_member o
+			where o.namespace = p_namespace and o.group_id between i.id and i.id
+			order by o.group_id
+			limit 2
+		) g
+	) w
 	cross join lateral (
 		select count(*) as groups, count(g.parent_id) as parents
 		from (
