@@ -27,8 +27,8 @@ func TestSharedMaintenanceRules(t *testing.T) {
 	}
 
 	var jobs []string
-	for _, job := range NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenanceJobs() {
-		if job.name != "abandoned" && job.name != "unhandled" { // findings, which run_job does not run
+	for _, job := range NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance.jobs() {
+		if job.name != "abandoned" { // a finding, which run_job does not run
 			jobs = append(jobs, job.name)
 		}
 	}
