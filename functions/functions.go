@@ -5,5 +5,5 @@ import "embed"
 
 // Files holds install.sql and the files that it includes.
 //
-//go:embed *.sql */*.sql */*/*.sql
+//go:embed *.sql */*.sql */*/*.sql */*/*/*.sql
 var Files embed.FS

@@ -61,7 +61,7 @@ func TestLayers(t *testing.T) {
 	code := bodies(t)
 	folders := map[string]string{}
 	for file := range code {
-		folders[functionIn(file)] = path.Dir(file)
+		folders[functionIn(file)] = subjectOf(file)
 		if top, _, inFolder := strings.Cut(file, "/"); inFolder && top != "hook" && !slices.Contains(layers, top) {
 			t.Errorf("%s is in no layer", file)
 		}
@@ -76,7 +76,7 @@ func TestLayers(t *testing.T) {
 	}
 	literal, call := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`pgqueue\.(\w+)\(`)
 	for file, text := range code {
-		caller, from := functionIn(file), path.Dir(file)
+		caller, from := functionIn(file), subjectOf(file)
 		for _, m := range call.FindAllStringSubmatch(literal.ReplaceAllString(text, ""), -1) {
 			callee, to := m[1], folders[m[1]]
 			pair, ok := caller+" calls "+callee, true
@@ -101,5 +101,11 @@ func TestLayers(t *testing.T) {
 }
 
 func functionIn(file string) string { return strings.TrimSuffix(path.Base(file), ".sql") }
+
+// subjectOf returns the folder of a file's subject, such as feature/scope, which may have folders of its own.
+func subjectOf(file string) string {
+	folders := strings.Split(path.Dir(file), "/")
+	return path.Join(folders[:min(len(folders), 2)]...)
+}
 
 func layerOf(folder string) int { return slices.Index(layers, path.Dir(folder)) }
