@@ -363,7 +363,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "fence that follows the clock alone",
-		Edits: []Edit{{"_serve_keys", " or not v_chosen", ""}},
+		Edits: []Edit{{"_serve_keys", "(v_capacity.key = any (v_locks.added)) is not true", "v_capacity.writes >= 8"}},
 		Tests: "TestS13_Fence",
 	},
 	{

@@ -18,12 +18,12 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "proxies that are never forgotten",
-		Edits: []Edit{{"_complete_wait_lists", "where l.proxy is not null", "where false"}, {"_wait_list_heads", "count(*) = 0", "true"}},
+		Edits: []Edit{{"_complete_wait_lists", "where l.proxy is not null", "where false"}, {"_lists_to_scan", "count(*) = 0", "true"}},
 		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
 		Name:  "proxies that wait for each other",
-		Edits: []Edit{{"_join_wait_lists", "p_capacities[v_index].wait_lists[i].proxy := null;", ""}, {"_wait_list_heads", "count(*) = 0", "true"}},
+		Edits: []Edit{{"_join_wait_lists", "p_capacities[v_index].wait_lists[i].proxy := null;", ""}, {"_lists_to_scan", "count(*) = 0", "true"}},
 		Tests: "TestS22_KeysThatAreFullInTurn",
 	},
 	{
@@ -83,7 +83,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "woken task that loses its slot to a new one",
-		Edits: []Edit{{"_wait_list_heads", ":= p_now - interval '1 second'", ":= p_now"}},
+		Edits: []Edit{{"_tasks_ahead", ":= p_now - interval '1 second'", ":= p_now"}},
 		Tests: "TestS8_WokenTask",
 	},
 	{
@@ -123,7 +123,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "new task behind the wait list of a free key",
-		Edits: []Edit{{"_wait_list_heads", "or p_picked is not null and", "or false and"}},
+		Edits: []Edit{{"_lists_to_scan", " or v_capacity.below_limit_since <= p_reached_since", ""}},
 		Tests: "TestS25_Tenants",
 	},
 	{
@@ -138,7 +138,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "task woken past another type and blocked again",
-		Edits: []Edit{{"_serve_keys", "where t.wait_key is not null", "where false"}},
+		Edits: []Edit{{"_tasks_ahead", "array_agg(t.wait_key) over ()", "null"}},
 		Tests: "TestS25_TaskBehind",
 	},
 	{
@@ -213,7 +213,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "new task behind an unclaimed one",
-		Edits: []Edit{{"_wait_list_heads", "if p_picked is not null and v_lists", "if false and v_lists"}},
+		Edits: []Edit{{"_tasks_ahead", "if v_unused is not null then", "v_unused := null; if false then"}},
 		Tests: "TestS25_NewTaskTakes",
 	},
 	{

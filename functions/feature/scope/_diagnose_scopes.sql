@@ -42,7 +42,7 @@ begin
 	) b;
 	v_capacities := pgqueue._read_capacities(p_namespace, pgqueue._no_slot_requests(v_keys), p_now, false);
 	v_unclaimed := array(
-		select h from unnest(pgqueue._wait_list_heads(p_namespace, v_capacities, 1, p_now, null, null, null, null)) h
+		select h from unnest(pgqueue._wait_list_heads(p_namespace, v_capacities, 1, p_now)) h
 		where h.claimable and h.requeued_at <= v_long_ago);
 	v_queues := pgqueue._unpaused_queues(p_namespace, array(select h.queue from unnest(v_unclaimed) h));
 	return query

@@ -41,7 +41,7 @@ begin
 	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;
-	v_heads := pgqueue._wait_list_heads(p_namespace, v_capacities, 1 + p_limit / cardinality(v_capacities), p_now, null, null, null, null);
+	v_heads := pgqueue._wait_list_heads(p_namespace, v_capacities, 1 + p_limit / cardinality(v_capacities), p_now);
 	v_queues := pgqueue._unpaused_queues(p_namespace, coalesce(p_queues, array(select distinct h.queue::text from unnest(v_heads) h)));
 	v_ids := array(select h.id from unnest(v_heads) h where not h.claimable and h.queue = any (v_queues) limit 2 * p_limit);
 	return (

@@ -16,9 +16,7 @@ begin
 				coalesce(o.id, l.other_id))::pgqueue._wait_list
 			from unnest(r.wait_lists) l
 			cross join lateral (
-				select t.run_after, t.id from pgqueue.task_live t
-				where {{ template "in wait list" "r.key" }} and (t.run_after, t.id) >= (l.due, l.id)
-				order by t.run_after, t.id limit 1
+				select t.run_after, t.id {{ template "from wait list" "r.key" }} limit 1
 			) f
 			left join lateral (
 				-- The first task that the proxy does not stand for, or else the last one that is read.

@@ -3,11 +3,10 @@
 --
 -- A transaction counts as stalled if it keeps a key throughout the second of two waits. That one is longer if the claim has nothing else
 -- to do, because a slow commit can look the same, and setting the key's tasks aside for it would only add to the server's load.
--- fence: null if it has locked every key and inserted none. The caller then chooses the tokens from the keys' states.
 -- stalled: the keys that stalled transactions have locked.
 create or replace function pgqueue._await_resource_keys(
-	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._slot_request[], p_tasks integer,
-	out taken pgqueue._slot_request[], out fence bigint, out stalled text[])
+	p_claim pgqueue._claiming, p_namespace text, p_requests pgqueue._slot_request[], p_fence bigint,
+	out taken pgqueue._slot_request[], out added text[], out stalled text[])
 returns record
 language plpgsql
 volatile
@@ -68,6 +67,6 @@ begin
 				then '150ms' else '450ms' end;
 		end;
 	end loop;
-	select k.taken, k.fence into taken, fence from pgqueue._take_resource_keys(p_namespace, p_requests, p_tasks, p_claim.now) k;
+	select k.taken, k.added into taken, added from pgqueue._take_resource_keys(p_namespace, p_requests, p_fence) k;
 end
 $$;

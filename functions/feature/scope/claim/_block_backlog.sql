@@ -19,7 +19,7 @@ declare
 	v_capacity pgqueue._key_capacity;
 	v_requests pgqueue._slot_request[];
 	v_rows tid[];
-	v_locked record;
+	v_fence constant bigint := {{ template "token at" "p_now" }};
 	v_stalled text[];
 	v_blockers text[];
 begin
@@ -40,7 +40,7 @@ begin
 		v_capacities := v_capacities || v_capacity;
 	end loop;
 	if v_capacities is not null then
-		v_tasks := v_tasks || pgqueue._wait_list_heads(p_namespace, v_capacities, v_share, p_now, null, null, null, null);
+		v_tasks := v_tasks || pgqueue._wait_list_heads(p_namespace, v_capacities, v_share, p_now);
 	end if;
 	if v_tasks is null then
 		return 0;
@@ -50,9 +50,9 @@ begin
 	v_requests := pgqueue._no_slot_requests(array(select unnest(t.keys) from unnest(v_tasks) t except select unnest(p_keys)));
 	v_requests := pgqueue._no_slot_requests(
 		p_keys || array(select r.key from unnest(pgqueue._read_capacities(p_namespace, v_requests, p_now, true)) r where r.free <= 0));
-	v_locked := pgqueue._take_resource_keys(p_namespace, v_requests, 0, p_now);
+	v_requests := (pgqueue._take_resource_keys(p_namespace, v_requests, v_fence)).taken;
 	v_capacities := array(
-		select r from unnest(pgqueue._read_capacities(p_namespace, v_locked.taken, p_now, true)) r
+		select r from unnest(pgqueue._read_capacities(p_namespace, v_requests, p_now, true)) r
 		where r.free <= 0 or r.key = any (p_keys));
 	v_stalled := array(select unnest(p_keys) except select r.key from unnest(v_capacities) r);
 	if v_stalled <> '{}' then
@@ -82,7 +82,7 @@ begin
 	end if;
 	v_capacities := pgqueue._join_wait_lists(p_namespace, v_capacities, v_tasks, v_blockers, null, p_now);
 	perform pgqueue._save_capacities(p_namespace, v_capacities, null, null,
-		greatest(v_locked.fence, (select max(r.fence) from unnest(v_capacities) r)), p_now);
+		greatest(v_fence, (select max(r.fence) from unnest(v_capacities) r)), p_now);
 	return cardinality(v_tasks);
 end
 $$;

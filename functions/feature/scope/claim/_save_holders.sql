@@ -1,9 +1,12 @@
-{{- $rateBound := `rate_bound = r.rate is not null and (r.budget <= r.capacity - cardinality(r.holders)
+{{- /* The columns that both tables get from the _key_capacity r. rate_bound: its rate holds tasks back, and not its capacity. */ -}}
+{{- define "saved state" -}}
+holders = r.holders || r.requesters, lines = r.wait_lists, fence = p_fence, writes = r.writes + 1,
+			rate_bound = r.rate is not null and (r.budget <= r.capacity - cardinality(r.holders)
 				or 2 * (cardinality(r.holders) + cardinality(r.requesters)) < r.capacity)
-				and cardinality(r.holders) + cardinality(r.requesters) < r.capacity` -}}
-{{- $belowLimit := `below_limit_since = case when r.free > cardinality(r.requesters) and cardinality(r.wait_lists) > 0
-				then r.below_limit_since end,
-			recent_starts = r.recent_starts, usable_slots = r.free + cardinality(r.holders)` -}}
+				and cardinality(r.holders) + cardinality(r.requesters) < r.capacity,
+			below_limit_since = case when {{ template "has slots to pass on" "r" }} then r.below_limit_since end,
+			recent_starts = r.recent_starts, usable_slots = r.free + cardinality(r.holders)
+{{- end -}}
 -- Adds the tasks that are starting to the holders of their resource keys, and stores their wait lists and the token p_fence. p_capacities
 -- has one element per resource key, whose field "requesters" lists those tasks. The caller has locked the keys' rows.
 --
@@ -22,17 +25,13 @@ as $$
 begin
 	if p_max_writes >= {{ template "min hot" }} then
 		update pgqueue.resource_state s
-		set holders = r.holders || r.requesters, lines = r.wait_lists, fence = p_fence, writes = r.writes + 1, epoch = (r.writes + 1) / 8,
-			{{ $rateBound }},
-			{{ $belowLimit }}
+		set {{ template "saved state" }}, epoch = (r.writes + 1) / 8
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.row_id and r.writes >= {{ template "min hot" }};
 	end if;
 	if p_min_writes < {{ template "min hot" }} then
 		update pgqueue.resource_key s
-		set holders = r.holders || r.requesters, lines = r.wait_lists, fence = p_fence, writes = r.writes + 1,
-			{{ $rateBound }},
-			{{ $belowLimit }}
+		set {{ template "saved state" }}
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.row_id and r.writes < {{ template "min hot" }}
 			-- Skip the row of a new resource key if _add_resource_keys has already inserted it with the holders r.requesters and the

@@ -30,9 +30,7 @@ begin
 		where {{ template "is below its limit" "r" }}
 	) l on l.key = g.wait_key and l.queue = g.queue and l.priority = g.priority
 	cross join lateral (
-		select t.name, t.lane from pgqueue.task_live t
-		where {{ template "in wait list" "l.key" }} and (t.run_after, t.id) >= (l.due, l.id)
-		order by t.run_after, t.id limit 1
+		select t.name, t.lane {{ template "from wait list" "l.key" }} limit 1
 	) front
 	where (front.name, front.lane) <> (g.name, g.lane);
 	if v_keys is null or not pgqueue._wait_groups_indexed() then

@@ -1,5 +1,9 @@
-{{- /* Whether claims have left free capacity for a second. The argument is the key's state. */ -}}
-{{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - interval '1 second'{{ end -}}
+{{- /* The two signs that workers hold a key's tasks back, and not its limit. Claims have left it free capacity, where the argument is the
+key's state. Or no claim comes for the woken task that is the argument, so that none can record that; see _mark_unvisited_keys. */ -}}
+{{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - {{ template "time below limit" }}{{ end -}}
+{{- define "is unclaimed" }}{{ . }}.claimable and {{ . }}.requeued_at <= p_now - {{ template "wake grace" }}{{ end -}}
+{{- /* Whether the key that is the argument has wait lists, and a free slot beside the tasks that the claim starts. */ -}}
+{{- define "has slots to pass on" }}(cardinality({{ . }}.wait_lists) > 0 and {{ . }}.free > cardinality({{ . }}.requesters)){{ end -}}
 -- Returns p_capacities with below_limit_since and recent_starts as they are after a claim. The claim has reached a key's limit if one more
 -- task, as expensive as any that it has picked, would not fit beside those that start and the key's reservation. p_costs: see
 -- _save_capacities.

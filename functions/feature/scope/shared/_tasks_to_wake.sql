@@ -13,7 +13,7 @@ declare
 begin
 	-- A few expensive tasks can use up a rate that leaves 1000 slots free, so read further only where many tasks fit.
 	loop
-		v_heads := pgqueue._wait_list_heads(p_namespace, p_capacities, v_limit, p_now, null, null, null, null);
+		v_heads := pgqueue._wait_list_heads(p_namespace, p_capacities, v_limit, p_now);
 		exit when v_heads is null;
 		v_fitting := pgqueue._fitting_tasks(p_capacities, v_heads, v_limit, p_now);
 		v_rows := v_rows || v_fitting.row_ids;

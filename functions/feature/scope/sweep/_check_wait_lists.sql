@@ -49,6 +49,7 @@ begin
 		woken := woken || pgqueue._wake_tasks(p_namespace, v_hidden.to_wake, true)
 			|| pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_free, p_now), true);
 	end if;
+	-- This reads the keys again, because their capacity and their tasks must come from one snapshot.
 	v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	woken := woken || v_woken;
 	more := (more or v_woken is not null) is true;

@@ -5,8 +5,9 @@
 case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end
 {{- end -}}
 -- Part of _tasks_for_each_worker. Finds the tasks that one kind of worker would take first from the wait lists of each pair of an element
--- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip. The next
--- four arguments describe the workers. It skips other types by the index, and about 10,000 tasks at most for other reasons.
+-- of p_keys and of p_queues: as many as fit, but about p_limit at most. p_skipping: the keys whose first tasks those workers skip.
+-- p_task_names is the filter of their claims, and p_suspects whether they skip suspects. It skips other types by the index, and a
+-- limited number of tasks for other reasons.
 --
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
 -- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next 100 groups
@@ -15,7 +16,7 @@ case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_s
 -- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
-	p_task_names text[], p_batch_names text[], p_batch text, p_suspects boolean, p_limit integer, p_now timestamptz,
+	p_task_names text[], p_suspects boolean, p_limit integer, p_now timestamptz,
 	out in_order tid[], out by_turns tid[], out backlogs text[])
 returns record
 language plpgsql
@@ -42,9 +43,7 @@ begin
 		order by o.priority limit 1)
 	) s (due, other_key)
 	where (r.key, l.queue) in (select * from unnest(p_keys, p_queues));
-	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits, case when p_batch_names is null then p_task_names else array(
-		select n from unnest(p_task_names) n -- the filter of these workers' claims; a capability has a tab
-		where case when p_batch is null then n <> all (p_batch_names) else n = p_batch or strpos(n, E'\t') > 0 end is not false) end);
+	v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, v_limits, p_task_names);
 	if v_groups.keys is null then
 		return;
 	end if;
@@ -69,7 +68,7 @@ begin
 					/ l.weight
 				else row_number() over (partition by l.key, t.queue order by t.run_after, t.id) end as turn
 		from wait_group l
-		cross join (select p_task_names, p_batch_names, p_batch, p_suspects) f (names, batch_names, batch, suspects)
+		cross join (select p_task_names, p_suspects) f (names, suspects)
 		cross join lateral (select l.weight + ceil(least(l.share, 1) * l.free)::integer) q (quota)
 		cross join lateral (
 			select t.*

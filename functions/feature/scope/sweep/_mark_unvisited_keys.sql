@@ -1,6 +1,6 @@
 -- Returns p_capacities, with the keys that claims do not get to counted as below their limit. p_heads: the result of _wait_list_heads.
 --
--- The first task of such a key was woken over a second ago, and has other tasks ahead of it in its lane of the queue (see _lane). So no
+-- The first task of such a key is unclaimed, and has other tasks ahead of it in its lane of the queue (see _lane). So no
 -- claim may record the key's free capacity for a long time, although another fairness key's turn could use it.
 create or replace function pgqueue._mark_unvisited_keys(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_heads pgqueue._candidate[], p_now timestamptz)
@@ -20,7 +20,7 @@ begin
 	) h
 	cross join lateral (
 		select from pgqueue.task_live t
-		where h.claimable and h.requeued_at <= p_now - {{ template "wake grace" }}
+		where {{ template "is unclaimed" "h" }}
 			and t.namespace = p_namespace and t.queue = h.queue and t.claimable and t.priority = h.priority and t.lane = h.lane
 			and (t.run_after, t.id) < (h.run_after, h.id)
 		order by t.run_after, t.id limit 1

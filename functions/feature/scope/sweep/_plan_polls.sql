@@ -40,9 +40,7 @@ begin
 		from rows from (unnest(v_keys), unnest(v_periods), unnest(v_lists)) l (key, per)
 		cross join lateral (
 			select from (
-				select t.name, t.policy from pgqueue.task_live t
-				where {{ template "in wait list" "l.key" }} and (t.run_after, t.id) >= (l.due, l.id)
-				order by t.run_after, t.id limit 100
+				select t.name, t.policy {{ template "from wait list" "l.key" }} limit 100
 			) t
 			where (t.name = any (v_task_names)) is not false and pgqueue._is_capable(v_task_names, t.policy)
 			limit 1

@@ -24,7 +24,7 @@ begin
 	if v_chore.name is null then
 		return;
 	end if;
-	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_hour_ago) * 1000000)
+	select array_agg(w.key), array_agg(w.key) filter (where w.fence < {{ template "token at" "v_hour_ago" }})
 	into v_keys, v_unused
 	from (
 		select s.key, s.fence
@@ -34,7 +34,7 @@ begin
 	) w;
 	select array_agg(l.key), array_agg(l.fence) into v_unused, v_fences
 	from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_unused), v_now) l
-	where l.fence < extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000;
+	where l.fence < {{ template "token at" "least(v_hour_ago, v_now - 2 * l.per)" }};
 	select array_agg(k.key), array_agg(k.fence), array_agg(u.row_id) into v_unused, v_fences, v_ctids
 	from unnest(v_unused, v_fences) k (key, fence)
 	cross join lateral (

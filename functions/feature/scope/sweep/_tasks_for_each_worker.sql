@@ -2,8 +2,7 @@
 {{- $maxObstacles := 100 -}}
 {{- /* Whether workers of the kind f take the task t, which has the columns name, policy and suspect. */ -}}
 {{- define "takes" -}}
-((t.name = any (f.names)) is not false and pgqueue._is_capable(f.names, t.policy)
-				and coalesce(t.name = f.batch, (t.name = any (f.batch_names)) is not true) and not (f.suspects and t.suspect))
+((t.name = any (f.names)) is not false and pgqueue._is_capable(f.names, t.policy) and not (f.suspects and t.suspect))
 {{- end -}}
 {{- /* The tasks o that follow the task a in its wait list. */ -}}
 {{- define "tasks behind" -}}
@@ -32,7 +31,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_heads constant pgqueue._candidate[] := pgqueue._wait_list_heads(p_namespace, p_capacities, 32, p_now, null, null, null, null);
+	v_heads constant pgqueue._candidate[] := pgqueue._wait_list_heads(p_namespace, p_capacities, 32, p_now);
 	v_below_limit text[];
 	v_kind record;
 	v_first record;
@@ -47,16 +46,18 @@ begin
 	v_below_limit := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
 	for v_kind in
 		with fleet as materialized ( -- a lease is one kind of worker for single tasks, and one for each batch type
-			select row_number() over () as kind, l.queues, coalesce(l.claim_filter, l.task_names) as names, l.batch_names, b.name as batch,
+			select row_number() over () as kind, l.queues, b.name as batch,
+				pgqueue._claim_types(coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, null) as names,
 				l.suspects is not null as suspects, bool_or(l.poll_state is distinct from 'busy') as idle,
 				bool_or(l.poll_state not in ('busy', 'away')) as notified
 			from pgqueue.lease l cross join lateral unnest(array_append(l.batch_names, null)) b (name)
 			where l.namespace = p_namespace and l.closed_at is null and l.expires_at > p_now
-			group by 2, 3, 4, 5, 6
+			group by l.queues, coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, l.suspects is not null
 		), woken as materialized ( -- the first task of each type in each queue of a key
 			select distinct on (t.name, t.policy -> 'requires', t.suspect, h.queue, h.wait_key) h.wait_key, h.queue, h.row_id, t.*,
 				dense_rank() over (order by t.name, t.policy -> 'requires', t.suspect, h.queue) as type,
-				p_now - h.requeued_at as waited, h.wait_key in (select unnest(v_below_limit)) as below_limit,
+				p_now - h.requeued_at as waited, {{ template "is unclaimed" "h" }} as unclaimed,
+				h.wait_key in (select unnest(v_below_limit)) as below_limit,
 				h.wait_key in (
 					select r.key from unnest(p_capacities) r order by hashtext(r.key || p_now)
 					limit 1 + 500 / (select greatest(count(*), 1) from fleet)) as chosen
@@ -82,10 +83,10 @@ begin
 					as abandoned
 			from woken t join pair p on p.type = t.type
 			where (t.chosen and p_search or p.skips and (p.idle or not p.has_worker))
-				and (t.below_limit and p_search or p.skips and (not p.notified or t.waited >= {{ template "wake grace" }}))
+				and (t.below_limit and p_search or p.skips and (not p.notified or t.unclaimed))
 			group by 1, 2, 3
 		)
-		select f.names, f.batch_names, f.batch, f.suspects, f.idle, o.*, ( -- the offers of large capacities share 2000 tasks
+		select f.names, f.suspects, f.idle, o.*, ( -- the offers of large capacities share 2000 tasks
 				select greatest(2000 / greatest(count(*), 1), 64)::integer from offer n
 				where n.wait_key in (select r.key from unnest(p_capacities) r where r.free > 64)
 			) as task_limit
@@ -98,7 +99,7 @@ begin
 		join fleet f on f.kind = o.kind
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
-			v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects, case when p_search then v_kind.task_limit else 64 end, p_now);
+			v_kind.names, v_kind.suspects, case when p_search then v_kind.task_limit else 64 end, p_now);
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;
@@ -117,7 +118,7 @@ begin
 						row_number() over (order by o.run_after, o.id rows unbounded preceding) as number
 					{{ template "tasks behind" }} limit {{ $maxObstacles }}
 				) t
-				cross join (select v_kind.names, v_kind.batch_names, v_kind.batch, v_kind.suspects) f (names, batch_names, batch, suspects)
+				cross join (select v_kind.names, v_kind.suspects) f (names, suspects)
 			) b
 			cross join lateral unnest(b.row_ids[:b.skipped]) n (row_id)
 			where a.namespace = p_namespace and a.ctid = any (v_obstacles) and b.skipped < {{ $maxObstacles }};

@@ -8,22 +8,16 @@ returns tid[]
 language plpgsql
 stable
 as $$
-declare
-	v_capacities pgqueue._key_capacity[];
-	r pgqueue._key_capacity;
 begin
-	foreach r in array p_capacities loop
-		continue when (p_now - r.below_limit_since >= greatest(r.per, interval '1 minute') and r.opens_at is null) is not true;
-		r.free := least(date_part('epoch', p_now - r.below_limit_since) / 10, 1000)::integer;
-		v_capacities := array_append(v_capacities, r);
-	end loop;
-	if v_capacities is null then
-		return null;
-	end if;
-	return array(
-		select h.row_id
-		from unnest(pgqueue._wait_list_heads(p_namespace, v_capacities, greatest(1000 / cardinality(v_capacities), 1), p_now,
-			null, null, null, null)) h
-		limit 1000);
+	return nullif(array(
+		select t.row_id
+		from unnest(p_capacities) r
+		cross join lateral unnest(r.wait_lists) l
+		cross join lateral (
+			select t.ctid as row_id {{ template "from wait list" "r.key" }}
+			limit greatest(date_part('epoch', p_now - r.below_limit_since) / 10, 0)::integer
+		) t
+		where p_now - r.below_limit_since >= greatest(r.per, interval '1 minute') and r.opens_at is null
+		limit 1000), '{}');
 end
 $$;
