@@ -128,7 +128,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "sweep that wakes too few for a large claim",
-		Edits: []Edit{{"_check_wait_lists", "greatest(10000 /", "greatest(1 /"}},
+		Edits: []Edit{{"_check_wait_lists", "then 10000 end", "then 1 end"}},
 		Tests: "TestS25_LargeClaim",
 	},
 	{

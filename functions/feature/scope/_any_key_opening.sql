@@ -12,7 +12,7 @@ declare
 	v_opening text[];
 begin
 	loop
-		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_keys[1000], 1000) k);
+		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_keys[cardinality(v_keys)], {{ template "keys per step" }}) k);
 		exit when v_keys = '{}';
 		select array_agg(r.key) into v_opening
 		from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r
@@ -31,7 +31,7 @@ begin
 		if found then
 			return true;
 		end if;
-		exit when cardinality(v_keys) < 1000;
+		exit when cardinality(v_keys) < {{ template "keys per step" }};
 	end loop;
 	return false;
 end

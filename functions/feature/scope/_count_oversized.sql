@@ -15,7 +15,7 @@ begin
 	from (
 		select t.id, t.waits_for from pgqueue.task_live t
 		where t.namespace = p_namespace and t.waits_for > v_above and t.waits_for <= v_highest
-		order by t.waits_for desc limit 10000
+		order by t.waits_for desc limit {{ template "max scanned" }}
 	) w;
 end
 $$;

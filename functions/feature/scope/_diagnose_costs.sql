@@ -5,7 +5,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_keys constant text[] := pgqueue._oversized_keys(p_namespace, null, 3);
+	v_keys constant text[] := pgqueue._oversized_keys(p_namespace, null, {{ template "reported keys" }});
 	v_capacities pgqueue._key_capacity[];
 begin
 	if v_keys is null then
@@ -15,7 +15,7 @@ begin
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Resource key %s blocks %s more than its whole rate of %s in %s. Task %s costs %s.', r.key,
-			case o.tasks when 1 then '1 task that costs' when 10000 then '10000 tasks or more that cost'
+			case o.tasks when 1 then '1 task that costs' when {{ template "max scanned" }} then o.tasks || ' tasks or more that cost'
 				else o.tasks || ' tasks that cost' end,
 			r.rate, pgqueue._format_duration(r.per), o.task_id, o.cost),
 		format('To raise the limit: `select pgqueue.declare_scope(%L, capacity => %s, rate => %s, per => %L, namespace => %L)`. '

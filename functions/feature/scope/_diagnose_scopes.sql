@@ -1,3 +1,5 @@
+{{- /* A key's count ends here, because a higher one would not change the advice. */ -}}
+{{- $maxPerKey := 1000 -}}
 -- Reports the three resource keys that block the most tasks. A key qualifies only if one of its blocked tasks has been due for five
 -- minutes. The function reads at most 10,000 keys, 1,000 tasks per key and 50,000 tasks in total.
 --
@@ -9,7 +11,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_keys text[] := array(select k from pgqueue._waiting_keys(p_namespace, null, 10000) k);
+	v_keys text[] := array(select k from pgqueue._waiting_keys(p_namespace, null, {{ template "max scanned" }}) k);
 	v_long_ago constant timestamptz := p_now - interval '5 minutes';
 	v_capacities pgqueue._key_capacity[];
 	v_unclaimed pgqueue._candidate[];
@@ -31,14 +33,14 @@ begin
 				from pgqueue.task_live o
 				where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(k.key) and not o.claimable
 				order by o.queue, o.priority desc, o.run_after, o.id
-				limit 1000
+				limit {{ $maxPerKey }}
 			) t
 			limit 50000
 		) w
 		group by w.key
 		having min(w.run_after) <= v_long_ago
 		order by count(*) desc, w.key
-		limit 3
+		limit {{ template "reported keys" }}
 	) b;
 	v_capacities := pgqueue._read_capacities(p_namespace, pgqueue._no_slot_requests(v_keys), p_now, false);
 	v_unclaimed := array(
@@ -48,7 +50,7 @@ begin
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Resource key %s blocks %s, due for %s: ', b.key,
-			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end,
+			case b.tasks when 1 then '1 task' when {{ $maxPerKey }} then b.tasks || ' tasks or more' else b.tasks || ' tasks' end,
 			pgqueue._format_duration(p_now - b.since))
 		|| case c.kind
 			when 'closed' then format('it is closed for another %s.', pgqueue._format_duration(l.closed_until - p_now))
@@ -75,7 +77,8 @@ begin
 				p_namespace)
 			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.',
 				concat_ws(', ', quote_literal(b.key),
-				'capacity => ' || case c.kind when 'full' then least(greatest(2 * l.capacity, 1), 1000) else l.capacity end,
+				'capacity => ' || case c.kind when 'full' then least(greatest(2 * l.capacity, 1), {{ template "max capacity" }})
+					else l.capacity end,
 				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, {{ template "max rate" }}) else l.rate end,
 				'per => ' || quote_literal(l.per),
 				'namespace => ' || quote_literal(p_namespace)))

@@ -15,7 +15,7 @@ declare
 	v_chore pgqueue.chore := pgqueue._lock_job(p_namespace, 'wake', p_due_by, '2 seconds');
 	v_search pgqueue.chore;
 	s pgqueue._sweep := row(p_namespace, v_now, v_chore.name <> 'wake', true, coalesce(v_chore.cursors, '{}'), null, null, false, false,
-		interval '1 second')::pgqueue._sweep;
+		{{ template "sweep pause" }})::pgqueue._sweep;
 begin
 	if v_chore.name is null then
 		return null;

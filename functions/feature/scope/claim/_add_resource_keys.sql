@@ -31,7 +31,7 @@ exception when lock_not_available then
 	if v_half = 0 then
 		return null;
 	end if;
-	return pgqueue._add_resource_keys(p_namespace, p_requests[:v_half], p_fence, '1ms')
-		|| pgqueue._add_resource_keys(p_namespace, p_requests[v_half + 1:], p_fence, '1ms');
+	return pgqueue._add_resource_keys(p_namespace, p_requests[:v_half], p_fence, {{ template "no wait" }})
+		|| pgqueue._add_resource_keys(p_namespace, p_requests[v_half + 1:], p_fence, {{ template "no wait" }});
 end
 $$;

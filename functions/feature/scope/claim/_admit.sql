@@ -1,3 +1,11 @@
+{{- /* Longer than a claim takes on an idle server, but well below "key wait". */ -}}
+{{- $slowClaim := "interval '20 ms' + interval '0.1 ms' * cardinality(p_tasks)" -}}
+{{- /* How far the second round of a claim looks for a backlog. It is little, because most sets of blocked tasks are small. */ -}}
+{{- $firstBulk := 50 -}}
+{{- /* How far the third round looks. Other claims wait for the keys meanwhile. */ -}}
+{{- $fullBulk := 700 -}}
+{{- /* A claim that has blocked this many tasks commits, because others may be waiting for its keys. */ -}}
+{{- $commitAfter := "greatest(256, 10 * c.max_tasks)" -}}
 -- Applies the limits of resource keys to p_tasks, which a claim has picked from p_queue but not started (see README.md). It starts those
 -- that fit, and returns the claim with only started tasks in its field "tasks". p_round: see _screen_claim.
 create or replace function pgqueue._admit(p_claim pgqueue._claiming, p_queue text, p_tasks pgqueue._candidate[], p_round integer)
@@ -20,7 +28,7 @@ begin
 	-- Take the peer lock (see _await_peer_lock) if the tasks come from wait lists, or if this claim is slow. Slow claims that overlap would
 	-- take each other for stalled, and blocking their keys' tasks would slow the server further.
 	if v_only_limited and ((p_tasks[1 + cardinality(p_tasks) / 2]).wait_key is not null
-		or pgqueue._now() - c.now > interval '20 ms' + interval '0.1 ms' * cardinality(p_tasks)) then
+		or pgqueue._now() - c.now > {{ $slowClaim }}) then
 		v_alone := pgqueue._take_peer_lock(c.peer_lock);
 		if not v_alone and c.queued is null then -- a peer has taken it since this poll began, so come back and wait for it
 			c.tasks := v_tasks;
@@ -57,7 +65,7 @@ begin
 	-- A claim that keeps meeting blocked tasks has found a backlog, which it blocks in bulk. Of a fleet's polls, only the one that
 	-- holds the peer lock does that. The others would have to step over all its rows, so they come back and wait for it.
 	if 2 * cardinality(v_result.blocked) > cardinality(p_tasks) and v_more then
-		v_limit := case when p_round = 2 then 50 when p_round = 3 then 700 end;
+		v_limit := case when p_round = 2 then {{ $firstBulk }} when p_round = 3 then {{ $fullBulk }} end;
 		if v_only_limited then
 			v_alone := pgqueue._take_peer_lock(c.peer_lock);
 		end if;
@@ -65,7 +73,7 @@ begin
 			c.yielding := true;
 		elsif v_limit is not null then
 			if pgqueue._block_backlog(c.namespace, c.task_names, v_result.capacities, v_result.blocked, v_result.keys, v_limit, c.now)
-					>= greatest(256, 10 * c.max_tasks) then -- commit, because others may be waiting for the keys
+					>= {{ $commitAfter }} then
 				c.yielding := true;
 				c.notify := c.notify || case when c.peer_lock is null then array[p_queue] end;
 			end if;

@@ -1,3 +1,5 @@
+{{- /* The bound of a proxy moves this many times as far as one scan skips, so that it gets ahead of a backlog. */ -}}
+{{- $reach := 5 -}}
 -- Returns p_capacities with the bounds of each wait list moved up to its first task, and without the wait lists that are empty. The caller
 -- has locked the keys, so only the tasks that resource_stall covers can be joining a wait list.
 create or replace function pgqueue._advance_wait_lists(p_namespace text, p_capacities pgqueue._key_capacity[])
@@ -27,7 +29,7 @@ begin
 						select t.run_after, t.id, t.resource_keys from pgqueue.task_live t
 						where l.proxy is not null and {{ template "in wait list" "r.key" }}
 							and (t.run_after, t.id) >= (l.other_due, l.other_id)
-						order by t.run_after, t.id limit 5 * {{ template "max skipped" }}
+						order by t.run_after, t.id limit {{ $reach }} * {{ template "max skipped" }}
 					) n
 				) s
 				where s.next_id is null or not {{ template "has proxy" "r.key" }}

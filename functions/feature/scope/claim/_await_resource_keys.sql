@@ -1,3 +1,7 @@
+{{- /* The second wait of a claim that has other work. With the first, it makes the 0.2 seconds of S23. */ -}}
+{{- $busyWait := "'150ms'" -}}
+{{- /* The second wait of any other claim, which makes the 0.5 seconds. */ -}}
+{{- $idleWait := "'450ms'" -}}
 -- Like _take_resource_keys, but waits briefly for the keys, in byte order. So claims that share a key follow each other, and each gets all
 -- its tasks, instead of a few and another try. It does not wait for a transaction that another claim has found stalled.
 --
@@ -13,7 +17,7 @@ volatile
 as $$
 declare
 	v_busy boolean;
-	v_limit text := '50ms';
+	v_limit text := {{ template "key wait" }};
 	v_lock_timeout text;
 	v_locked bigint;
 	v_lockers jsonb;
@@ -64,7 +68,7 @@ begin
 			end if;
 			v_lockers := pgqueue._key_lockers(p_namespace, p_requests);
 			v_limit := case when pgqueue._holds_up_others(p_claim, array(select jsonb_object_keys(v_lockers)))
-				then '150ms' else '450ms' end;
+				then {{ $busyWait }} else {{ $idleWait }} end;
 		end;
 	end loop;
 	select k.taken, k.added into taken, added from pgqueue._take_resource_keys(p_namespace, p_requests, p_fence) k;

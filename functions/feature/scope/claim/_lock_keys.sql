@@ -1,3 +1,7 @@
+{{- /* A key that a claim has written since then is merely busy. Any other may have a stalled locker. */ -}}
+{{- $unusedSince := "start_at - interval '1 second'" -}}
+{{- /* Locking free keys takes far less, so a claim that needs this long has waited for another. */ -}}
+{{- $slowLock := "interval '10 ms'" -}}
 -- Locks the resource keys of a claim's tasks p_tasks. p_round: see _screen_claim. p_fence: see _take_resource_keys.
 --
 -- A claim that holds other keys could deadlock until the timeout. So it waits only once for each queue, and only if a key has been unused
@@ -25,11 +29,11 @@ begin
 	if not v_wait and p_round = 1 then
 		v_wait := exists (
 			select from unnest(pgqueue._read_capacities(p_claim.namespace, requests, start_at, true)) r
-			where r.key = any ((p_tasks[1]).keys) and r.fence < {{ template "token at" "start_at - interval '1 second'" }});
+			where r.key = any ((p_tasks[1]).keys) and r.fence < {{ template "token at" $unusedSince }});
 	end if;
 	if v_wait and current_setting('transaction_isolation') = 'read committed' then
 		v_locked := pgqueue._await_resource_keys(p_claim, p_claim.namespace, requests, p_fence);
-		slow := pgqueue._now() - start_at > interval '10 ms';
+		slow := pgqueue._now() - start_at > {{ $slowLock }};
 		-- A rate counts from the real start, which must precede the tasks' expiry. The tasks of a batch share one start time.
 		if slow and p_claim.together is null then
 			select least(pgqueue._now(), min(t.expires_at) - interval '1 microsecond') into start_at from unnest(p_tasks) t;

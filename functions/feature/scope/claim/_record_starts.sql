@@ -1,3 +1,5 @@
+{{- /* Ten periods' worth of buckets. This bounds a claim's work after the period has been changed. */ -}}
+{{- $maxDeleted := 1000 -}}
 -- Records task starts in resource_start, for each rate-limited resource key in p_capacities. In each element of p_capacities, the field
 -- "requesters" lists the key's tasks that start now. Starts are counted in time buckets, each 1% as long as the rate's period.
 -- p_costs: see _save_capacities.
@@ -39,7 +41,7 @@ begin
 	cross join lateral (
 		select o.ctid as row_id from pgqueue.resource_start o
 		where o.namespace = p_namespace and o.key = i.key and o.started_at >= l.at - i.kept and o.started_at < p_now - i.kept
-		order by o.started_at limit 1000
+		order by o.started_at limit {{ $maxDeleted }}
 	) k;
 	if v_expired is not null then
 		delete from pgqueue.resource_start s where s.namespace = p_namespace and s.ctid = any (v_expired);

@@ -21,7 +21,7 @@ language plpgsql
 volatile
 as $$
 declare
-	v_until constant timestamptz := p_now + interval '1 minute';
+	v_until constant timestamptz := p_now + {{ template "reservation time" }};
 	v_keys text[];
 	v_ids uuid[];
 	v_untils timestamptz[];
@@ -40,7 +40,8 @@ begin
 		from unnest(r.requesters) i (id)
 		cross join lateral (
 			select o.id, o.priority, o.run_after, o.status, pgqueue._cost(o.policy -> 'resource_costs', r.key) as cost,
-				cardinality(o.resource_keys) > 1 and o.run_after < p_now - interval '1 minute' as starving, v_waits -> o.id::text as wait
+				cardinality(o.resource_keys) > 1 and o.run_after < p_now - {{ template "reservation time" }} as starving,
+				v_waits -> o.id::text as wait
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id
 			limit 1
@@ -49,7 +50,7 @@ begin
 			select t.wait ->> 'key', (t.wait -> 'short')::boolean, (t.wait ->> 'delay')::float8 * interval '1 second'
 		) w (key, short, delay)
 		where t.status = 'READY'
-			and (t.starving and (t.wait is null or w.delay <= greatest(r.per, interval '1 minute'))
+			and (t.starving and (t.wait is null or w.delay <= greatest(r.per, {{ template "reservation time" }}))
 				or w.key = r.key and t.cost > 1 and w.delay is not null and (w.short or t.id = r.first_id))
 			and (e.ended or ((-r.first_priority, r.first_due, r.first_id) < (-t.priority, t.run_after, t.id)) is not true)
 		order by t.priority desc, t.run_after, t.id

@@ -1,3 +1,7 @@
+{{- /* Moving the bound of a wait list costs a query, and a stale bound only a few dead entries. So it moves once in several
+writes, after many starts, or if the list may have a proxy. */ -}}
+{{- $advanceEvery := 4 -}}
+{{- $manyStarts := 16 -}}
 -- Writes what a claim has changed in the resource keys p_capacities, which it has locked, and returns them with their saved wait lists. A
 -- key's field "requesters" lists its tasks among p_started. p_costs maps the ID of each task with costs to them. p_fence: the last fencing
 -- token.
@@ -18,9 +22,9 @@ declare
 	v_max_writes bigint;
 begin
 	foreach v_capacity in array p_capacities loop
-		-- A wait list's bound moves with every fourth write, and at once after many starts or if it may have a proxy.
 		v_advance := v_advance or cardinality(v_capacity.wait_lists) > 0
-			and (v_capacity.writes % 4 = 3 or cardinality(v_capacity.requesters) > 16 or (v_capacity.wait_lists[1]).proxy is not null);
+			and (v_capacity.writes % {{ $advanceEvery }} = {{ $advanceEvery }} - 1 or cardinality(v_capacity.requesters) > {{ $manyStarts }}
+				or (v_capacity.wait_lists[1]).proxy is not null);
 		v_rated := v_rated or v_capacity.per is not null;
 		v_min_writes := least(v_min_writes, v_capacity.writes);
 		v_max_writes := greatest(v_max_writes, v_capacity.writes);

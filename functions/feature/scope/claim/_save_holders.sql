@@ -25,7 +25,7 @@ as $$
 begin
 	if p_max_writes >= {{ template "min hot" }} then
 		update pgqueue.resource_state s
-		set {{ template "saved state" }}, epoch = (r.writes + 1) / 8
+		set {{ template "saved state" }}, epoch = (r.writes + 1) / {{ template "min hot" }}
 		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.row_id and r.writes >= {{ template "min hot" }};
 	end if;

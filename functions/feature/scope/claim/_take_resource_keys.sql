@@ -28,7 +28,8 @@ begin
 		where (select true from pgqueue.resource_key k where k.namespace = p_namespace and k.key = a.key limit 1) is null;
 		if v_missing is not null then
 			select taken || array_agg(a), array_agg(a.key) into taken, added
-			from unnest(pgqueue._add_resource_keys(p_namespace, v_missing, p_fence, case when v_stalled then '1ms' else '50ms' end)) a;
+			from unnest(pgqueue._add_resource_keys(p_namespace, v_missing, p_fence,
+				case when v_stalled then {{ template "no wait" }} else {{ template "key wait" }} end)) a;
 		end if;
 	end if;
 end

@@ -1,3 +1,5 @@
+{{- /* recent_starts covers about this many seconds, which span two searches of the sweep. */ -}}
+{{- $decay := 2 -}}
 {{- /* The two signs that workers hold a key's tasks back, and not its limit. Claims have left it free capacity, where the argument is the
 key's state. Or no claim comes for the woken task that is the argument, so that none can record that; see _mark_unvisited_keys. */ -}}
 {{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - {{ template "time below limit" }}{{ end -}}
@@ -28,9 +30,9 @@ begin
 				+ (select coalesce(sum(pgqueue._cost(p_costs -> i::text, r.key)), 0) from unnest(r.requesters) i)
 				+ (select coalesce(max(pgqueue._cost(c.value, r.key)), 1) from jsonb_each(p_costs) c);
 		end if;
-		-- The fencing token is the time of the key's previous claim, in microseconds.
+		-- The fencing token is the time of the key's previous claim, in microseconds. The bounds 0.01 and 60 prevent an underflow.
 		r.recent_starts := cardinality(r.requesters) + case when r.below_limit_since is null or r.recent_starts < 0.01 then 0
-			else r.recent_starts * exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / 2) end;
+			else r.recent_starts * exp(-least(greatest(date_part('epoch', p_now) - r.fence / 1e6, 0), 60) / {{ $decay }}) end;
 		r.below_limit_since := case when not v_reached then least(r.below_limit_since, p_now) end;
 		capacities := array_append(capacities, r);
 		below_limit := below_limit or {{ template "is below its limit" "r" }};

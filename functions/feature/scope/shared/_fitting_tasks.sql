@@ -57,7 +57,7 @@ begin
 		where not f.claimable and pgqueue._cost(f.costs, r.key) > 1
 			and f.id in (select w.task_id from unnest(v_assigned.waits) w where w.short)
 			and (((-r.first_priority, r.first_due, r.first_id) <= (-f.priority, f.run_after, f.id)) is not true
-				or f.requeued_at <= p_now - interval '10 seconds' and (r.first_id = f.id or r.first_cost <= r.budget));
+				or f.requeued_at <= p_now - {{ template "abandoned after" }} and (r.first_id = f.id or r.first_cost <= r.budget));
 	end if;
 end
 $$;

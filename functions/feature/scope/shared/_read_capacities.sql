@@ -1,3 +1,7 @@
+{{- /* Checking this many holders costs little more than the rest of the query. */ -}}
+{{- $fewHolders := 32 -}}
+{{- /* Holders checked for each requester. It exceeds 1, so that ended holders are dropped faster than new ones are added. */ -}}
+{{- $checked := 3 -}}
 {{- /* The stored state of the resource key that is the argument. It moves to resource_state with its eighth write (see _save_holders). For
 a row of resource_key, "writes" is capped at 7, so that a value of 8 or more says which table row_id belongs to. */ -}}
 {{- define "key state" -}}
@@ -14,7 +18,7 @@ a row of resource_key, "writes" is capped at 7, so that a value of 8 or more say
 -- Returns the limits and current state of each resource key in p_requests, whose tasks become its requesters.
 -- The result is current only if the caller locked the keys' rows in an earlier statement.
 --
--- p_estimate: while half of a key's capacity is certainly free, check only three recorded holders for each requester, and move them to
+-- p_estimate: while half of a key's capacity is certainly free, check only a few recorded holders for each requester, and move them to
 -- the end of the list. The others count as running, so "free" can be too low, but the work does not grow with the number of running tasks.
 create or replace function pgqueue._read_capacities(
 	p_namespace text, p_requests pgqueue._slot_request[], p_now timestamptz, p_estimate boolean)
@@ -39,7 +43,7 @@ begin
 			-- Use the first capacity that applies: the key's own, that of its class (see _key_class), 1000 if a rate is set, that of the
 			-- scope *, and finally 1. Only an upgrade from schema 3, which did not limit resource keys, creates the scope *.
 			select coalesce(min(s.capacity) filter (where n.own), min(s.capacity) filter (where not n.own),
-					case when min(s.rate) is not null then 1000 end, min(s.capacity), 1) as capacity,
+					case when min(s.rate) is not null then {{ template "max capacity" }} end, min(s.capacity), 1) as capacity,
 				coalesce(min(s.rate) filter (where n.own), min(s.rate)) as rate,
 				coalesce(min(s.per) filter (where n.own), min(s.per)) as per, max(s.closed_until) as closed_until
 			from unnest(array[a.key, pgqueue._key_class(a.key), '*'], '{true,false}'::boolean[]) n (key, own)
@@ -52,8 +56,8 @@ begin
 			{{ template "key state" "a.key" }}
 		) k on true
 		cross join lateral (
-			select case when p_estimate and cardinality(k.holders) between 33 and l.capacity / 2 - cardinality(a.tasks)
-				then 3 * cardinality(a.tasks) else cardinality(k.holders) end
+			select case when p_estimate and cardinality(k.holders) between {{ $fewHolders }} + 1 and l.capacity / 2 - cardinality(a.tasks)
+				then {{ $checked }} * cardinality(a.tasks) else cardinality(k.holders) end
 		) n (checked)
 		cross join lateral (
 			select coalesce(k.holders[n.checked + 1:] || array_agg(distinct i.id) filter (where t.holds), '{}') as holders,

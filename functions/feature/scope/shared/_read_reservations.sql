@@ -23,7 +23,7 @@ begin
 			from pgqueue.task_live t where t.namespace = p_namespace and t.id = r.first_id limit 1
 		) f on f.status = 'READY' and not pgqueue._past_expiry(f.expires_at, p_now)
 			and f.run_after <= p_now and r.key = any (f.resource_keys) and pgqueue._is_wait(f.waits_for, 'key') is not false
-			and (f.cost > r.rate or f.claimable and f.id <> all (r.requesters) and p_now - f.requeued_at > interval '1 minute'
+			and (f.cost > r.rate or f.claimable and f.id <> all (r.requesters) and p_now - f.requeued_at > {{ template "reservation time" }}
 				or f.cost > 1 and (
 					select q.paused_at is not null from pgqueue.queue q
 					where q.namespace = p_namespace and q.name between f.queue and f.queue

@@ -73,6 +73,6 @@ begin
 	select array_agg(g.key), array_agg(row(g.queue, g.priority, g.due, null, g.other_key, null, null, null)::pgqueue._wait_list),
 		array_agg(g.name), array_agg(g.lane)
 	into keys, lists, names, lanes
-	from (select o.* from wait_group o where o.is_group limit 10000) g;
+	from (select o.* from wait_group o where o.is_group limit {{ template "max scanned" }}) g;
 end
 $$;

@@ -1,5 +1,5 @@
-{{- /* How far a claim of this many tasks looks into a wait list. Later claims wake further tasks. */ -}}
-{{- define "lookahead" }}least(8 + 2 * {{ . }}, 1000){{ end -}}
+{{- /* How far a claim of this many tasks looks into a wait list: far enough for itself and the next one, which wakes further tasks. */ -}}
+{{- define "lookahead" }}least(8 + 2 * {{ . }}, {{ template "max capacity" }}){{ end -}}
 -- Wakes the tasks that fit into the free capacity of p_keys, among the first p_limit of each wait list. Returns the queues to notify, or
 -- null if it woke none. It locks no key, because only a claim decides whether a task starts.
 create or replace function pgqueue._wake_fitting(p_namespace text, p_keys text[], p_limit integer, p_now timestamptz)

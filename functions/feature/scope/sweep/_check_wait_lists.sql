@@ -32,7 +32,8 @@ begin
 	-- A claim of any size must find as many woken tasks as fit, unless several keys together have more than any claim can take. The
 	-- frequent steps between two checks only get claims going, which then wake further tasks themselves.
 	select array_agg(r), array_agg(r.key),
-		case when v_check then greatest(10000 / greatest(count(*) filter (where r.free > 64), 1), 64)::integer else 64 end
+		greatest(case when v_check then {{ template "max scanned" }} end
+			/ greatest(count(*) filter (where r.free > {{ template "min wake-ups" }}), 1), {{ template "min wake-ups" }})::integer
 	into v_free, v_free_keys, v_limit
 	from unnest(v_capacities) r
 	where r.free > 0 and r.key <> all (v_stalled);
@@ -56,7 +57,7 @@ begin
 	if v_search then -- also wake the tasks that a rate which claims do not reach will allow before the next search
 		woken := woken || pgqueue._wake_fitting(p_namespace,
 			(select array_agg(r.key) from unnest(v_free) r where r.per is not null and {{ template "is below its limit" "r" }}),
-			v_limit, p_now + interval '1 second');
+			v_limit, p_now + {{ template "sweep pause" }});
 	end if;
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r

@@ -1,6 +1,9 @@
+{{- /* Reading this many times a group's share allows for other groups that are short. */ -}}
+{{- $reserve := "3.0" -}}
 {{- /* How many groups of a wait list get a turn in one search, besides one for each expected start. */ -}}
 {{- $maxGroups := 100 -}}
-{{- /* The starts that the _key_capacity r can be expected to have before the next search, if it is below its limit. */ -}}
+{{- /* The starts that the _key_capacity r can be expected to have before the next search, if it is below its limit. The
+bound limits a search's writes. */ -}}
 {{- define "expected starts" -}}
 case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_starts, 0), 2000)::integer else 0 end
 {{- end -}}
@@ -10,7 +13,7 @@ case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_s
 -- limited number of tasks for other reasons.
 --
 -- in_order: the rows of the blocked ones, for keys that reach their limit. Their tasks start by priority and due time.
--- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next 100 groups
+-- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next groups
 -- (see _wait_groups), and of one more for each expected start. If another key has blocked a task of a list or of a higher priority, it has
 -- as many again of the tasks without that key.
 -- backlogs: the keys that block further tasks for these workers.
@@ -52,9 +55,9 @@ begin
 			-- Outcomes wake only the front of a list, so other groups also get the slots that are likely to become free.
 			least(p_limit, r.free + case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
 				then least(cardinality(r.holders), e.starts) else 0 end) as free,
-			-- Reading three times a group's share allows for other groups that are short. If some were left out, each gets one turn.
+			-- If some groups were left out, each gets one turn.
 			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= {{ $maxGroups }} + e.starts then 0
-				else 3.0 * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
+				else {{ $reserve }} * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
 		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_groups.lists)) l (key, name, lane)
 		join unnest(p_capacities) r on r.key = l.key
 		cross join lateral (select {{ template "expected starts" }}) e (starts)
@@ -76,7 +79,7 @@ begin
 				select {{ template "candidate columns" }}, t.crash_limit is not null as suspect
 				from pgqueue.task_live t
 				where {{ template "in wait groups" }} and t.name = l.name and t.lane between l.lane and l.lane
-				order by t.lane, t.run_after, t.id limit q.quota + 10000 / cardinality(v_groups.keys)
+				order by t.lane, t.run_after, t.id limit q.quota + {{ template "max scanned" }} / cardinality(v_groups.keys)
 			) t
 			where {{ template "takes" }} and not pgqueue._past_expiry(t.expires_at, p_now)
 				and (l.other_key = any (t.resource_keys)) is not true

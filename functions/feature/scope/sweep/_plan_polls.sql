@@ -1,10 +1,16 @@
+{{- /* Openings wake the front of a list, so only workers that can take one of this many first tasks get a timer. */ -}}
+{{- $window := 100 -}}
+{{- /* The seconds that a step of the sweep is given: usually enough, but little of a short period. */ -}}
+{{- $lag := "least(greatest(v_period / 100, 0.003), 0.01)" -}}
+{{- /* The part of the period that each further peer adds to the spread. */ -}}
+{{- $spread := "0.04" -}}
 -- For the workers that do not listen, which would otherwise notice a key's opening only at their next periodic poll. p_openings maps keys
--- to their _next_opening. Returns an object for _poll_for_opening, or null. Each set of peers that could take one of the first 100 tasks of
+-- to their _next_opening. Returns an object for _poll_for_opening, or null. Each set of peers that could take one of the first tasks of
 -- such a key's wait list has a member, named after its _peer_key:
 --
 -- at: the earliest of those openings.
 -- lag: the seconds that the sweep is given to wake the tasks.
--- spread: the seconds over which the peers spread their polls. Each further peer adds 4% of the rate's period, so the first poll comes
+-- spread: the seconds over which the peers spread their polls. Each further peer adds to it, so the first poll comes
 -- equally soon, and the polls cost the same, in a fleet of any size.
 create or replace function pgqueue._plan_polls(p_namespace text, p_openings jsonb, p_now timestamptz)
 returns jsonb
@@ -29,7 +35,7 @@ begin
 		group by 1, 2, 3
 	loop
 		if v_keys is null then
-			select array_agg(r.key), array_agg(coalesce(r.per, interval '1 second')), array_agg(l) into v_keys, v_periods, v_lists
+			select array_agg(r.key), array_agg(coalesce(r.per, {{ template "sweep pause" }})), array_agg(l) into v_keys, v_periods, v_lists
 			from unnest(pgqueue._read_capacities(p_namespace,
 				pgqueue._no_slot_requests(array(select jsonb_object_keys(p_openings))), p_now, true)) r
 			cross join lateral unnest(r.wait_lists) l;
@@ -40,7 +46,7 @@ begin
 		from rows from (unnest(v_keys), unnest(v_periods), unnest(v_lists)) l (key, per)
 		cross join lateral (
 			select from (
-				select t.name, t.policy {{ template "from wait list" "l.key" }} limit 100
+				select t.name, t.policy {{ template "from wait list" "l.key" }} limit {{ $window }}
 			) t
 			where (t.name = any (v_task_names)) is not false and pgqueue._is_capable(v_task_names, t.policy)
 			limit 1
@@ -48,8 +54,8 @@ begin
 		where v_queues && array[l.queue::text, '*'];
 		continue when v_at is null;
 		v_plan := coalesce(v_plan, '{}') || jsonb_build_object(pgqueue._peer_key(v_queues, v_task_names, v_peers.batch_names),
-			jsonb_build_object('at', v_at, 'lag', least(greatest(v_period / 100, 0.003), 0.01),
-				'spread', least((v_peers.size - 1) * 0.04 * v_period, 86400)));
+			jsonb_build_object('at', v_at, 'lag', {{ $lag }},
+				'spread', least((v_peers.size - 1) * {{ $spread }} * v_period, 86400)));
 	end loop;
 	return v_plan;
 end

@@ -1,4 +1,4 @@
--- Unblocks up to 1000 oversized tasks (see _oversized_wait) of p_keys that fit now, because the rate has been raised or removed.
+-- Unblocks a batch of the oversized tasks (see _oversized_wait) of p_keys that fit now, because the rate has been raised or removed.
 -- woken: the queues to notify. more: whether there may be further ones.
 create or replace function pgqueue._release_oversized(
 	p_namespace text, p_keys text[], p_now timestamptz, out woken text[], out more boolean)
@@ -22,11 +22,11 @@ begin
 		cross join lateral (
 			select o.ctid as row_id from pgqueue.task_live o
 			where o.namespace = p_namespace and o.waits_for between k.lowest and k.highest
-			order by o.waits_for limit 1000
+			order by o.waits_for limit {{ template "tasks per step" }}
 		) t
-		limit 1000
+		limit {{ template "tasks per step" }}
 	) f;
 	woken := pgqueue._wake_tasks(p_namespace, v_rows, false);
-	more := cardinality(v_rows) = 1000;
+	more := cardinality(v_rows) = {{ template "tasks per step" }};
 end
 $$;

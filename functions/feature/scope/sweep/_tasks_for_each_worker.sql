@@ -1,3 +1,7 @@
+{{- /* How many offers a search makes, apart from those to idle workers. Each reads a wait list. */ -}}
+{{- $maxOffers := 500 -}}
+{{- /* How many tasks the offers of large capacities wake together: twice the highest capacity. */ -}}
+{{- $budget := 2000 -}}
 {{- /* Tasks that an idle worker skips leave their wait list together if they are fewer than this. */ -}}
 {{- $maxObstacles := 100 -}}
 {{- /* Whether workers of the kind f take the task t, which has the columns name, policy and suspect. */ -}}
@@ -15,7 +19,7 @@ from pgqueue.task_live o
 --   - Every kind, if the key is below its limit.
 --   - Otherwise a kind that skips a woken task, because of its type, a capability, a batch or a crash. It gets the offer unless an idle
 --     worker that takes the task was notified of it less than a second ago.
--- Idle workers that skip a task always get their offers. The others get them only if p_search is true, for about 500 offers, whose keys
+-- Idle workers that skip a task always get their offers. The others get them only if p_search is true, for some keys that
 -- are chosen at random.
 --
 -- to_wake: the blocked tasks among those that each kind would take first (see _first_tasks_for). They stay in their lists, so repeating the
@@ -31,7 +35,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_heads constant pgqueue._candidate[] := pgqueue._wait_list_heads(p_namespace, p_capacities, 32, p_now);
+	v_heads constant pgqueue._candidate[] := pgqueue._wait_list_heads(p_namespace, p_capacities, {{ template "few heads" }}, p_now);
 	v_below_limit text[];
 	v_kind record;
 	v_first record;
@@ -60,7 +64,7 @@ begin
 				h.wait_key in (select unnest(v_below_limit)) as below_limit,
 				h.wait_key in (
 					select r.key from unnest(p_capacities) r order by hashtext(r.key || p_now)
-					limit 1 + 500 / (select greatest(count(*), 1) from fleet)) as chosen
+					limit 1 + {{ $maxOffers }} / (select greatest(count(*), 1) from fleet)) as chosen
 			from unnest(v_heads) with ordinality h
 			cross join lateral (
 				select o.name, o.policy, o.crash_limit is not null as suspect from pgqueue.task_live o
@@ -79,16 +83,16 @@ begin
 		), offer as (
 			select p.kind, t.wait_key, t.queue, bool_or(p.skips) as skips,
 				min(t.row_id) filter (where p.skips and p.idle) as obstacle,
-				min(t.row_id) filter (where p.skips and (not p.has_worker or p.has_idle_worker and t.waited > interval '10 seconds'))
-					as abandoned
+				min(t.row_id) filter (where p.skips
+					and (not p.has_worker or p.has_idle_worker and t.waited > {{ template "abandoned after" }})) as abandoned
 			from woken t join pair p on p.type = t.type
 			where (t.chosen and p_search or p.skips and (p.idle or not p.has_worker))
 				and (t.below_limit and p_search or p.skips and (not p.notified or t.unclaimed))
 			group by 1, 2, 3
 		)
-		select f.names, f.suspects, f.idle, o.*, ( -- the offers of large capacities share 2000 tasks
-				select greatest(2000 / greatest(count(*), 1), 64)::integer from offer n
-				where n.wait_key in (select r.key from unnest(p_capacities) r where r.free > 64)
+		select f.names, f.suspects, f.idle, o.*, (
+				select greatest({{ $budget }} / greatest(count(*), 1), {{ template "min wake-ups" }})::integer from offer n
+				where n.wait_key in (select r.key from unnest(p_capacities) r where r.free > {{ template "min wake-ups" }})
 			) as task_limit
 		from (
 			select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
@@ -99,7 +103,7 @@ begin
 		join fleet f on f.kind = o.kind
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
-			v_kind.names, v_kind.suspects, case when p_search then v_kind.task_limit else 64 end, p_now);
+			v_kind.names, v_kind.suspects, case when p_search then v_kind.task_limit else {{ template "min wake-ups" }} end, p_now);
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;
@@ -130,10 +134,10 @@ begin
 			select t.row_id, (t.name, t.policy -> 'requires') is not distinct from (a.name, a.policy -> 'requires') as alike
 			from pgqueue.task_live a
 			cross join lateral (
-				select o.ctid as row_id, o.name, o.policy {{ template "tasks behind" }} limit 1000
+				select o.ctid as row_id, o.name, o.policy {{ template "tasks behind" }} limit {{ template "tasks per step" }}
 			) t
 			where a.namespace = p_namespace and a.ctid = any (v_abandoned) and a.crash_limit is null
-			limit 1000
+			limit {{ template "tasks per step" }}
 		) n;
 	end if;
 end
