@@ -13,6 +13,9 @@ import (
 // the middle of a turn when the comparison begins or ends.
 const progressTurns = 3
 
+// progressBound is B: how long a task may be skipped after it has become startable (S25).
+const progressBound = 3 * time.Second
+
 // progressChecker compares polls with the ledger.
 type progressChecker struct {
 	*progressLedger
@@ -39,9 +42,11 @@ type progressLag struct {
 	limited int                // the most tasks that it has had meanwhile whose keys were not free
 }
 
-// bound returns B: how long a task may be skipped after it has become startable. S5 gives maintenance 2 seconds to notice free capacity.
-func (c *progressChecker) bound() time.Duration {
-	return 3*time.Second + time.Duration(len(c.pending))*time.Second/5000
+// progressUsage is how well a worker has used the slots that it could have had.
+type progressUsage struct {
+	polled  time.Duration
+	missed  float64       // the share of those slots that its last poll left unused
+	deficit time.Duration // how much running time it lacks to have used half of them
 }
 
 // overdue returns the pending tasks that w can run, and that have been startable since the given time.
@@ -75,15 +80,63 @@ func (c *progressChecker) checkLimits(w *progressWorkerPlan, started []*progress
 // checkProgress checks a poll that has left slots unused, and has not asked for another at once (S5, L1).
 func (c *progressChecker) checkProgress(w *progressWorkerPlan, unused int) {
 	c.applied["progress"]++
-	if left := c.overdue(w, c.now-c.bound()); len(left) > 0 {
+	if left := c.overdue(w, c.now-progressBound); len(left) > 0 {
 		c.report("progress", fmt.Sprintf("%s leaves %d of its %d slots unused beside %s", w.name, unused, w.slots, c.describe(w, left)))
 	}
+}
+
+// checkThroughput checks that over time a worker uses half of the slots that only it wants (S5, S6). checkProgress cannot see a worker that
+// gets a round of tasks now and then, because a round that fills the key restarts B. One gap may last for B and until the next poll.
+func (c *progressChecker) checkThroughput(w *progressWorker, fleet []*progressWorker) {
+	u := &w.usage
+	u.deficit = max(u.deficit+time.Duration((u.missed-0.5)*float64(c.now-u.polled)), 0)
+	if allowed := (progressBound + w.interval) / 2; u.deficit > allowed {
+		c.report("throughput", fmt.Sprintf("%s lacks %v of running time (at most %v) to have used half of the slots that its keys left it",
+			w.name, u.deficit, allowed))
+	}
+	u.polled, u.missed = c.now, 0
+	if missed := c.unwanted(w, fleet); missed > 0 {
+		c.applied["throughput"]++
+		u.missed = float64(missed) / float64(missed+len(w.running))
+	}
+}
+
+// unwanted returns how many more tasks w could start now, on keys for which no idle worker has a task that w cannot run.
+func (c *progressChecker) unwanted(w *progressWorker, fleet []*progressWorker) int {
+	room := map[string]int{}
+	for key, k := range c.keys {
+		room[key] = k.room
+	}
+	var previous *progressKind
+	for _, task := range c.pending {
+		wants := func(o *progressWorker) bool {
+			return !o.gone && len(o.running) < o.slots && o.canRun(task.progressKind)
+		}
+		if task.progressKind != previous && !w.canRun(task.progressKind) && slices.ContainsFunc(fleet, wants) {
+			for _, key := range task.keys {
+				room[key] = 0
+			}
+		}
+		previous = task.progressKind
+	}
+	count := 0
+	for _, task := range c.pending {
+		full := func(key string) bool { return room[key] <= 0 }
+		if len(w.running)+count < w.slots && w.canRun(task.progressKind) && !slices.ContainsFunc(task.keys, full) &&
+			!task.crashed && task.since <= c.now && !c.oversized(task) {
+			count++
+			for _, key := range task.keys {
+				room[key]--
+			}
+		}
+	}
+	return count
 }
 
 // checkPriority checks that a poll has started no task while it left an overdue one of a higher priority in the same queue (L1). There is
 // no such rule between queues, because a claim that has set many tasks aside goes on to its next queue.
 func (c *progressChecker) checkPriority(w *progressWorkerPlan, started []*progressTask) {
-	overdue := c.overdue(w, c.now-c.bound())
+	overdue := c.overdue(w, c.now-progressBound)
 	for _, queue := range w.queues {
 		var priorities []int
 		for _, task := range started {
@@ -137,7 +190,7 @@ func (c *progressChecker) checkShares(w *progressWorkerPlan, started []*progress
 func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotationID, starts map[string]int) {
 	r := c.rotations[id]
 	r.claims = append(r.claims, c.now)
-	old, _ := slices.BinarySearch(r.claims, c.now-c.bound())
+	old, _ := slices.BinarySearch(r.claims, c.now-progressBound)
 	if old == 0 {
 		r.behind = nil
 		return
@@ -189,7 +242,7 @@ func (c *progressChecker) forgetLags() {
 func (c *progressChecker) describe(w *progressWorkerPlan, tasks []*progressTask) string {
 	task := tasks[0]
 	text := fmt.Sprintf("%d overdue tasks. The first (%v, tenant %q) has been startable for %v; B is %v",
-		len(tasks), task.progressKind, task.tenant, c.now-c.startableSince(w, task), c.bound())
+		len(tasks), task.progressKind, task.tenant, c.now-c.startableSince(w, task), progressBound)
 	for _, key := range task.keys {
 		k, ahead := c.keys[key], map[string]int{}
 		for _, other := range c.pending[:slices.Index(c.pending, task)] {

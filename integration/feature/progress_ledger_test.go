@@ -33,7 +33,8 @@ type progressKey struct {
 	closedUntil time.Duration
 	declared    time.Duration // when its limits last changed
 	locked      bool          // an open slow claim may have it
-	reached     bool          // it had no free capacity when it was last observed
+	room        int           // how many tasks certainly fitted when it was last observed
+	reached     bool          // none did
 	freeSince   time.Duration
 }
 
@@ -93,8 +94,13 @@ func (l *progressLedger) observe() {
 	}
 	for key, k := range l.keys {
 		d := demands[key]
-		reached := k.locked || l.now < k.closedUntil || k.running+d.reservedSlots >= k.capacity ||
-			k.rate > 0 && k.used(l.now-k.per-k.per/100)+max(d.cost, 1)+d.reservedCost > k.rate
+		k.room = k.capacity - k.running - d.reservedSlots
+		if k.locked || l.now < k.closedUntil {
+			k.room = 0
+		} else if k.rate > 0 {
+			k.room = min(k.room, (k.rate-k.used(l.now-k.per-k.per/100)-d.reservedCost)/max(d.cost, 1))
+		}
+		reached := k.room <= 0
 		if reached || k.reached {
 			k.freeSince = l.now
 		}
@@ -102,15 +108,21 @@ func (l *progressLedger) observe() {
 	}
 }
 
+// oversized returns whether a task costs more than a whole rate.
+func (l *progressLedger) oversized(task *progressTask) bool {
+	return slices.ContainsFunc(task.keys, func(key string) bool { return l.keys[key].rate > 0 && task.cost > l.keys[key].rate })
+}
+
 // keysFreeSince returns the time since which all keys of a task have had free capacity for it. It is now if one has none.
 func (l *progressLedger) keysFreeSince(task *progressTask) time.Duration {
+	if l.oversized(task) {
+		return l.now
+	}
 	var since time.Duration
 	for _, key := range task.keys {
 		k := l.keys[key]
 		since = max(since, k.freeSince)
-		if k.rate > 0 && task.cost > k.rate {
-			return l.now
-		} else if k.rate > 0 && task.cost > 1 {
+		if k.rate > 0 && task.cost > 1 {
 			since = max(since, k.declared) // it may have been oversized until then
 		}
 	}

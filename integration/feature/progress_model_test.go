@@ -2,6 +2,7 @@ package feature_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 
@@ -10,11 +11,12 @@ import (
 
 // A limit holds tasks back only while it is reached. The test simulates random histories of workers, backlogs and incidents, and checks
 // each poll against its own ledger. A task is overdue once it has been due and had a worker of that kind, and all its keys have had free capacity,
-// for B: 3 seconds, and one more for each 5,000 pending tasks.
+// for B: 3 seconds.
 //
 //   - Progress: no poll leaves a slot unused beside an overdue task that its worker can run, unless it returns a next_poll of 0.
 //   - Priority: no poll starts a task while it leaves such a task of a higher priority in the same queue.
 //   - Shares: no tenant gets more than a few turns ahead of one that has such a task (also J2 and J3).
+//   - Throughput: over time, each worker uses at least half of the free capacity that no other wants.
 //   - No limit is exceeded.
 //
 // The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
@@ -28,11 +30,11 @@ func TestS5_L1_J1_ProgressModel(t *testing.T) {
 			t.Errorf("only %d of %d histories have tested anything", checked.Load(), histories.Load())
 		}
 	})
-	for index := range slow.Size(28, 240) {
-		t.Run(fmt.Sprintf("%03d", index), func(t *testing.T) {
+	play := func(prefix string, index int, draw func(*rand.Rand, int) *progressHistory) {
+		t.Run(fmt.Sprintf("%s%03d", prefix, index), func(t *testing.T) {
 			t.Parallel()
 			rng := slow.Rand(t, index)
-			history := drawProgressHistory(rng, index)
+			history := draw(rng, index)
 			r := newProgressRun(t, history, rng)
 			defer func() {
 				t.Logf("%d starts and %d calls in %v; checks applied: %v", r.started, r.calls, r.now, r.applied)
@@ -51,5 +53,13 @@ func TestS5_L1_J1_ProgressModel(t *testing.T) {
 			}
 			r.e.CheckNamespace(t)
 		})
+	}
+	for index := range slow.Size(28, 240) {
+		play("", index, drawProgressHistory)
+	}
+	for index := range slow.Size(2, 24) {
+		play("services", index, drawServices)
+		play("tenants", index, drawTenants)
+		play("large", index, drawLargeClaim)
 	}
 }
