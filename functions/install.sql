@@ -569,6 +569,7 @@ $$;
 {{ template "feature/scope/_adjust_charge.sql" . }}
 {{ template "feature/scope/shared/_wake_tasks.sql" . }}
 {{ template "feature/scope/claim/_wake.sql" . }}
+{{ template "feature/scope/claim/_wake_past_front.sql" . }}
 {{ template "feature/scope/shared/_no_slot_requests.sql" . }}
 {{ template "feature/scope/claim/_save_holders.sql" . }}
 {{ template "feature/scope/shared/_resource_capacity.sql" . }}

@@ -44,4 +44,8 @@ alter type pgqueue._origin add attribute discarded_at timestamptz;
 comment on column pgqueue.receipt.error_detail is
 'Machine-readable details, as an object whose fields depend on error_code. For an accepted request it is null, or has the field warning.';
 
+-- An outcome passes a slot on to a task that its worker can run.
+alter type pgqueue._ended_task add attribute lease_id uuid;
+comment on column pgqueue._ended_task.lease_id is 'The lease under which the task has run, if any; see _wake_past_front.';
+
 {{ .functions }}

@@ -32,7 +32,7 @@ begin
 		from unnest(p_tasks) e
 		left join lateral unnest(e.resource_keys) k on true;
 		if v_resource_keys is not null then
-			return query select unnest(pgqueue._wake(p_namespace, v_resource_keys, pgqueue._now()));
+			return query select unnest(pgqueue._wake(p_namespace, v_resource_keys, p_tasks, pgqueue._now()));
 		end if;
 		if v_sequenced then
 			return query select unnest(pgqueue._leave_sequences(p_namespace, p_tasks));

@@ -63,6 +63,9 @@ func drawServices(rng *rand.Rand, index int) *progressHistory {
 		export.runs = progressPick(g, 200*time.Millisecond, 3*time.Second, 3*time.Minute)
 		export.priority = progressPick(g, 0, 0, 5)
 		tenants = progressPick(g, tenants, []string{"ann", "bob", "cy"})
+		if g.chance(25) {
+			g.limits[0] = progressLimit{key: "api", capacity: 1000, rate: progressPick(g, 10, 30), per: time.Second}
+		}
 	}
 	g.addWorker(exportSlots, "export")
 	g.addWorker(12, "mail", "invoice")

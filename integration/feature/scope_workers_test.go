@@ -114,13 +114,9 @@ func TestS25_BacklogBetweenAnotherType(t *testing.T) {
 	exporter, mailer := q.workerFor("{export}"), q.workerFor("{mail}")
 	q.pollFor(exporter, 0)
 	q.updates()
-	next := q.Sweep(t)
+	q.after(0)
+	q.after(time.Second)
 	for i := 1; i < 40; i += 2 {
-		if next > 100*time.Millisecond {
-			t.Fatalf("before task %d, the sweep pauses for %v", i, next)
-		}
-		q.clock.Forward(t, next)
-		next = q.Sweep(t)
 		got := q.pollFor(mailer, 5)
 		if !slices.Equal(got, ids[i:i+1]) {
 			t.Fatalf("the mailer got %v, want task %d", got, i)
@@ -244,24 +240,80 @@ func TestS5_BacklogBehindABusyWorker(t *testing.T) {
 	}
 }
 
-// S5: while outcomes wake a busy worker's tasks instead of an idle one's, the sweep returns soon even if it finds the key full.
-func TestS5_SweepFollowsABacklogBetweenAnotherType(t *testing.T) {
-	t.Parallel()
-	const soon = 100 * time.Millisecond
-	q := newLimitEnv(t)
-	ids := q.load(20, onKey+", 'task_name', case when i % 2 = 0 then 'other' else 'work' end")
+// twoServices blocks that many exports and then 200 mails on the key k. It returns the mails, and opens a lease for them as q.lease.
+func (q *limitEnv) twoServices(exports int) []uuid.UUID {
+	q.t.Helper()
+	q.load(exports, onKey+", 'task_name', 'export'")
+	mails := q.load(200, onKey+", 'task_name', 'mail'")
 	q.blockAll()
-	q.pollFor(q.workerFor("{other}"), 0)
-	q.lease = q.workerFor("{work}")
-	q.after(0)
-	q.after(soon)
-	q.starts(ids[1])
-	q.clock.Forward(t, soon)
-	if next := q.Sweep(t); next > soon {
-		t.Errorf("the sweep pauses for %v, want at most %v", next, soon)
+	q.Expire(q.t, q.lease)
+	q.lease = q.workerFor("{mail}")
+	return mails
+}
+
+// S5, S6: behind a busy worker's backlog, every kind of outcome hands the slot to the next task of its own worker, without a sweep.
+func TestS5_OutcomesPassABusyWorker(t *testing.T) {
+	t.Parallel()
+	for name, outcome := range map[string]string{
+		"success":  "select pgqueue.complete($1::uuid, 1, namespace => $2::text)",
+		"retry":    "select pgqueue.fail($1::uuid, 1, 'error', retry_after => '1 hour', namespace => $2::text)",
+		"not kept": "select pgqueue.set_retention('0', namespace => $2::text), pgqueue.complete($1::uuid, 1, namespace => $2::text)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := newLimitEnv(t)
+			mails := q.twoServices(200)
+			q.pollFor(q.workerFor("{export}"), 0)
+			q.after(0)
+			q.after(time.Second)
+			for _, id := range mails[:4] {
+				q.starts(id)
+				Exec(t, q.Pool, outcome, id.String(), q.NS)
+			}
+		})
 	}
+}
+
+// S8: the outcomes of a fast worker do not keep a key from an idle worker whose task is first, although that one does not listen.
+func TestS8_IdleWorkerThatDoesNotListen(t *testing.T) {
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.twoServices(5)
+	exporter := q.workerFor("{export}")
+	poll := func(slots int) int {
+		return Value[int](t, q.Pool, "select count(id) from pgqueue.poll($1::uuid, $2::integer, namespace => $3::text)", exporter.String(), slots, q.NS)
+	}
+	poll(0)
+	q.after(0)
+	q.after(time.Second)
+	mail := q.ClaimMany(t, q.Pool, q.lease, 1)
 	q.clock.Forward(t, time.Second)
-	if next := q.Sweep(t); next != time.Second {
-		t.Errorf("once the key has been full for a second, the sweep pauses for %v, want 1s", next)
+	q.complete(mail)
+	q.starts()
+	if exports := poll(1); len(mail) != 1 || exports != 1 {
+		t.Errorf("%d mails and then %d exports started, want one of each", len(mail), exports)
+	}
+}
+
+// S14: a rate with a short period is reached behind the tasks of a busy worker, whether they are few or many.
+func TestS14_RateBehindABusyWorker(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, exports := range []int{20, 300} {
+		q := newLimitEnv(t)
+		q.limit("'k', rate => 5, per => '200 ms'")
+		q.twoServices(exports)
+		q.pollFor(q.workerFor("{export}"), 0)
+		started := 0
+		for elapsed := time.Duration(0); elapsed < 5*time.Second; {
+			next := q.Sweep(t)
+			if tasks := q.pollFor(q.lease, 50); elapsed >= time.Second {
+				started += len(tasks)
+			}
+			q.clock.Forward(t, next)
+			elapsed += next
+		}
+		if started < 95 {
+			t.Errorf("behind %d exports, %d mails started in 4 seconds, want at least 95 of 100", exports, started)
+		}
 	}
 }

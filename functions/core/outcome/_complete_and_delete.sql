@@ -51,7 +51,7 @@ begin
 		order by i.id, i.lease_number
 	) u
 	cross join lateral (
-		select t.ctid as row_id, t.id, {{ template "to release" "'SUCCESSFUL'" }} as ended,
+		select t.ctid as row_id, t.id, {{ template "to release" "'SUCCESSFUL', t.lease_id" }} as ended,
 			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', {{ $kept }}, case when t.counted is not null then false end,
 				t.created_at, v_now, t.run_after, t.started_at) as tally,
 			-- Whether the task may have rows in the tables attempt, task_copy or signal, which _on_deleted must delete with it.

@@ -20,6 +20,10 @@ declare
 	v_alone boolean;
 	v_result record;
 	v_limit integer;
+	v_bulk boolean;
+	v_left text[];
+	v_moved pgqueue._ended_task[];
+	v_woken text[];
 	v_task pgqueue.claimed_task;
 	v_started pgqueue.claimed_task[];
 	v_tasks pgqueue.claimed_task[] := array[]::pgqueue.claimed_task[];
@@ -57,10 +61,6 @@ begin
 	c.tasks := v_tasks;
 	c.exclusive := true;
 	c.yielding := v_result.skipped;
-	if v_result.woken is not null then
-		c.notify := c.notify || v_result.woken;
-		c.unblocked := true;
-	end if;
 
 	-- A claim that keeps meeting blocked tasks has found a backlog, which it blocks in bulk. Of a fleet's polls, only the one that
 	-- holds the peer lock does that. The others would have to step over all its rows, so they come back and wait for it.
@@ -77,7 +77,24 @@ begin
 				c.yielding := true;
 				c.notify := c.notify || case when c.peer_lock is null then array[p_queue] end;
 			end if;
+			v_bulk := true;
 		end if;
+	end if;
+
+	-- Tasks that have moved to another key's list leave their slots to those behind them, or no claim would come back for these. Where
+	-- another worker's tasks are ahead, nothing is moved in bulk, so the number of woken tasks doubles with each round instead.
+	if v_result.blocked is not null then
+		select array_agg(distinct b.wait_key), array_agg(row(b.id, null, array[b.wait_key], null, null, c.lease_id)::pgqueue._ended_task)
+		into v_left, v_moved
+		from unnest(v_result.blocked) b where b.wait_key <> all (v_result.keys);
+		if v_left is not null then
+			v_woken := (pgqueue._wake_past_front(c.namespace, v_left, v_moved || v_moved, c.now)).woken
+				|| pgqueue._wake_fitting(c.namespace, case when v_bulk then v_left end, {{ template "lookahead" "c.max_tasks" }}, c.now);
+		end if;
+	end if;
+	if v_result.woken || v_woken is not null then
+		c.notify := c.notify || v_result.woken || v_woken;
+		c.unblocked := true;
 	end if;
 	if c.yielding then -- other claims have passed the tasks that this one locked and left
 		c.next_poll := interval '0';

@@ -1,7 +1,7 @@
 -- Passes on a slot for each element of p_keys, by waking the key's next task in each queue. Returns the queues to notify, or null if it
 -- woke none. It reads no limit, and skips locked tasks, so concurrent outcomes wake different ones. It leaves a key to the sweep if the
--- last claim found that its rate, and not its capacity, holds tasks back.
-create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_now timestamptz)
+-- last claim found that its rate, and not its capacity, holds tasks back. p_tasks: the tasks that had the slots.
+create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_tasks pgqueue._ended_task[], p_now timestamptz)
 returns text[]
 language plpgsql
 volatile
@@ -14,17 +14,25 @@ declare
 	v_usable integer[];
 	v_capped boolean;
 	v_others text[];
+	v_passed text[];
+	v_notify text[];
 	v_queues text[];
 begin
 	for v_key in
 		select a.key, a.slots, k.lines, k.rate_bound, k.usable_slots, {{ template "is below its limit" "k" }} as below_limit,
-			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
+			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled,
+			(select true from unnest(k.lines) l
+			cross join lateral (select t.claimable, t.requeued_at {{ template "from wait list" "a.key" }} limit 1) t
+			where t.claimable and date_part('epoch', t.requeued_at) < k.fence / 1e6::float8 limit 1) as front_left -- by the last claim
 		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
 		left join lateral (
 			{{ template "key state" "a.key" }}
 		) k on true
 	loop
 		continue when v_key.rate_bound and v_key.below_limit is not true;
+		if v_key.front_left then
+			v_passed := array_append(v_passed, v_key.key);
+		end if;
 		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).proxy is null) is not true then
 			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one wait list
 		elsif cardinality(v_key.lines) = 1 then
@@ -35,6 +43,9 @@ begin
 			v_capped := v_capped or v_key.below_limit;
 		end if;
 	end loop;
+	if v_passed is not null then
+		select w.keys, w.woken into v_passed, v_notify from pgqueue._wake_past_front(p_namespace, v_passed, p_tasks, p_now) w;
+	end if;
 	-- Below the limit, tasks also start from other places than the front of the list. So wake none if the front has enough for every slot.
 	if v_capped then
 		select array_agg(case when n.claimable then 0 else l.slots end order by l.ordinality) into v_slots
@@ -63,7 +74,8 @@ begin
 					order by t.run_after, t.id
 					limit l.slots
 					for no key update skip locked
-				) n))
+				) n
+				where (l.key = any (v_passed)) is not true))
 			returning u.queue
 		)
 		select array_agg(distinct w.queue) into v_queues from woken w;
@@ -72,6 +84,7 @@ begin
 				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, p_now, p_now) q);
 		end if;
 	end if;
-	return v_queues || pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, p_now);
+	return v_notify || v_queues
+		|| pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, p_now);
 end
 $$;

@@ -2,15 +2,13 @@
 -- has it locked, or claims would block its tasks again. p_operation says what else it does about the tasks that wait lists hide (see
 -- README.md):
 --
---   wake               nothing
+--   wake               nothing, unless all tasks that fit are woken already
 --   check wait lists   it serves the idle workers that skip woken tasks
 --   search wait lists  it also serves busy ones, and the keys that are below their limit, which takes more reads
 --
 -- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
--- skipped: how many tasks are to leave their lists because a worker skips them, or null.
 create or replace function pgqueue._check_wait_lists(
-	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb,
-	out skipped bigint)
+	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb)
 returns record
 language plpgsql
 volatile
@@ -39,19 +37,20 @@ begin
 	where r.free > 0 and r.key <> all (v_stalled);
 	if v_check then
 		woken := pgqueue._wake_tasks(p_namespace, pgqueue._stray_tasks(p_namespace, v_capacities), false);
+	else
+		v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	end if;
 	more := woken is not null or v_stalled <> '{}';
-	if v_check and v_free is not null then
+	if v_woken is null and v_free is not null then
 		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, p_now);
-		skipped := cardinality(v_hidden.to_requeue)::bigint;
 		more := more or v_hidden.more;
 		woken := woken || pgqueue._wake_tasks(p_namespace,
 			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);
 		woken := woken || pgqueue._wake_tasks(p_namespace, v_hidden.to_wake, true)
-			|| pgqueue._wake_tasks(p_namespace, pgqueue._skipped_tasks(p_namespace, v_free, p_now), true);
+			|| pgqueue._wake_tasks(p_namespace, case when v_check then pgqueue._skipped_tasks(p_namespace, v_free, p_now) end, true);
+		-- This reads the keys again, because their capacity and their tasks must come from one snapshot.
+		v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	end if;
-	-- This reads the keys again, because their capacity and their tasks must come from one snapshot.
-	v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	woken := woken || v_woken;
 	more := (more or v_woken is not null) is true;
 	if v_search then -- also wake the tasks that a rate which claims do not reach will allow before the next search

@@ -1,7 +1,5 @@
 {{- /* Reading this many times a group's share allows for other groups that are short. */ -}}
 {{- $reserve := "3.0" -}}
-{{- /* How many groups of a wait list get a turn in one search, besides one for each expected start. */ -}}
-{{- $maxGroups := 100 -}}
 {{- /* The starts that the _key_capacity r can be expected to have before the next search, if it is below its limit. The
 bound limits a search's writes. */ -}}
 {{- define "expected starts" -}}
@@ -16,11 +14,10 @@ case when {{ template "is below its limit" "r" }} then least(coalesce(r.recent_s
 -- by_turns: likewise for keys that are below their limit, where fairness keys take turns. This covers whole turns of the next groups
 -- (see _wait_groups), and of one more for each expected start. If another key has blocked a task of a list or of a higher priority, it has
 -- as many again of the tasks without that key.
--- backlogs: the keys that block further tasks for these workers.
 create or replace function pgqueue._first_tasks_for(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_keys text[], p_queues text[], p_skipping text[],
 	p_task_names text[], p_suspects boolean, p_limit integer, p_now timestamptz,
-	out in_order tid[], out by_turns tid[], out backlogs text[])
+	out in_order tid[], out by_turns tid[])
 returns record
 language plpgsql
 stable
@@ -34,7 +31,7 @@ declare
 	v_tasks pgqueue._candidate[];
 begin
 	select array_agg(r.key), array_agg(row(l.queue, l.priority, s.due, null, s.other_key, null, null, null)::pgqueue._wait_list),
-		array_agg({{ $maxGroups }} + {{ template "expected starts" }})
+		array_agg({{ template "max groups" }} + {{ template "expected starts" }})
 	into v_keys, v_lists, v_limits
 	from unnest(p_capacities) r
 	cross join lateral unnest(r.wait_lists) l
@@ -56,8 +53,9 @@ begin
 			least(p_limit, r.free + case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
 				then least(cardinality(r.holders), e.starts) else 0 end) as free,
 			-- If some groups were left out, each gets one turn.
-			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= {{ $maxGroups }} + e.starts then 0
-				else {{ $reserve }} * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key) end as share
+			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= {{ template "max groups" }} + e.starts
+				then 0 else {{ $reserve }} * w.weight / sum(w.weight) over (partition by l.key, l.queue, l.priority, l.other_key)
+				end as share
 		from rows from (unnest(v_groups.keys), unnest(v_groups.names), unnest(v_groups.lanes), unnest(v_groups.lists)) l (key, name, lane)
 		join unnest(p_capacities) r on r.key = l.key
 		cross join lateral (select {{ template "expected starts" }}) e (starts)
@@ -89,9 +87,8 @@ begin
 	)
 	select array_agg({{ template "candidate" "false" }} order by t.queue, t.priority desc, t.run_after, t.id)
 			filter (where not t.below_limit and t.number <= t.free),
-		array_agg(t.row_id) filter (where t.below_limit and t.number <= t.wanted and not t.claimable),
-		array_agg(distinct t.key) filter (where t.number > t.wanted and not t.claimable)
-	into v_tasks, by_turns, backlogs
+		array_agg(t.row_id) filter (where t.below_limit and t.number <= t.wanted and not t.claimable)
+	into v_tasks, by_turns
 	from (select o.*, rank() over (partition by o.key, o.queue, o.unfiltered order by o.priority desc, o.turn) as number
 		from candidate o) t;
 	in_order := (pgqueue._fitting_tasks(p_capacities, v_tasks, p_limit, p_now)).row_ids;

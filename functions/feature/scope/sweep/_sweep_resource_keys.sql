@@ -26,7 +26,6 @@ declare
 	v_listed text[];
 	v_batch record;
 	v_next timestamptz;
-	v_frequent_until timestamptz;
 begin
 	if v_visiting and s.searching then
 		v_listed := array(
@@ -45,10 +44,6 @@ begin
 	v_batch := pgqueue._run_batch(v_namespace,
 		case when v_searching then 'search wait lists' when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
-	-- After skipped tasks have left a list, the key may be full at the next step. But its outcomes are likely to wake further skipped
-	-- tasks, and so leave their slots unused.
-	v_frequent_until := case when v_batch.changed > 0 then s.now + interval '1 second'
-		else (s.cursors ->> 'frequent visits until')::timestamptz end;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
 		select e.key, e.value::timestamptz as at
@@ -57,7 +52,7 @@ begin
 		limit {{ template "keys per step" }}
 	) o;
 	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
-		'openings', v_openings, 'keys visited', case when v_visiting then s.now end, 'frequent visits until', v_frequent_until,
+		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
 		'next list search', case when v_searching
 			then s.now + {{ $searchPause }} end,
 		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
@@ -66,7 +61,7 @@ begin
 	if not v_visiting or s.cursors ->> 'resource keys' is not null then
 		s.more := true;
 		s.next_due := least(s.next_due, {{ $visitEvery }});
-	elsif v_batch.more or v_frequent_until - s.now between interval '0' and interval '1 second' then
+	elsif v_batch.more then
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
 	return s;

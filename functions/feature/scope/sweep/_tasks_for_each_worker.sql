@@ -2,18 +2,9 @@
 {{- $maxOffers := 500 -}}
 {{- /* How many tasks the offers of large capacities wake together: twice the highest capacity. */ -}}
 {{- $budget := 2000 -}}
-{{- /* Tasks that an idle worker skips leave their wait list together if they are fewer than this. */ -}}
-{{- $maxObstacles := 100 -}}
 {{- /* Whether workers of the kind f take the task t, which has the columns name, policy and suspect. */ -}}
 {{- define "takes" -}}
 ((t.name = any (f.names)) is not false and pgqueue._is_capable(f.names, t.policy) and not (f.suspects and t.suspect))
-{{- end -}}
-{{- /* The tasks o that follow the task a in its wait list. */ -}}
-{{- define "tasks behind" -}}
-from pgqueue.task_live o
-				where o.namespace = p_namespace and o.waits_for = a.waits_for and o.queue = a.queue and o.priority = a.priority
-					and (o.run_after, o.id) > (a.run_after, a.id)
-				order by o.run_after, o.id
 {{- end -}}
 -- Offers the free capacity of p_capacities to each kind of worker from which the front of a wait list may be hiding tasks. That is:
 --   - Every kind, if the key is below its limit.
@@ -24,9 +15,8 @@ from pgqueue.task_live o
 --
 -- to_wake: the blocked tasks among those that each kind would take first (see _first_tasks_for). They stay in their lists, so repeating the
 -- call wakes no further task. more: whether one of them is for an idle worker that skips another task.
--- to_requeue: skipped tasks that should leave their lists, so that outcomes reach the tasks behind them. These are the ones that keep a
--- backlog from an idle worker, and those whose workers seem to be gone. The former leave with the tasks that the worker skips next, if
--- those are fewer than 100, and the latter with up to 1000 of their type.
+-- to_requeue: skipped tasks whose workers seem to be gone, with a batch of their type. They should leave their lists, so that outcomes and
+-- the openings of rates reach the tasks behind them directly.
 create or replace function pgqueue._tasks_for_each_worker(
 	p_namespace text, p_capacities pgqueue._key_capacity[], p_search boolean, p_now timestamptz,
 	out to_wake tid[], out more boolean, out to_requeue tid[])
@@ -39,7 +29,6 @@ declare
 	v_below_limit text[];
 	v_kind record;
 	v_first record;
-	v_obstacles tid[];
 	v_abandoned tid[];
 begin
 	if v_heads is null then
@@ -82,7 +71,6 @@ begin
 			window one_type as (partition by t.type)
 		), offer as (
 			select p.kind, t.wait_key, t.queue, bool_or(p.skips) as skips,
-				min(t.row_id) filter (where p.skips and p.idle) as obstacle,
 				min(t.row_id) filter (where p.skips
 					and (not p.has_worker or p.has_idle_worker and t.waited > {{ template "abandoned after" }})) as abandoned
 			from woken t join pair p on p.type = t.type
@@ -96,7 +84,7 @@ begin
 			) as task_limit
 		from (
 			select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
-				array_agg(n.wait_key) filter (where n.skips) as skipping, array_agg(n.obstacle) as obstacles,
+				array_agg(n.wait_key) filter (where n.skips) as skipping,
 				array_agg(n.abandoned) filter (where n.abandoned is not null) as abandoned
 			from offer n group by n.kind
 		) o
@@ -107,34 +95,17 @@ begin
 		to_wake := to_wake || v_first.by_turns || v_first.in_order;
 		more := more or v_kind.idle and v_first.in_order is not null;
 		v_abandoned := v_abandoned || v_kind.abandoned;
-		if v_first.backlogs is not null then
-			select array_agg(o.row_id) into v_obstacles
-			from unnest(v_kind.obstacles, v_kind.keys) o (row_id, key)
-			where o.row_id is not null and o.key in (select unnest(v_first.backlogs));
-			continue when v_obstacles is null;
-			select to_requeue || v_obstacles || array_agg(n.row_id) into to_requeue
-			from pgqueue.task_live a
-			cross join lateral (
-				select array_agg(t.row_id order by t.number) as row_ids,
-					coalesce(min(t.number) filter (where {{ template "takes" }}) - 1, count(*))::integer as skipped
-				from (
-					select o.ctid as row_id, o.name, o.policy, o.crash_limit is not null as suspect,
-						row_number() over (order by o.run_after, o.id rows unbounded preceding) as number
-					{{ template "tasks behind" }} limit {{ $maxObstacles }}
-				) t
-				cross join (select v_kind.names, v_kind.suspects) f (names, suspects)
-			) b
-			cross join lateral unnest(b.row_ids[:b.skipped]) n (row_id)
-			where a.namespace = p_namespace and a.ctid = any (v_obstacles) and b.skipped < {{ $maxObstacles }};
-		end if;
 	end loop;
 	if v_abandoned is not null then
-		select to_requeue || v_abandoned || array_agg(n.row_id) filter (where n.alike) into to_requeue
+		select v_abandoned || array_agg(n.row_id) filter (where n.alike) into to_requeue
 		from (
 			select t.row_id, (t.name, t.policy -> 'requires') is not distinct from (a.name, a.policy -> 'requires') as alike
 			from pgqueue.task_live a
 			cross join lateral (
-				select o.ctid as row_id, o.name, o.policy {{ template "tasks behind" }} limit {{ template "tasks per step" }}
+				select o.ctid as row_id, o.name, o.policy from pgqueue.task_live o
+				where o.namespace = p_namespace and o.waits_for = a.waits_for and o.queue = a.queue and o.priority = a.priority
+					and (o.run_after, o.id) > (a.run_after, a.id)
+				order by o.run_after, o.id limit {{ template "tasks per step" }}
 			) t
 			where a.namespace = p_namespace and a.ctid = any (v_abandoned) and a.crash_limit is null
 			limit {{ template "tasks per step" }}
